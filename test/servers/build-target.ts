@@ -46,7 +46,8 @@ async function build(target: Target, draft: string): Promise<void> {
 }
 
 function flagsOf({ ldflags, tags }: Target): readonly string[] {
-  return ['-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
+  // The linker strips what debuggers need, so the compiler needn't write it.
+  return ['-gcflags=all=-dwarf=false', '-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
 }
 
 async function download({ path, version, sum }: Module, run: GoRun): Promise<string> {

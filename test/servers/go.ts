@@ -11,6 +11,9 @@ const install = [
 
 const compiler = 'go';
 
+/** For Go's compiler and for programs in Go: they collect garbage less often, which trades memory for time. */
+export const lazyCollector = { GOGC: '400' };
+
 export interface GoRun {
   readonly folder: string;
   /** Everything that Go says goes here: downloads and compiler messages are many lines. */
@@ -27,7 +30,7 @@ export async function go(args: readonly string[], { folder, log, cgo }: GoRun): 
       const child = spawn(compiler, args, {
         cwd: folder,
         // The consumer module stands alone: a go.work above it, or C libraries at hand, must change nothing.
-        env: { ...process.env, CGO_ENABLED: cgo ? '1' : '0', GOWORK: 'off' },
+        env: { ...lazyCollector, ...process.env, CGO_ENABLED: cgo ? '1' : '0', GOWORK: 'off' },
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       const chunks: Buffer[] = [];

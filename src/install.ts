@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { connectGit, type GitAuth } from './clients/git/connect.ts';
 import { openSurveyor, type Surveyor } from './clients/kubernetes/survey.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
-import { openSettings } from './clients/vault/settings.ts';
+import { openSettings } from './clients/vault/connect.ts';
 import type { SecretSource } from './config/schema.ts';
 import type { Call, Clock } from './core/call.ts';
 import { plainText } from './core/card.ts';

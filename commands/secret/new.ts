@@ -10,12 +10,11 @@ import {
 } from '../../src/dispatcher/command.ts';
 import type { ExternalSecret } from '../../src/ports/cluster.ts';
 import { startApply } from '../../src/proposals/apply.ts';
-import { askForValues } from '../../src/proposals/ask-for-values.ts';
 import { planEdit } from '../../src/proposals/edit.ts';
 import { type Category, categories } from '../../src/proposals/manifests/manifests.ts';
 import { planAddition, secretToExtend } from '../../src/proposals/plan-addition.ts';
 import { type NewSecretRequest, planNewSecret } from '../../src/proposals/plan-new.ts';
-import { startProposal } from '../../src/proposals/propose.ts';
+import { askForValues, startProposal } from '../../src/proposals/propose.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
 import {
   propertyNames,

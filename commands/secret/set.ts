@@ -9,7 +9,7 @@ import {
   secretTarget,
 } from '../../src/dispatcher/command.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
-import { approvedValues } from '../../src/proposals/ask-for-values.ts';
+import { approvedValues } from '../../src/proposals/propose.ts';
 import { touchedFields } from '../../src/secrets/card.ts';
 import {
   commandByHand,

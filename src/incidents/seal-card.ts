@@ -3,26 +3,24 @@ import { type Actor, formatObjectName } from '../core/names.ts';
 import { count, describeDuration, parseDuration, plural } from '../core/text.ts';
 import type { ExternalSecret } from '../ports/cluster.ts';
 import { podTarget, type Replica, unsealCommand } from '../ports/vault.ts';
-import {
-  describeHealed,
-  describeHealing,
-  type Healing,
-  isHealed,
-  isNothingToHeal,
-  unhealedLines,
-  unhealedTitle,
-} from './healing-progress.ts';
 import { duplicateCard, type Entry, lateLine, timelineCard } from './incident.ts';
 import {
   autoUnsealLine,
+  describeHealed,
+  describeHealing,
   describeImpact,
   describeOutage,
   describeProblem,
   describeReplica,
+  type Healing,
+  isHealed,
+  isNothingToHeal,
   type SealIncident,
   type SealState,
   type SecretsDue,
   takesShares,
+  unhealedLines,
+  unhealedTitle,
 } from './seal-incidents.ts';
 
 export interface SealCardOptions {

@@ -9,7 +9,6 @@ import type { RecordStore } from '../engine/records.ts';
 import { type Cluster, type ExternalSecret, notLiveReason, type Store } from '../ports/cluster.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
-import { type Healing, type Unhealed, updateHealing } from './healing-progress.ts';
 import { isoTime } from './incident.ts';
 import { IncidentStore, type Reconciled } from './publisher.ts';
 import { duplicateSealCard, nextRefreshes, sealCard, sealEntryCard } from './seal-card.ts';
@@ -18,11 +17,14 @@ import {
   debounceReplicas,
   emptyPollHistory,
   findOpenIncident,
+  type Healing,
   initialSealState,
   type Observation,
   type ObservedReplica,
   type SealIncident,
   SealState,
+  type Unhealed,
+  updateHealing,
   updateSeals,
 } from './seal-incidents.ts';
 

@@ -14,7 +14,6 @@ import { ownBranchPrefix } from '../ports/git-host.ts';
 import { type ApprovedProperties, commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { existingProperties } from '../secrets/write.ts';
-import { approvedValues } from './ask-for-values.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
 import type { Plan, ProposalFacts } from './manifests/manifests.ts';
 import { isStoredInVault, type NewSecretRequest, parseTarget } from './plan-new.ts';
@@ -26,6 +25,7 @@ import {
   proposedObject,
   requireGitOps,
 } from './proposal.ts';
+import { approvedValues } from './propose.ts';
 import { readBase } from './repository.ts';
 import { plannedWrite } from './values.ts';
 

@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Card } from '../../src/core/card.ts';
-import { type HealingObservation, updateHealing } from '../../src/incidents/healing-progress.ts';
 import { markPublished, removePublishedEntry } from '../../src/incidents/incident.ts';
 import { duplicateSealCard, nextRefreshes, sealCard, sealEntryCard } from '../../src/incidents/seal-card.ts';
 import {
@@ -9,9 +8,11 @@ import {
   debounceReplicas,
   emptyPollHistory,
   findOpenIncident,
+  type HealingObservation,
   initialSealState,
   SealState,
   type SecretsDue,
+  updateHealing,
   updateSeals,
 } from '../../src/incidents/seal-incidents.ts';
 import type { Replica } from '../../src/ports/vault.ts';

@@ -23,11 +23,15 @@ import {
 } from '../../ports/cluster.ts';
 import { type KubernetesApi, listPages, undefinedIfMissing } from './api.ts';
 import { type ClusterCache, isTimeout } from './cache.ts';
+import {
+  cloudNativePg,
+  type DatabaseOperator,
+  type DeclaredUser,
+  mariadb,
+  type Progress,
+  rabbitmq,
+} from './database-operators.ts';
 import { propertiesInTemplate, SecretTemplate } from './external-secret.ts';
-import { cloudNativePg } from './operators/cloud-native-pg.ts';
-import { mariadb } from './operators/mariadb.ts';
-import type { DatabaseOperator, DeclaredUser, Progress } from './operators/operator.ts';
-import { rabbitmq } from './operators/rabbitmq.ts';
 
 export interface DatabasesContext {
   readonly api: KubernetesApi;

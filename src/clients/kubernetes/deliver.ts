@@ -17,7 +17,7 @@ import {
 import { annotatedAt, annotateOnce, type KubernetesApi } from './api.ts';
 import { ChangeWaiter, type ClusterCache, isTimeout } from './cache.ts';
 import { readExternalSecret, type SecretSummary } from './external-secret.ts';
-import { evaluateFlux, lateFlux } from './flux-users.ts';
+import { evaluateFlux, lateFlux } from './flux-objects.ts';
 import type { PolicyGuard } from './guard.ts';
 import { describeWhere, unexpectedAnswer, whereOfStore } from './request.ts';
 import {

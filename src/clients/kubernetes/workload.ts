@@ -14,7 +14,7 @@ import {
 } from '../../ports/cluster.ts';
 import { restartAnnotation } from './api.ts';
 import { bounded, listOf } from './external-secret.ts';
-import { type FluxProgress, readFluxUser, resumeFirst } from './flux-users.ts';
+import { type FluxProgress, readFluxUser, resumeFirst } from './flux-objects.ts';
 
 /** What is cached of a workload. */
 export interface WorkloadSummary {

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { type Clock, systemClock } from '../../core/call.ts';
+import { z } from 'zod';
+import { type Call, type Clock, systemClock } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names.ts';
@@ -21,7 +22,15 @@ import {
   readStaticRole,
 } from './read.ts';
 import { fetchReplicas, type ReplicaAddress, readRaft } from './replicas.ts';
-import { openClient, type Wire } from './request.ts';
+import {
+  type ApiRequest,
+  type Attempt,
+  answerFault,
+  apiPath,
+  openClient,
+  sendRequest,
+  type Wire,
+} from './request.ts';
 import { createBotClient, Session, type VaultAuth } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
@@ -105,4 +114,80 @@ function readCa(file: string): string {
       next: 'Look at vault.caFile in the configuration.',
     });
   }
+}
+
+export interface SettingsOptions {
+  readonly address: string;
+  readonly namespace?: string | undefined;
+  /** A person's own, read when it is needed. */
+  readonly token: () => string;
+  readonly clock?: Clock;
+}
+
+const Found = z.object({ data: z.record(z.string(), z.unknown()) });
+
+/** Policies, roles and such, with a person's own token. Whoever uses it names the paths: no secret is among them. */
+export function openSettings({ address, namespace, token, clock = systemClock }: SettingsOptions) {
+  const transport = new Transport();
+  const wire = {
+    ask: openClient(trimEndSlashes(address), namespace, transport),
+    transport,
+    clock,
+    random: Math.random,
+  };
+  const ask = async (attempt: Attempt, request: Pick<ApiRequest, 'method' | 'json'>, call: Call) => {
+    const headers = { 'x-vault-token': token() };
+    const answer = await sendRequest(
+      wire,
+      attempt,
+      { ...request, path: apiPath(attempt.path), headers },
+      call.signal,
+    );
+    if (answer.status === 403) throw deniedToPerson(attempt);
+    return answer;
+  };
+  return {
+    async read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined> {
+      const attempt: Attempt = { doing: `reading ${path}`, path, capability: 'read', writes: false };
+      const answer = await ask(attempt, { method: 'GET' }, call);
+      // A header that isn't configured is a bad request.
+      if (answer.status === 404 || answer.status === 400) return undefined;
+      if (answer.status !== 200) throw answerFault(attempt, answer);
+      return Found.safeParse(answer.body).data?.data;
+    },
+    async write(path: string, json: Readonly<Record<string, unknown>>, call: Call): Promise<void> {
+      // Each says what shall be, so it may be said twice.
+      const attempt: Attempt = {
+        doing: `writing ${path}`,
+        path,
+        capability: 'update',
+        writes: true,
+        isRepeatable: true,
+      };
+      const answer = await ask(attempt, { method: 'POST', json }, call);
+      if (answer.status === 404) throw notEnabled(attempt);
+      if (answer.status !== 200 && answer.status !== 204) throw answerFault(attempt, answer);
+    },
+    close: () => transport.close(),
+  };
+}
+
+function deniedToPerson({ doing, capability, path }: Attempt): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-denied',
+    doing,
+    wrong: `your token may not ${capability} ${path}, or has ended`,
+    state: 'Nothing changed.',
+    next: 'Log in to Vault as somebody who may, and run it again: what is there already is left as it is.',
+  });
+}
+
+function notEnabled({ doing, path }: Attempt): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-missing',
+    doing,
+    wrong: 'nothing is mounted there',
+    state: 'Nothing changed.',
+    next: `Enable it first: manifests/vault/setup.sh does, for a Vault that has no login for ${path.split('/')[1]} yet.`,
+  });
 }

@@ -103,6 +103,8 @@ interface ClusterApi {
   patch(type: 'merge', path: string, body: unknown): Promise<Answer>;
   /** Returns the answer's body. Throws if the status isn't 2xx. */
   need(method: string, path: string, body?: unknown): Promise<unknown>;
+  /** Passes on each object of a collection, and each later version of it, until the returned function is called. */
+  watch(path: string, onObject: (object: unknown) => void): () => Promise<void>;
 }
 
 interface Replica {

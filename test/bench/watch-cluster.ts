@@ -1,4 +1,5 @@
 import { type Agent, request } from 'undici';
+import { watchEvents } from '../servers/api.ts';
 import { addressOf, hasHappened, syncedOf, type Watched } from './plan.ts';
 
 interface Listed {
@@ -63,15 +64,7 @@ export class ClusterWatch {
   }
 
   async #follow(body: AsyncIterable<Buffer>): Promise<void> {
-    let rest = '';
-    for await (const chunk of body) {
-      const lines = (rest + chunk.toString()).split('\n');
-      rest = lines.pop() ?? '';
-      for (const line of lines) {
-        const { type, object } = JSON.parse(line) as { readonly type: string; readonly object: Watched };
-        if (type !== 'BOOKMARK') this.#hear(object);
-      }
-    }
+    for await (const { type, object } of watchEvents(body)) if (type !== 'BOOKMARK') this.#hear(object);
   }
 
   #hear(object: Watched): void {

@@ -3,15 +3,12 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { setTimeout as wait } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { z } from 'zod';
 import type { Api } from './api.ts';
 
 const run = promisify(execFile);
 
-/** How often it looks. The real one watches; the difference is a tenth of a second. */
-const pollMs = 100;
 const group = '/apis/source.toolkit.fluxcd.io/v1';
 const requestedAt = 'reconcile.fluxcd.io/requestedAt';
 
@@ -49,7 +46,6 @@ export interface FluxSource {
  * archive, and writes the status that kustomize-controller waits for.
  */
 export async function startFluxSource(api: Api): Promise<FluxSource> {
-  const stop = new AbortController();
   const repositories = new Map<string, string>();
   const archives = new Map<string, Buffer>();
   const server = createServer((request, response) => {
@@ -90,26 +86,17 @@ export async function startFluxSource(api: Api): Promise<FluxSource> {
     };
   }
 
-  async function look(): Promise<void> {
-    const { items } = z
-      .object({ items: z.array(GitRepository) })
-      .parse(await api.need('GET', `${group}/gitrepositories`));
-    await Promise.all(items.filter(isDue).map(reconcile));
-  }
-
-  const rounds = (async () => {
-    while (!stop.signal.aborted) {
-      // An object that goes, or a server that is restarted, while we look: the next round sees it as it is.
-      await look().catch(() => undefined);
-      await wait(pollMs, undefined, { signal: stop.signal, ref: false }).catch(() => undefined);
-    }
-  })();
+  const stopWatching = api.watch(`${group}/gitrepositories`, async ({ metadata: { namespace, name } }) => {
+    // As it is now: events may have piled up.
+    const path = `${group}/namespaces/${namespace}/gitrepositories/${name}`;
+    const source = GitRepository.parse(await api.need('GET', path));
+    if (isDue(source)) await reconcile(source);
+  });
 
   return {
     serve: (url, bareRepository) => void repositories.set(url, bareRepository),
     async close() {
-      stop.abort();
-      await rounds;
+      await stopWatching();
       server.closeAllConnections();
       server.close();
     },

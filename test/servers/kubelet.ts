@@ -1,4 +1,3 @@
-import { setTimeout } from 'node:timers/promises';
 import type { Answer, Api } from './api.ts';
 
 /**
@@ -7,24 +6,11 @@ import type { Answer, Api } from './api.ts';
  * Answers a function that ends it.
  */
 export function startKubelet(admin: Api, namespaces: readonly string[]): () => Promise<void> {
-  const stop = new AbortController();
-  const rounds = namespaces.map((namespace) => attend(admin, namespace, stop.signal));
-  return async () => {
-    stop.abort();
-    await Promise.all(rounds);
-  };
-}
-
-async function attend(admin: Api, namespace: string, signal: AbortSignal): Promise<void> {
-  const pods = `/api/v1/namespaces/${namespace}/pods`;
-  while (!signal.aborted) {
-    const { body } = await admin.call('GET', pods);
-    const waiting = (body?.items ?? []).filter((pod: Answer['body']) => !isReady(pod));
-    await Promise.all(
-      waiting.map((pod: Answer['body']) => becomeReady(admin, `${pods}/${pod.metadata.name}`, pod)),
-    );
-    await pause(100, signal);
-  }
+  return admin.watch('/api/v1/pods', async (pod) => {
+    const { namespace, name } = pod.metadata;
+    if (namespaces.includes(namespace) && !isReady(pod))
+      await becomeReady(admin, `/api/v1/namespaces/${namespace}/pods/${name}`, pod);
+  });
 }
 
 function isReady(pod: Answer['body']): boolean {
@@ -54,8 +40,4 @@ async function becomeReady(admin: Api, path: string, pod: Answer['body']): Promi
       })),
     },
   });
-}
-
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  await setTimeout(ms, undefined, { signal }).catch(() => undefined);
 }

@@ -4,6 +4,7 @@ import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { lazyCollector } from './go.ts';
 import { openGuard } from './guard.ts';
 
 /** One running server. */
@@ -72,7 +73,7 @@ function spawnServer({ name, program, args, env, user }: Start, folder: string):
       cwd: folder,
       detached: true,
       // Not our environment: a VAULT_ADDR or KUBECONFIG of the person's own must not reach a test server.
-      env: { PATH: process.env['PATH'] ?? '', HOME: folder, ...env },
+      env: { PATH: process.env['PATH'] ?? '', HOME: folder, ...lazyCollector, ...env },
       stdio: ['ignore', log, log],
     });
   } finally {

@@ -20,7 +20,7 @@ export interface Evidence {
   readonly branches: readonly string[];
   readonly leases: readonly { readonly name: string; readonly text: string }[];
   readonly externalSecrets: readonly string[];
-  /** By which what was seen in the cluster may be late: real servers are looked at now and then. */
+  /** By which what was seen in the cluster may be late: real servers are watched over the network. */
   readonly toleranceMs: number;
   /** All that the processes wrote. */
   readonly logs: readonly string[];

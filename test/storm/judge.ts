@@ -172,17 +172,6 @@ function falseClaims(card: Card, evidence: Evidence, writes: readonly Write[]): 
   const value = String(version.data[app.property]);
   return app.secrets.flatMap((secret) => {
     const taken = evidence.delivered.find((each) => each.secret === secret && each.value === value);
-    // Real servers are looked at now and then, and the next value may have come in between.
-    const isReplaced = evidence.delivered.some(
-      (each) =>
-        each.secret === secret &&
-        each.at <= card.at + tolerance &&
-        evidence.versions.some(
-          ({ path, version: later, data }) =>
-            path === app.name && later > version.version && data[app.property] === each.value,
-        ),
-    );
-    if (taken === undefined && tolerance > 0 && isReplaced) return [];
     if (taken === undefined || taken.at > card.at + tolerance)
       return [isFalse(`a card says that v${claimed} is live, and ${secret} did not have it`)];
     const isRestarted = evidence.restarts.some(

@@ -87,8 +87,8 @@ async function storm(): Promise<Evidence> {
     await raging;
     const isAtRest = async (): Promise<boolean> => {
       // Whoever was told by Slack that nobody answers has asked again: then there may be two for one thing, the other one late.
-      for (const { number, state } of await stage.git.pulls())
-        if (state === 'open') await stage.git.act('close', number).catch(() => undefined);
+      for (const { number } of await stage.git.openPulls())
+        await stage.git.act('close', number).catch(() => undefined);
       return !stage.slack.history.some(isAtWork) && leftovers({ leases: await stage.leases() }).length === 0;
     };
     await waitFor(isAtRest, 'everything to come to rest', 90_000).catch(() => undefined);

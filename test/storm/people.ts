@@ -67,8 +67,8 @@ export class Person {
       return;
     const since = Date.now();
     while (Date.now() < since + patience) {
-      const pulls = await this.#stage.git.pulls();
-      const pull = pulls.find(({ title, state }) => state === 'open' && title.endsWith(` ${name}`));
+      const pulls = await this.#stage.git.openPulls();
+      const pull = pulls.find(({ title }) => title.endsWith(` ${name}`));
       if (pull === undefined) return;
       await pause(this.#common.dice.between(0, 1_500));
       const isStuck = Date.now() > since + mergeable;

@@ -31,8 +31,8 @@ import {
  * proxy each. Only Slack is a stand-in.
  */
 
-/** How often the cluster is looked at, in milliseconds. */
-const lookMs = 250;
+/** By how much our own watches may be behind the bot's. */
+const toleranceMs = 1_000;
 
 const Configuration = z.looseObject({
   vault: z.looseObject({ address: z.string() }),
@@ -74,7 +74,8 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   return {
     slack: scene.slack,
     git: {
-      pulls: () => pullsOf(servers, at),
+      // As issues: for each pull request in a list Gitea starts git.
+      openPulls: () => allPages(servers, Issue, `${at}/issues?type=pulls&state=open`),
       act: (act, number) => scene.git.act({ act, number, login: reviewer }),
     },
     configuration: {
@@ -100,13 +101,12 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
       restarts: lookout.restarts,
       versions: await versionsIn(ask),
       pulls: await pullsOf(servers, at),
-      branches: z
-        .array(z.object({ name: z.string() }))
-        .parse(await servers.git.admin.need('GET', `${at}/branches?limit=1000`))
-        .map(({ name }) => name),
+      branches: (await allPages(servers, z.object({ name: z.string() }), `${at}/branches?`)).map(
+        ({ name }) => name,
+      ),
       leases: await leases(),
       externalSecrets: (await listOf(servers, '/apis/external-secrets.io/v1/externalsecrets')).map(nameOf),
-      toleranceMs: 4 * lookMs,
+      toleranceMs,
     }),
     async close() {
       await lookout.close();
@@ -171,28 +171,30 @@ function headersToPass<T>(headers: Readonly<Record<string, T>>): Record<string, 
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !own.includes(name)));
 }
 
-const Pulls = z.array(
-  z.object({
-    number: z.int(),
-    title: z.string(),
-    state: z.enum(['open', 'closed']),
-    merged: z.boolean(),
-    head: z.object({ ref: z.string() }),
-  }),
-);
+const Issue = z.object({ number: z.int(), title: z.string() });
 
-async function pullsOf({ git }: Servers, at: string): Promise<readonly Pull[]> {
-  const found: Pull[] = [];
+const GiteaPull = Issue.extend({
+  state: z.enum(['open', 'closed']),
+  merged: z.boolean(),
+  head: z.object({ label: z.string() }),
+});
+
+async function pullsOf(servers: Servers, at: string): Promise<readonly Pull[]> {
+  const all = await allPages(servers, GiteaPull, `${at}/pulls?state=all`);
+  return all.map(({ number, title, state, merged, head }) => ({
+    number,
+    title,
+    branch: head.label,
+    state: merged ? 'merged' : state,
+  }));
+}
+
+/** Gitea answers with no more than fifty, whatever is asked for. `path` ends in its query. */
+async function allPages<T>({ git }: Servers, entry: z.ZodType<T>, path: string): Promise<readonly T[]> {
+  const found: T[] = [];
   for (let page = 1; ; page += 1) {
-    const some = Pulls.parse(await git.admin.need('GET', `${at}/pulls?state=all&limit=50&page=${page}`));
-    found.push(
-      ...some.map(({ number, title, state, merged, head }) => ({
-        number,
-        title,
-        branch: head.ref,
-        state: merged ? ('merged' as const) : state,
-      })),
-    );
+    const some = z.array(entry).parse(await git.admin.need('GET', `${path}&limit=50&page=${page}`));
+    found.push(...some);
     if (some.length < 50) return found;
   }
 }
@@ -234,66 +236,43 @@ async function versionsOf(ask: AskVault, path: string): Promise<readonly Version
   );
 }
 
-const Objects = z.object({
-  items: z.array(
-    z.looseObject({
-      metadata: z.looseObject({ name: z.string(), namespace: z.string().optional() }),
-      data: z.record(z.string(), z.string()).optional(),
-      spec: z.looseObject({ template: z.unknown().optional() }).optional(),
-    }),
-  ),
+const Listed = z.looseObject({
+  metadata: z.looseObject({ name: z.string(), namespace: z.string().optional() }),
+  data: z.record(z.string(), z.string()).optional(),
+  spec: z.looseObject({ template: z.unknown().optional() }).optional(),
 });
-type Listed = z.infer<typeof Objects>['items'][number];
+type Listed = z.infer<typeof Listed>;
 
 async function listOf({ adminApi }: Servers, path: string): Promise<readonly Listed[]> {
-  return Objects.parse(await adminApi.need('GET', path)).items;
+  return z.object({ items: z.array(Listed) }).parse(await adminApi.need('GET', path)).items;
 }
 
 function nameOf({ metadata }: Listed): string {
   return `${metadata.namespace}/${metadata.name}`;
 }
 
-/** Keeps every value that a Secret is seen with, and each start of new pods, since the look before: they may have been as early. */
-function watchCluster(servers: Servers): Pick<Found, 'delivered' | 'restarts'> & { close(): Promise<void> } {
+/** Keeps every value that a Secret has, and each start of new pods. */
+function watchCluster({
+  adminApi,
+}: Servers): Pick<Found, 'delivered' | 'restarts'> & { close(): Promise<void> } {
   const delivered: Found['delivered'][number][] = [];
   const restarts: Found['restarts'][number][] = [];
-  const values = new Map<string, string>();
   const templates = new Map<string, string>();
-  const over = new AbortController();
-  let begun = Date.now();
-  const look = async (): Promise<void> => {
-    const at = begun;
-    begun = Date.now();
-    for (const secret of await listOf(servers, '/api/v1/secrets')) {
+  const watches = [
+    adminApi.watch('/api/v1/secrets', (object) => {
+      const secret = Listed.parse(object);
       for (const [key, encoded] of Object.entries(secret.data ?? {})) {
-        const name = `${nameOf(secret)} ${key}`;
-        if (values.get(name) === encoded) continue;
-        values.set(name, encoded);
         const value = Buffer.from(encoded, 'base64').toString('utf8');
-        delivered.push({ at, secret: nameOf(secret), key, value });
+        delivered.push({ at: Date.now(), secret: nameOf(secret), key, value });
       }
-    }
-    for (const workload of await listOf(servers, '/apis/apps/v1/deployments')) {
+    }),
+    adminApi.watch('/apis/apps/v1/deployments', (object) => {
+      const workload = Listed.parse(object);
       const [name, template] = [nameOf(workload), JSON.stringify(workload.spec?.template)];
       const before = templates.get(name);
       templates.set(name, template);
-      if (before !== undefined && before !== template) restarts.push({ at, workload: name });
-    }
-  };
-  const watching = (async () => {
-    while (!over.signal.aborted) {
-      await look().catch(() => undefined);
-      await new Promise((resolve) => {
-        setTimeout(resolve, lookMs);
-      });
-    }
-  })();
-  return {
-    delivered,
-    restarts,
-    async close() {
-      over.abort();
-      await watching;
-    },
-  };
+      if (before !== undefined && before !== template) restarts.push({ at: Date.now(), workload: name });
+    }),
+  ];
+  return { delivered, restarts, close: async () => void (await Promise.all(watches.map((stop) => stop()))) };
 }

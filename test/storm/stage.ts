@@ -31,7 +31,7 @@ export interface Faults extends CommonFaults {
 
 /** The Git host as somebody uses it who approves what others ask for. */
 export interface GitHost {
-  pulls(): Promise<readonly Pull[]>;
+  openPulls(): Promise<readonly Pick<Pull, 'number' | 'title'>[]>;
   /** Throws what the host refuses. */
   act(act: 'approve' | 'merge' | 'close', number: number): Promise<void>;
 }
@@ -98,7 +98,7 @@ export async function openStandIns({ apps, workspace }: StageOptions): Promise<S
   return {
     slack,
     git: {
-      pulls: async () => pulls(),
+      openPulls: async () => pulls().filter(({ state }) => state === 'open'),
       async act(act, number) {
         if (act === 'approve') person.review(number, 'approve');
         else await person[act](number);

@@ -1,4 +1,5 @@
 import { type Dispatcher, request } from 'undici';
+import { watchEvents } from '../../servers/api.ts';
 
 export interface Watching {
   /** What it has said so far. */
@@ -19,12 +20,7 @@ export async function followWatch(
   const events: unknown[] = [];
   let ended = false;
   const read = async (): Promise<void> => {
-    let rest = '';
-    for await (const chunk of body) {
-      const lines = `${rest}${String(chunk)}`.split('\n');
-      rest = lines.pop() ?? '';
-      events.push(...lines.map((line): unknown => JSON.parse(line)));
-    }
+    for await (const event of watchEvents(body)) events.push(event);
     ended = true;
   };
   read().catch(() => undefined);

@@ -385,6 +385,13 @@ export function journalName(id: string): string {
   return `op-${id}`;
 }
 
+/** Whether an operation has yet to show its last card. Throws what Leases throw. */
+export async function isJournalOpen(records: RecordStore, id: string, call: Call): Promise<boolean> {
+  const lease = await records.leases.get(journalName(id), call);
+  const entry = lease && records.decodeOrIgnore(journals, lease);
+  return entry !== undefined && entry.phase !== 'closed';
+}
+
 export interface LockOptions {
   readonly records: RecordStore;
   readonly clock: Clock;

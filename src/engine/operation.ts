@@ -1,7 +1,6 @@
 import type { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import { type Call, type Clock, retryWhileUnavailable } from '../core/call.ts';
 import type { Card, CardState } from '../core/card.ts';
-import { isFault, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import type { Permissions } from '../permissions/permissions.ts';
@@ -43,6 +42,8 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> {
    * something else by then.
    */
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
+  /** Whether others have put a later end on its message: then its own last card must not be shown again. */
+  isSuperseded?(id: string, call: Call): Promise<boolean>;
   /** From the write to the proof that everything runs with the new version; undefined without that proof. */
   provenMs?(state: z.infer<State>): number | undefined;
 }
@@ -81,27 +82,17 @@ export interface StepContext<State> extends Context {
   within(milliseconds: number): Call;
 }
 
-const lockPauseMs = 2_000;
-
 /**
  * Takes a lock in the middle of an operation. For this many milliseconds, it retries while another operation
  * holds the lock or a fault is transient.
  */
-export async function lockWithRetry(
+export function lockWithRetry(
   work: Pick<StepContext<never>, 'lock' | 'clock' | 'call'>,
   lock: StartRequest['locks'][number],
   milliseconds: number,
 ): Promise<void> {
-  const until = work.clock.monotonic() + milliseconds;
-  for (;;) {
-    try {
-      return await work.lock([lock]);
-    } catch (error) {
-      const passes = isFault(error, 'already-at-work') || isTransient(error);
-      if (!passes || work.call.signal.aborted || work.clock.monotonic() > until) throw error;
-    }
-    await work.clock.sleep(lockPauseMs, work.call.signal);
-  }
+  const options = { also: ['already-at-work'], timeoutMs: milliseconds } as const;
+  return retryWhileUnavailable(work.clock, work.call, () => work.lock([lock]), options);
 }
 
 export interface StartRequest {
@@ -114,7 +105,7 @@ export interface StartRequest {
   readonly replyTo: ReplyTarget;
   /** An existing message to edit, instead of a new one. */
   readonly messageRef?: MessageRef | undefined;
-  /** The operation whose card may be there already, though nobody knows its message; this one's goes in its place. */
+  /** The operation whose card this one's replaces, even if nobody knows its message. The last card waits for that one's. */
   readonly continues?: string | undefined;
   /** What no other operation may work on meanwhile: the lock's key, and a description for people. */
   readonly locks: readonly { readonly key: string; readonly what: string }[];
@@ -169,6 +160,8 @@ export interface Operations {
    * when) if another operation holds one of the locks: then nothing was changed.
    */
   start(request: StartRequest): Promise<Card | undefined>;
+  /** Whether an operation of any replica has yet to show its last card. Throws what Leases throw. */
+  isOpen(id: string, call: Call): Promise<boolean>;
   /**
    * Claims a request that is carried out without an operation; false if any replica has already had it.
    * Threat: a signed request from Slack, replayed to a replica that hasn't seen it. Throws what Leases throw.

@@ -6,6 +6,7 @@ import type { Lease } from '../ports/cluster.ts';
 import type { KeptRequest } from '../ports/surface.ts';
 import {
   acquireLocks,
+  isJournalOpen,
   Journal,
   type JournalEntry,
   type JournalOptions,
@@ -286,6 +287,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   return {
     receive: (request) => track(receive(request)),
     start: (request) => track(start(request)),
+    isOpen: (id, call) => isJournalOpen(options.records, id, call),
     claim: (request) => track(claim(request)),
     async close() {
       stop.abort(stoppingError());

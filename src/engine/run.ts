@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Call, type Clock, retryWhileUnavailable, withDeadline, within } from '../core/call.ts';
 import { type Card, internalError } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { CardChange, MessageRef, OperationSurface } from '../ports/surface.ts';
-import { acquireLocks, type Journal, type JournalEntry, releaseLocks } from './journal.ts';
+import { acquireLocks, isJournalOpen, type Journal, type JournalEntry, releaseLocks } from './journal.ts';
 import {
   type CreateGate,
   type EndedOperation,
@@ -211,7 +211,17 @@ class OperationRun {
 
   async #showLast(card: Card, call: Call): Promise<boolean> {
     await this.#firstCard;
-    return showLastCard(this.#cardOptions(), this.#journal.entry, card, call);
+    await this.#awaitEarlierCard(call);
+    return showLastCard(this.#cardOptions(), this.#journal, card, call);
+  }
+
+  /** The last card of the operation before it would replace ours, if Slack took that one later. */
+  async #awaitEarlierCard(call: Call): Promise<void> {
+    const { records, clock } = this.#options;
+    const { continues } = this.#journal.entry;
+    if (continues === undefined) return;
+    while (await isJournalOpen(records, continues, call).catch(isTransient))
+      await clock.sleep(initialPauseMs, call.signal);
   }
 
   /** Safe to repeat: a reply is found again by its name. */
@@ -336,6 +346,8 @@ class OperationRun {
   async #restoreLastCard(messageRef: MessageRef): Promise<void> {
     const stored = await this.#journal.readStored(this.#shutdownCall);
     if (stored === undefined || stored.phase === 'working') return;
+    const hasGoneWell = stored.fault === undefined;
+    if (hasGoneWell && (await this.#operation.isSuperseded?.(this.#id, this.#shutdownCall)) === true) return;
     const card = this.#cardOf(stored, this.#operation.state.parse(stored.state));
     await this.#options.surface.update(messageRef, card, { final: true }, this.#shutdownCall);
   }
@@ -478,17 +490,20 @@ const maxPauseMs = 60_000;
  */
 export async function showLastCard(
   { surface, clock, log, fields, id }: CardOptions,
-  { replyTo, continues = id, ...entry }: Pick<JournalEntry, 'replyTo' | 'messageRef' | 'continues'>,
+  journal: Journal,
   card: Card,
   call: Call,
 ): Promise<boolean> {
-  let { messageRef } = entry;
+  const { replyTo, continues = id } = journal.entry;
+  let { messageRef } = journal.entry;
+  // Whoever takes over shows it, and a later card may follow in the same message.
+  const isStillWanted = (): boolean => journal.isHeld || journal.removed;
   // A message that refused the edit must not be found again.
   const name = messageRef === undefined ? continues : undefined;
   for (let pause = initialPauseMs; ; pause = Math.min(pause * 2, maxPauseMs)) {
     try {
       if (messageRef === undefined) await surface.show(replyTo, card, call, name);
-      else await surface.update(messageRef, card, { final: true }, call);
+      else await surface.update(messageRef, card, { final: true, isStillWanted }, call);
       return true;
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;

@@ -1,6 +1,6 @@
 import { type Call, retryWhileUnavailable } from '../core/call.ts';
 import { type Action, type Card, formatWords, replyFor, sentence, type Text } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { isFault, isTransient } from '../core/errors.ts';
 import { type CommitId, formatObjectName, type VaultPath } from '../core/names.ts';
 import type { Random } from '../core/secret-value.ts';
 import { plural } from '../core/text.ts';
@@ -398,6 +398,9 @@ type CheckResult = StepProgress | 'not-yet';
 
 const pollMs = 500;
 
+/** While Flux applies an object. */
+const passWithTime = ['kubernetes-missing', 'kubernetes-conflict'] as const;
+
 async function pollUntilSeen(
   context: StepContext<ApplyState>,
   call: Call,
@@ -406,7 +409,9 @@ async function pollUntilSeen(
   for (;;) {
     const result = await check().catch((error: unknown): CheckResult => {
       if (context.call.signal.aborted || isFault(error, 'lease-lost') || !isFault(error)) throw error;
-      return 'not-yet';
+      const words = `it can’t be checked: ${error.wrong}`;
+      const mayPass = isTransient(error) || isFault(error, ...passWithTime) || call.signal.aborted;
+      return mayPass ? 'not-yet' : { state: 'failed', words };
     });
     if (result !== 'not-yet') return result;
     try {

@@ -66,6 +66,8 @@ export function proposeOperation(gitops: GitOps | undefined): Operation {
     card: proposeCard,
     touches: touchedByProposal,
     check: checkProposer,
+    isSuperseded: async (id, call) =>
+      (await requireGitOps(gitops).proposals.list(call)).every(({ record }) => record.id !== id),
     steps: [
       { name: 'commit', run: undoOnFailure((context) => push(context, requireGitOps(gitops))) },
       { name: 'open', run: undoOnFailure((context) => open(context, requireGitOps(gitops))) },
@@ -179,9 +181,12 @@ async function open(context: StepContext<ProposeState>, gitops: GitOps): Promise
   // Opened as ready for review: the check for leaks came before anything was sent.
   const reviewers = findReviewers(gitops, context.state.progress);
   const request = { branch, title: text.title, body: text.body, labels: gitops.labels, reviewers };
+  // Looking for ended ones takes Gitea longer with every pull request that there ever was.
+  let mayExist = context.takenOver > 0;
   const { number, url } = await retryWhileUnavailable(context.clock, call, async () => {
-    // Another replica may have opened it before, and somebody closed or merged it. The watch handles that.
-    const [existing] = await host.findProposals(branch, call);
+    // An earlier try may have opened it, and somebody closed or merged it. The watch handles that.
+    const [existing] = mayExist ? await host.findProposals(branch, call) : [];
+    mayExist = true;
     return existing === undefined || existing.state === 'open' ? host.openProposal(request, call) : existing;
   });
   await context.save({

@@ -97,10 +97,17 @@ async function finishRebase(
   return gitops.proposals.change(stored, updated, call);
 }
 
-/** It may be open already, if its replica died before it could say so. */
-async function withdrawSuccessor(gitHost: GitHost, branch: BranchName, call: Call): Promise<undefined> {
-  for (const { number, state } of await gitHost.findProposals(branch, call))
-    if (state === 'open') await gitHost.closeProposal(number, call);
+/** It may be open already, if its replica died before it could say so. Returns it if somebody has merged it: that counts. */
+async function withdrawSuccessor(
+  gitHost: GitHost,
+  branch: BranchName,
+  call: Call,
+): Promise<Proposal | undefined> {
+  for (const { number } of await gitHost.findProposals(branch, call)) {
+    const ended = await gitHost.closeProposal(number, call);
+    if (ended.state === 'merged') return ended;
+  }
+  return undefined;
 }
 
 async function openSuccessor(

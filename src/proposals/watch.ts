@@ -1,9 +1,9 @@
-import type { Call, Clock } from '../core/call.ts';
+import { type Call, type Clock, within } from '../core/call.ts';
 import { type Card, replyFor } from '../core/card.ts';
-import { describeUnknown, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { type CommitId, isSameLogin, RepoPath } from '../core/names.ts';
-import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
 import type { Operations } from '../engine/operation.ts';
 import { type Freeze, type Freezes, findBlockingFreeze } from '../freeze/freeze.ts';
 import type { Cluster } from '../ports/cluster.ts';
@@ -51,7 +51,7 @@ export class ProposalWatch {
   readonly #nextOperations = new Map<string, Promise<void>>();
   /** The last card of each proposal, as JSON. */
   readonly #lastShown = new Map<string, string>();
-  /** By proposal: the newest request for an immediate check that was handled. */
+  /** By proposal, once its message is ours: the newest request for an immediate check that was handled. */
   readonly #handledRequests = new Map<string, string | undefined>();
   /** Since when the host says that a proposal conflicts with the base, by its newest commit. */
   readonly #conflicts = new Map<CommitId, number>();
@@ -69,7 +69,25 @@ export class ProposalWatch {
   }
 
   loops(): readonly Loop[] {
-    return [{ name: 'the watch for proposals', run: (signal) => this.#run(signal) }];
+    const { clock, pollMs, requestPollMs, role } = this.#options;
+    let polledAt = Number.NEGATIVE_INFINITY;
+    const loop = everyWhileLeading(this.#options, {
+      name: 'the watch for proposals',
+      everyMs: Math.min(pollMs, requestPollMs ?? pollMs),
+      timeoutMs: roundTimeoutMs,
+      isLeader: () => role() === 'leader',
+      work: (call) => {
+        const isDue = requestPollMs === undefined || clock.monotonic() - polledAt >= pollMs;
+        if (isDue) polledAt = clock.monotonic();
+        return this.#checkAll((stored) => isDue || this.#isCheckRequested(stored), call);
+      },
+      forget: () => {
+        this.#problem = undefined;
+        this.#waiting = undefined;
+        this.#lastShown.clear();
+      },
+    });
+    return [loop];
   }
 
   /** Nothing to save: records are saved as they change. */
@@ -84,23 +102,6 @@ export class ProposalWatch {
     return this.#options.role() === 'leader' ? { proposals: this.#waiting } : {};
   }
 
-  async #run(signal: AbortSignal): Promise<void> {
-    const { clock, pollMs, requestPollMs, role } = this.#options;
-    let polledAt = Number.NEGATIVE_INFINITY;
-    while (!signal.aborted) {
-      if (role() === 'leader') {
-        const isDue = requestPollMs === undefined || clock.monotonic() - polledAt >= pollMs;
-        if (isDue) polledAt = clock.monotonic();
-        await this.#checkAll(isDue ? () => true : (stored) => this.#isCheckRequested(stored), signal);
-      } else {
-        // The new leader reports it now.
-        this.#problem = undefined;
-        this.#waiting = undefined;
-      }
-      await clock.sleep(Math.min(pollMs, requestPollMs ?? pollMs), signal).catch(() => undefined);
-    }
-  }
-
   #isCheckRequested({ record }: StoredProposal): boolean {
     return (
       record.checkRequestedAt !== undefined &&
@@ -108,12 +109,9 @@ export class ProposalWatch {
     );
   }
 
-  async #checkAll(filter: (stored: StoredProposal) => boolean, signal: AbortSignal): Promise<void> {
+  async #checkAll(filter: (stored: StoredProposal) => boolean, call: Call): Promise<void> {
     const { gitops, role } = this.#options;
-    const call: Call = {
-      signal: AbortSignal.any([signal, AbortSignal.timeout(checkTimeoutMs)]),
-      requestId: 'proposals',
-    };
+    const { signal } = call;
     const all = await gitops.proposals.list(call).catch((error: unknown) => this.#noteFault(error, signal));
     this.#waiting = all?.length;
     if (all === undefined) return;
@@ -121,11 +119,24 @@ export class ProposalWatch {
     if (due.length > 0 || all.length === 0) this.#problem = undefined;
     for (const stored of due) {
       if (signal.aborted || role() !== 'leader') return;
-      const { id, checkRequestedAt } = stored.record;
+      const { id, requestId, actor } = stored.record;
       if (this.#nextOperations.has(id)) continue;
-      this.#handledRequests.set(id, checkRequestedAt);
-      await this.#check(stored, signal).catch((error: unknown) => this.#noteFault(error, signal));
+      await within({ signal, requestId, actor }, checkTimeoutMs, 'checking a proposal', (limited) =>
+        this.#handle(stored, limited),
+      ).catch((error: unknown) => this.#noteFault(error, signal));
     }
+  }
+
+  async #handle(stored: StoredProposal, call: Call): Promise<void> {
+    const { id, checkRequestedAt } = stored.record;
+    if (this.#ownsMessage(id) || !(await this.#options.operations.isOpen(id, call)))
+      this.#handledRequests.set(id, checkRequestedAt);
+    await this.#check(stored, call);
+  }
+
+  /** Not before the operation that proposed it has shown its last card: “waits for approval” would replace any later one. */
+  #ownsMessage(id: string): boolean {
+    return this.#handledRequests.has(id);
   }
 
   /** A proposal that can't be checked is retried at the next poll; the others don't wait for it. */
@@ -139,25 +150,20 @@ export class ProposalWatch {
     return undefined;
   }
 
-  async #check(stored: StoredProposal, signal: AbortSignal): Promise<void> {
+  async #check(stored: StoredProposal, call: Call): Promise<void> {
     const { record } = stored;
-    const call: Call = {
-      signal: AbortSignal.any([signal, AbortSignal.timeout(checkTimeoutMs)]),
-      requestId: record.requestId,
-      actor: record.actor,
-    };
     if (record.progress.proposal === undefined) {
       const proposed = await this.#edits.checkBranch(stored, call);
-      return proposed === undefined ? undefined : this.#check(proposed, signal);
+      return proposed === undefined ? undefined : this.#check(proposed, call);
     }
     const replacing = record.rebasing ?? record.replaces;
     if (replacing !== undefined && (await this.#freezeOver(record)) === undefined) {
       const followed = await finishReplacing(this.#options, stored, call);
-      return followed === undefined ? undefined : this.#check(followed, signal);
+      return followed === undefined ? undefined : this.#check(followed, call);
     }
     if (record.messageRef === undefined) {
       const shown = await this.#showMissedCard(stored, call);
-      if (shown !== undefined) return this.#check(shown, signal);
+      if (shown !== undefined) return this.#check(shown, call);
     }
     const proposal = await this.#options.gitHost.proposal(record.progress.proposal.number, call);
     await this.#follow(stored, proposal, call);
@@ -373,7 +379,7 @@ export class ProposalWatch {
     const conflicts = this.#isConflicting(proposal);
     if (conflicts && (await this.#freezeOver(record)) === undefined) {
       const rebased = await rebase(this.#options, stored, proposal, call);
-      if (rebased !== undefined) return this.#check(rebased, call.signal);
+      if (rebased !== undefined) return this.#check(rebased, call);
     }
     const approval = await this.#updateApproval(record, proposal, call);
     const isExpiring = remainingMs <= expiryNoticeMs;
@@ -463,7 +469,8 @@ export class ProposalWatch {
 
   /** With `last` whoever asked is told as well, and it throws if the surface didn't accept the card. */
   async #show(record: ProposalRecord, card: Card, call: Call, last = false): Promise<void> {
-    await this.#edit(record, card, call, last);
+    if (this.#ownsMessage(record.id)) await this.#edit(record, card, call, last);
+    else if (last) throw earlierCardPending();
     if (last) await this.#reply(record, card, 'has ended', call);
   }
 
@@ -513,7 +520,7 @@ export class ProposalWatch {
       replyTo,
       locks: [],
       messageRef,
-      continues: messageRef === undefined ? id : undefined,
+      continues: id,
     };
     const running = operations
       .start(request)
@@ -539,7 +546,7 @@ export class ProposalWatch {
 export interface WatchProposalsOptions {
   readonly gitHost: GitHost;
   readonly gitops: Omit<GitOps, 'encrypter'>;
-  readonly operations: Pick<Operations, 'start'>;
+  readonly operations: Pick<Operations, 'start' | 'isOpen'>;
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'properties'>;
   readonly cluster: Pick<Cluster, 'health' | 'externalSecret' | 'sourceNamespaces'>;
@@ -563,6 +570,9 @@ export interface WatchProposalsOptions {
 /** For one check of one proposal. */
 const checkTimeoutMs = 60_000;
 
+/** For all of them, one after the other. */
+const roundTimeoutMs = 60 * checkTimeoutMs;
+
 /** How long Flux may take to list what it has applied. */
 const listingMs = 10_000;
 
@@ -575,6 +585,16 @@ const expiryNoticeMs = 2 * dayMs;
 export interface NextOperation {
   readonly kind: 'apply';
   readonly state: { readonly progress: ProposalProgress; readonly [field: string]: unknown };
+}
+
+function earlierCardPending(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'slack-unreachable',
+    doing: 'showing how a proposal ended',
+    wrong: 'its earlier card isn’t shown yet',
+    state: 'The proposal is still followed.',
+    next: 'Its end is shown at the next check.',
+  });
 }
 
 function isApproved({ progress }: ProposalRecord): boolean {

@@ -40,7 +40,12 @@ function dispatcherOf(command: Command, deadline?: number) {
     flux: new FakeFlux(),
     certificates: new FakeCertificates(),
     vault: new FakeVault(Date.now),
-    operations: { receive: async () => undefined, start: async () => undefined, claim: async () => true },
+    operations: {
+      receive: async () => undefined,
+      start: async () => undefined,
+      isOpen: async () => false,
+      claim: async () => true,
+    },
     freezes: new Freezes({ records: recordsIn(new FakeLeases()), clock: systemClock }),
     inspectors: [],
     peopleInVault: {},

@@ -101,6 +101,7 @@ test('nothing starts while the freezes can’t be read, and that is reported', a
     });
   const house = openProposingHouse({ through });
   await house.ask(ask);
+  await house.follow(() => house.gitHost.looks > 0);
   reach.fails = true;
   // Otherwise freezes that were read a moment ago would still count.
   await expect(house.freezes.read()).rejects.toThrow();

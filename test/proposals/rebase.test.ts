@@ -66,21 +66,25 @@ test('a pull request that was merged after all is followed again', async () => {
   expect([stateOf(house, 1), stateOf(house, 2)]).toEqual(['merged', 'closed']);
 });
 
-test('what took its place is followed, even if it was merged before anybody heard that it is there', async () => {
-  const house = await openConflicting();
-  const { openProposal } = house.gitHost;
-  let isLost = false;
-  house.gitHost.openProposal = async (...given) => {
-    const opened = await openProposal.apply(house.gitHost, given);
-    if (isLost) return opened;
-    isLost = true;
-    house.gitHost.merge(opened.number);
-    throw fault('forge-unreachable');
-  };
-  house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
-  await house.follow(() => lastCard(house)?.state === 'success');
-  expect(stateOf(house, 1)).toBe('closed');
-});
+test.each(['open', 'closed'])(
+  'what took its place is followed, even if it was merged before anybody heard of it, with the first one %s',
+  async (first) => {
+    const house = await openConflicting();
+    const { openProposal } = house.gitHost;
+    let isLost = false;
+    house.gitHost.openProposal = async (...given) => {
+      const opened = await openProposal.apply(house.gitHost, given);
+      if (isLost) return opened;
+      isLost = true;
+      house.gitHost.merge(opened.number);
+      if (first === 'closed') await house.gitHost.closeProposal(1);
+      throw fault('forge-unreachable');
+    };
+    house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
+    await house.follow(() => lastCard(house)?.state === 'success');
+    expect(stateOf(house, 1)).toBe('closed');
+  },
+);
 
 test.each(['merge', 'closeProposal'] as const)(
   '%s before the rebase is recorded leaves no branch',

@@ -1,6 +1,13 @@
+import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
+import { type Card, plainText } from '../../src/core/card.ts';
+import type { Role } from '../../src/engine/leader-election.ts';
+import type { CardChange, OperationSurface } from '../../src/ports/surface.ts';
+import { externalSecret } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
-import { openProposingHouse } from '../support/proposing-house.ts';
+import type { Through } from '../support/house.ts';
+import { openProposingHouse, type ProposingHouse } from '../support/proposing-house.ts';
+import { until } from '../support/until.ts';
 
 test('only the leader reports that it can’t check proposals', async () => {
   const leading = { leads: true };
@@ -18,4 +25,80 @@ test('only the leader reports that it can’t check proposals', async () => {
   expect(house.problems()).toEqual([expect.stringContaining('proposals wait')]);
   leading.leads = false;
   await house.follow(() => house.problems().length === 0);
+});
+
+const ask = 'secret new media/jellyseerr api-key --category application';
+
+const titleOf = (house: ProposingHouse): string => plainText(house.messages[0]?.at(-1)?.title ?? '');
+
+/** A house that awaits `onEdit` before each edit of a card. */
+function openWith(
+  onEdit: (card: Card, change: CardChange) => Promise<void> | void,
+  role?: () => Role,
+): ProposingHouse {
+  const through: Through = (port, target) => {
+    if (port !== 'surface') return target;
+    const surface = target as OperationSurface;
+    const update: OperationSurface['update'] = async (message, card, change, call) => {
+      await onEdit(card, change);
+      await surface.update(message, card, change, call);
+    };
+    return { ...target, update };
+  };
+  return openProposingHouse({ through, role });
+}
+
+test.each([
+  ['closeProposal', 'was not added'],
+  ['merge', 'is live'],
+] as const)('a card that Slack is slow to take doesn’t replace the end after %s', async (end, title) => {
+  const slack = Promise.withResolvers<void>();
+  const seen = { isSent: false, looks: 0 };
+  const house = openWith(
+    async ({ state }, { final }) => {
+      if (state !== 'waiting' || !final) return;
+      seen.isSent = true;
+      await slack.promise;
+    },
+    () => {
+      seen.looks += 1;
+      return 'leader';
+    },
+  );
+  const asking = house.ask(ask);
+  await until('the card is on its way', () => seen.isSent);
+  await house.gitHost[end](1);
+  house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
+  await house.follow(() => seen.looks > 6);
+  slack.resolve();
+  await asking;
+  await house.follow(() => house.replies.size > 0);
+  expect(titleOf(house)).toBe(`media/jellyseerr ${title}`);
+});
+
+test('a replica that wakes up after the end of a proposal doesn’t say again that it waits', async () => {
+  const drafts: CardChange[] = [];
+  const house = openWith((_card, change) => void drafts.push(change));
+  const { commit } = house.gitHost;
+  house.gitHost.commit = async (...given) => {
+    await until('progress is shown', () => drafts.length > 0);
+    return commit.apply(house.gitHost, given);
+  };
+  await house.ask(ask);
+  await house.gitHost.closeProposal(1);
+  await house.follow(() => house.replies.size > 0);
+  (drafts[0]?.onOutdated ?? expect.fail)();
+  await setImmediate();
+  expect(titleOf(house)).toBe('media/jellyseerr was not added');
+});
+
+test('a fault that won’t pass is named after a merge, instead of an object that never came', async () => {
+  const house = openProposingHouse();
+  await house.ask(ask);
+  house.gitHost.merge(1);
+  house.cluster.externalSecret = () => {
+    throw fault('kubernetes-denied', 'the bot may not look');
+  };
+  await house.follow(() => house.replies.size > 0);
+  expect(JSON.stringify(house.messages[0]?.at(-1))).toContain('can’t be checked: the bot may not look');
 });

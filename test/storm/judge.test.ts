@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { StoredMessage } from '../../playground/slack/shapes.ts';
-import type { Evidence } from './evidence.ts';
+import type { Evidence, Pull } from './evidence.ts';
 import { judge } from './judge.ts';
 
 const value = 'f3b1c0de5a7e4911';
@@ -69,6 +69,13 @@ test('an answer counts that comes after the next request, but only for one of th
   ]);
 });
 
+function proposed(title: string, state: Pull['state']): Partial<Evidence> {
+  return {
+    messages: [card(`${title} https://git.example.org/home/ops/pull/7`)],
+    pulls: [{ number: 7, title: 'Add the secret media/new', branch: 'chatelaine/new', state }],
+  };
+}
+
 const third = { path: 'media/app', version: 3, state: 'live', data: { key: 'yet another value' } } as const;
 
 test.each<[string, Partial<Evidence>, string]>([
@@ -96,6 +103,13 @@ test.each<[string, Partial<Evidence>, string]>([
   ['green before it was delivered', { delivered: [{ ...good.delivered[0]!, at: 60 }] }, 'did not have it'],
   ['green without the restart', { restarts: [{ at: 25, workload: 'media/app' }] }, 'was not restarted'],
   ['an app that fell behind', { versions: [...good.versions, third] }, 'went on without v3'],
+  [
+    'a card that waits for what was closed',
+    proposed('⏳ waits for approval', 'closed'),
+    'still waits for #7',
+  ],
+  ['a merge that the card denies', proposed('It was closed without a merge', 'merged'), 'that #7 was closed'],
+  ['a green proposal without a value', proposed('✅ media/new is live', 'merged'), 'is green for #7'],
   ['a lock', { leases: [{ name: 'lock-1', text: '{}' }] }, 'the Lease lock-1 was left behind'],
   ['open work', { leases: [{ name: 'op-1', text: '{"phase":"working"}' }] }, 'the Lease op-1 was left'],
   ['a branch', { branches: ['main', 'chatelaine/new'] }, 'the branch chatelaine/new was left behind'],

@@ -27,6 +27,7 @@ export function judge(evidence: Evidence): readonly Contradiction[] {
     ...cards.flatMap((card) => falseClaims(card, evidence, writes)),
     ...evidence.apps.flatMap((app) => outdatedApp(app, evidence, cards)),
     ...proposalsLeft(evidence),
+    ...cards.flatMap((card) => falseProposalCard(card, evidence)),
     ...leftovers(evidence),
     ...values(evidence),
   ];
@@ -38,6 +39,8 @@ interface Card {
   readonly at: number;
   /** Whoever alone sees it. */
   readonly onlyFor: string | undefined;
+  /** In a thread: it tells of a moment, and isn't kept up to date. */
+  readonly isReply: boolean;
   /** Empty where it names none. */
   readonly requestId: string;
   /** What a notification shows: the state's sign, and the title. */
@@ -50,13 +53,14 @@ function readCards(messages: Evidence['messages']): readonly Card[] {
   return messages.filter(({ deleted, notice }) => !deleted && notice === undefined).map(readCard);
 }
 
-function readCard({ versions, onlyFor }: StoredMessage): Card {
+function readCard({ versions, onlyFor, threadTs }: StoredMessage): Card {
   const last = versions.at(-1);
   const text = JSON.stringify([last?.blocks, last?.blocks.flatMap(detailsIn)]);
   return {
     postedAt: versions[0]?.at ?? 0,
     at: last?.at ?? 0,
     onlyFor,
+    isReply: threadTs !== undefined,
     requestId: /\bRequest ([0-9a-f]{8})\b/.exec(text)?.[1] ?? '',
     title: last?.text ?? '',
     text: `${last?.text} ${text}`,
@@ -237,6 +241,45 @@ function proposalsLeft({
   for (const branch of branches.filter((each) => each !== 'main' && !known.has(each)))
     found.push({ what: `the branch ${branch} was left behind`, evidence: 'it has no open pull request' });
   return found;
+}
+
+/** A card says of the pull request that it links to what became of it. */
+function falseProposalCard(
+  card: Card,
+  { pulls, versions, delivered, toleranceMs }: Evidence,
+): readonly Contradiction[] {
+  const number = Number(/\/pulls?\/(\d+)/.exec(card.text)?.[1]);
+  const pull = pulls.find((each) => each.number === number);
+  if (pull === undefined || card.isReply) return [];
+  const name = pull.title.split(' ').at(-1);
+  const written = versions.filter(({ path }) => path === name).flatMap(({ data }) => Object.values(data));
+  const isLive = delivered.some(({ value, at }) => written.includes(value) && at <= card.at + toleranceMs);
+  const claims: readonly (readonly [RegExp, boolean, string])[] = [
+    [/^⏳|can’t be merged/, pull.state === 'open', `still waits for #${number}, which is ${pull.state}`],
+    [
+      /closed without a merge/,
+      pull.state === 'closed',
+      `says that #${number} was closed, which is ${pull.state}`,
+    ],
+    [/^✅/, pull.state === 'merged' && isLive, `is green for #${number}, whose value no Secret had`],
+  ];
+  return claims
+    .filter(([says, isTrue]) => says.test(card.title) && !isTrue)
+    .map(([, , what]) => ({ what: `a card ${what}`, evidence: quote(card) }));
+}
+
+/** How much was carried out, by the servers' records: a bot that does nothing contradicts nothing. */
+export function countDone(evidence: Evidence): {
+  readonly rotations: number;
+  readonly proposals: number;
+  readonly merged: number;
+} {
+  const { apps, pulls } = evidence;
+  return {
+    rotations: readWrites(evidence).filter(({ path }) => apps.some(({ name }) => name === path)).length,
+    proposals: new Set(pulls.map(({ title }) => title)).size,
+    merged: pulls.filter(({ state }) => state === 'merged').length,
+  };
 }
 
 /** What work needs while it is under way, and nobody afterwards. */

@@ -7,7 +7,7 @@ import type { App as SeedApp } from '../bot/apps.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { createDice } from './dice.ts';
 import type { App, Asked, Evidence } from './evidence.ts';
-import { judge, leftovers } from './judge.ts';
+import { countDone, judge, leftovers } from './judge.ts';
 import { type Answer, crowd, Person, workspaceOf } from './people.ts';
 import { Replica } from './replicas.ts';
 import { openStandIns } from './stage.ts';
@@ -16,7 +16,7 @@ import { Weather } from './weather.ts';
 /*
  * `npm run test:storm`: two replicas of the bot as processes, people who ask them for rotations and proposals, and everything
  * around them failing in turns. Then a judge compares what the bot said with what the servers recorded. Exits 1 at a
- * contradiction.
+ * contradiction, or if nothing was carried out.
  */
 
 const { values: given } = parseArgs({
@@ -168,11 +168,18 @@ const contradictions = judge(evidence);
 console.log(
   `${took} s; ${evidence.asked.length} requests (${describeAnswers()}), ${evidence.received.length} calls, ${contradictions.length} contradictions`,
 );
+const done = countDone(evidence);
+console.log(
+  `Carried out: ${done.rotations} rotations and ${done.proposals} proposals, ${done.merged} of them merged`,
+);
+const isEmpty = (rotations > 0 && done.rotations === 0) || (proposals > 0 && done.merged === 0);
+if (isEmpty) console.log('That is too little to prove anything.');
+const hasFailed = isEmpty || contradictions.length > 0;
 for (const { what, evidence: shown } of contradictions.slice(0, 10))
   console.log(`- ${what}\n  ${shown.replaceAll('\n', '\n  ')}`);
-if (contradictions.length > 0 || given.keep) {
+if (hasFailed || given.keep) {
   const file = join(tmpdir(), `chatelaine-storm-${seed}.json`);
   writeFileSync(file, JSON.stringify(evidence));
   console.log(`All that was recorded: ${file}\nOnce more: ${repeat}`);
 }
-process.exit(contradictions.length > 0 ? 1 : 0);
+process.exit(hasFailed ? 1 : 0);

@@ -1,7 +1,9 @@
+import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { readExternalSecret } from '../../src/clients/kubernetes/external-secret.ts';
 import { readGitSource, readKustomization } from '../../src/clients/kubernetes/flux-objects.ts';
-import { readStore, viewSecret } from '../../src/clients/kubernetes/vault-references.ts';
+import { readGenerator, readStore, viewSecret } from '../../src/clients/kubernetes/vault-references.ts';
+import { readServiceAccount, readWorkload } from '../../src/clients/kubernetes/workload.ts';
 import { oneLine as oneLineOfRules } from '../../src/clients/sops/rules.ts';
 import { oneLine, parseDuration, quote } from '../../src/core/text.ts';
 import { isSameRepository } from '../../src/ports/flux.ts';
@@ -13,7 +15,7 @@ import { isSameRepository } from '../../src/ports/flux.ts';
 
 const length = 200_000;
 
-const runs = ['{', '{{', '/', ' ', '0', 'a', '"', '`', '.', '\n', '@', 'index ', '{{ .a '].map(
+const runs = ['{', '{{', '/', ' ', '0', 'a', '"', '`', '.', '\n', '@', '_', 'a,', 'index ', '{{ .a '].map(
   (part) => [part, part.repeat(length / part.length)] as const,
 );
 
@@ -40,7 +42,8 @@ function externalSecret(text: string): object {
 
 const identity = { addresses: ['http://vault.security.svc:8200'], namespace: '', mount: 'kv' };
 
-const readers: Readonly<Record<string, (text: string) => unknown>> = {
+/** What every replica keeps of an object. */
+const cached: Readonly<Record<string, (text: string) => unknown>> = {
   'an ExternalSecret': (text) => {
     const summary = readExternalSecret(externalSecret(text));
     return viewSecret(summary, () => ({ version: 'v2', path: 'kv' }), identity);
@@ -52,12 +55,43 @@ const readers: Readonly<Record<string, (text: string) => unknown>> = {
         provider: { vault: { server: `http://vault${text}x`, path: `${text}x`, namespace: `${text}x` } },
       },
     }),
-  'a GitRepository': (text) => readGitSource({ metadata, spec: { url: `https://${text}x` } }),
+  'a GitRepository': (text) =>
+    readGitSource({
+      metadata,
+      spec: {
+        url: `https://${text}x`,
+        secretRef: { name: text },
+        sparseCheckout: [text],
+        ref: { branch: text },
+      },
+    }),
   'a Kustomization': (text) =>
     readKustomization({
       metadata,
-      spec: { path: `${text}x`, sourceRef: { kind: 'GitRepository', name: 'a' } },
+      spec: {
+        path: `${text}x`,
+        sourceRef: { kind: 'GitRepository', name: 'a' },
+        decryption: { provider: text, secretRef: { name: text } },
+        postBuild: { substitute: { [text]: 'a' }, substituteFrom: [{ kind: 'Secret', name: text }] },
+      },
+      status: { lastAppliedRevision: text, inventory: { entries: [{ id: `a_${text}_b_c` }] } },
     }),
+  'a workload': (text) => {
+    const env = [{ name: 'DFLY_PASSWORD', valueFrom: { secretKeyRef: { name: text, key: text } } }];
+    const volumes = [{ name: text, secret: { secretName: text } }];
+    return readWorkload('Deployment', {
+      metadata: { ...metadata, annotations: { 'secret.reloader.stakater.com/reload': text } },
+      spec: { template: { spec: { serviceAccountName: text, containers: [{ image: text, env }], volumes } } },
+      status: { conditions: [{ type: text, status: text, reason: text }] },
+    });
+  },
+  'a ServiceAccount': (text) => readServiceAccount({ metadata, imagePullSecrets: [{ name: text }] }),
+  'a generator': (text) =>
+    readGenerator({ metadata, spec: { path: `${text}x`, provider: { server: `http://vault${text}x` } } }),
+};
+
+const readers: typeof cached = {
+  ...cached,
   'the address of a repository': (text) => isSameRepository(`https://host/${text}x`, `host:${text}x`),
   'a duration': (text) => parseDuration(`${text}x`),
   'a message': (text) => [oneLine(`${text}x`), quote(`${text}x`), oneLineOfRules(`x${text}x`)],
@@ -80,6 +114,19 @@ describe.each(Object.entries(readers))('%s', (_name, read) => {
     // Quadratic time would be minutes.
     expect((user + system) / 1_000).toBeLessThan(2_000);
   });
+});
+
+test.each(Object.entries(cached))('no long text of %s is kept', (_name, read) => {
+  const kept = inspect(read('a'.repeat(length)), { depth: null, maxStringLength: null });
+  expect(kept.length).toBeLessThan(length / 2);
+});
+
+test('a workload is read at once, however many volumes it mounts', () => {
+  const volumes = Array.from({ length: 20_000 }, (_, index) => ({ name: `v${index}` }));
+  const spec = { template: { spec: { containers: [{ volumeMounts: volumes }], volumes } } };
+  const start = process.cpuUsage();
+  readWorkload('Deployment', { metadata, spec });
+  expect(process.cpuUsage(start).user / 1_000).toBeLessThan(2_000);
 });
 
 test('zeros are no duration, however they are written', () => {

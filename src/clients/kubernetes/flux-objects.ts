@@ -41,28 +41,28 @@ const KustomizationManifest = z.object({
     wait: z.boolean().nullish(),
     suspend: z.boolean().nullish(),
     targetNamespace: Namespace.nullish(),
-    sourceRef: z.object({ kind: z.string(), ...Reference.shape }),
+    sourceRef: z.object({ kind: boundedText(), ...Reference.shape }),
     dependsOn: listOf(Reference),
     decryption: z
-      .object({ provider: z.string(), secretRef: z.object({ name: z.string() }).optional() })
+      .object({ provider: boundedText(), secretRef: z.object({ name: boundedText() }).optional() })
       .nullish(),
     postBuild: z
       .object({
         substitute: StringMap,
         substituteFrom: listOf(
-          z.object({ kind: z.string(), name: z.string(), optional: z.boolean().nullish() }),
+          z.object({ kind: boundedText(), name: boundedText(), optional: z.boolean().nullish() }),
         ),
       })
       .nullish(),
-    kubeConfig: z.object({ secretRef: z.object({ name: z.string() }).nullish() }).nullish(),
+    kubeConfig: z.object({ secretRef: z.object({ name: boundedText() }).nullish() }).nullish(),
   }),
   status: z
     .object({
       conditions: Conditions,
-      lastAppliedRevision: z.string().optional(),
-      lastAppliedOriginRevision: z.string().optional(),
-      lastAttemptedRevision: z.string().optional(),
-      inventory: z.object({ entries: listOf(z.object({ id: z.string() })) }).nullish(),
+      lastAppliedRevision: boundedText().optional(),
+      lastAppliedOriginRevision: boundedText().optional(),
+      lastAttemptedRevision: boundedText().optional(),
+      inventory: z.object({ entries: listOf(z.object({ id: boundedText() })) }).nullish(),
     })
     .nullish(),
 });
@@ -113,7 +113,7 @@ function variablesOf(
   if (entries.length === 0 && (postBuild?.substituteFrom ?? []).length === 0) return undefined;
   return Object.fromEntries(
     entries.flatMap(([name, value]) =>
-      typeof value === 'string' && value.length <= 253 ? [[name, value]] : [],
+      typeof value === 'string' && value.length <= 253 && name.length <= 253 ? [[name, value]] : [],
     ),
   );
 }
@@ -168,14 +168,14 @@ const SourceManifest = z.object({
   spec: z.object({
     url: boundedText(),
     suspend: z.boolean().nullish(),
-    secretRef: z.object({ name: z.string() }).nullish(),
-    sparseCheckout: listOf(z.string()),
-    ref: z.record(z.string(), z.string()).nullish(),
+    secretRef: z.object({ name: boundedText() }).nullish(),
+    sparseCheckout: listOf(boundedText()),
+    ref: z.record(z.string(), boundedText()).nullish(),
   }),
   status: z
     .object({
       conditions: Conditions,
-      artifact: z.object({ revision: z.string().optional() }).nullish(),
+      artifact: z.object({ revision: boundedText().optional() }).nullish(),
     })
     .nullish(),
 });
@@ -478,7 +478,7 @@ const Manifest = z.object({
   status: z
     .object({
       conditions: Conditions,
-      lastHandledReconcileAt: z.string().optional(),
+      lastHandledReconcileAt: boundedText().optional(),
       lastAttemptedConfigDigest: Digest.optional().catch(undefined),
       history: listOf(z.object({ lastDeployed: z.iso.datetime().optional() })).catch([]),
     })

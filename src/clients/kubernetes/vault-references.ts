@@ -534,7 +534,11 @@ const VaultDynamicSecret = z.object({
   metadata: Ownership.extend({ namespace: Namespace, name: z.string() }),
   spec: z.object({
     path: boundedText(),
-    provider: z.object({ server: boundedText(), namespace: boundedText().default(''), auth: z.unknown() }),
+    provider: z.object({
+      server: boundedText(),
+      namespace: boundedText().default(''),
+      auth: z.unknown().optional(),
+    }),
   }),
 });
 

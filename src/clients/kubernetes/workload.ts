@@ -13,7 +13,7 @@ import {
   type WorkloadName,
 } from '../../ports/cluster.ts';
 import { restartAnnotation } from './api.ts';
-import { bounded, listOf } from './external-secret.ts';
+import { bounded, boundedText, listOf } from './external-secret.ts';
 import { type FluxProgress, readFluxUser, resumeFirst } from './flux-objects.ts';
 
 /** What is cached of a workload. */
@@ -77,17 +77,17 @@ export interface RolloutStatus {
   readonly conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[];
 }
 
-const Named = z.object({ name: z.string().default('') }).prefault({});
+const Named = z.object({ name: boundedText().default('') }).prefault({});
 
 const Container = z.object({
-  image: z.string().default(''),
+  image: boundedText().default(''),
   env: listOf(
     z.object({
-      name: z.string().default(''),
+      name: boundedText().default(''),
       valueFrom: z
         .object({
           secretKeyRef: Named.unwrap()
-            .extend({ key: z.string().default('') })
+            .extend({ key: boundedText().default('') })
             .prefault({}),
         })
         .prefault({}),
@@ -103,7 +103,7 @@ type Container = z.infer<typeof Container>;
 
 const Volume = z.object({
   name: z.string(),
-  secret: z.object({ secretName: z.string().default('') }).prefault({}),
+  secret: z.object({ secretName: boundedText().default('') }).prefault({}),
   projected: z.object({ sources: listOf(z.object({ secret: Named })) }).prefault({}),
 });
 
@@ -112,7 +112,7 @@ export const PodSpec = z.object({
   containers: listOf(Container),
   initContainers: listOf(Container),
   imagePullSecrets: listOf(Named),
-  serviceAccountName: z.string().default(''),
+  serviceAccountName: boundedText().default(''),
   volumes: listOf(Volume),
 });
 
@@ -166,9 +166,9 @@ const Manifest = z.object({
       updateRevision: z.string().optional(),
       conditions: listOf(
         z.object({
-          type: z.string(),
-          status: z.string(),
-          reason: z.string().default(''),
+          type: boundedText(),
+          status: boundedText(),
+          reason: boundedText().default(''),
           lastUpdateTime: z.iso.datetime().optional().catch(undefined),
         }),
       ),
@@ -379,10 +379,13 @@ function isTrue(text: string | undefined): boolean {
   return text !== undefined && ['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text);
 }
 
+/** Threat: each entry is compiled as a pattern, and an annotation has room for a hundred thousand. */
+const maxListed = 200;
+
 function splitList(text: string | undefined): readonly string[] {
   return (text ?? '')
-    .split(',')
-    .map((each) => each.trim())
+    .split(',', maxListed)
+    .map((each) => bounded(each.trim()))
     .filter((each) => each !== '');
 }
 
@@ -411,24 +414,19 @@ function envUses({ env, envFrom }: Container): readonly FoundUse[] {
   return names.map((secret) => ({ secret, use: 'env' }));
 }
 
-function volumeUses({ volumes }: PodSpec, containers: readonly Container[]): readonly FoundUse[] {
-  return volumes.flatMap(({ name, secret, projected }) => {
-    const names = [secret.secretName, ...projected.sources.map((source) => source.secret.name)];
-    const uses = [...mountsOf(name, containers)];
-    return names.flatMap((each) => uses.map((use) => ({ secret: each, use })));
-  });
-}
-
 /**
  * A subPath is copied when the container starts, and never updated. A volume that no container mounts still
  * has to exist.
  */
-function mountsOf(volume: string, containers: readonly Container[]): ReadonlySet<SecretUse> {
-  const mounts = containers.flatMap((each) => each.volumeMounts).filter(({ name }) => name === volume);
-  const uses = mounts.map(
-    ({ subPath, subPathExpr }): SecretUse => (subPath || subPathExpr ? 'subPath' : 'volume'),
-  );
-  return new Set(uses.length === 0 ? ['volume'] : uses);
+function volumeUses({ volumes }: PodSpec, containers: readonly Container[]): readonly FoundUse[] {
+  const mounts = new Map<string, Set<SecretUse>>();
+  for (const { name, subPath, subPathExpr } of containers.flatMap((each) => each.volumeMounts))
+    mounts.set(name, (mounts.get(name) ?? new Set()).add(subPath || subPathExpr ? 'subPath' : 'volume'));
+  return volumes.flatMap(({ name, secret, projected }) => {
+    const names = [secret.secretName, ...projected.sources.map((source) => source.secret.name)];
+    const uses: readonly SecretUse[] = [...(mounts.get(name) ?? ['volume'])];
+    return names.flatMap((each) => uses.map((use) => ({ secret: each, use })));
+  });
 }
 
 /** What a Secret itself asks for. */
@@ -645,7 +643,7 @@ function matchesPattern(pattern: string, name: string): boolean {
 
 const ServiceAccountManifest = z.object({
   metadata: z.object({ name: z.string(), namespace: z.string() }),
-  imagePullSecrets: listOf(z.object({ name: z.string().optional() })),
+  imagePullSecrets: listOf(z.object({ name: boundedText().optional() })),
 });
 
 /** Throws a ZodError for anything but a ServiceAccount. */

@@ -1,4 +1,4 @@
-import { quote } from '../../core/text.ts';
+import { parseDuration, quote } from '../../core/text.ts';
 import {
   type IssuerReference,
   type ManifestSettings,
@@ -73,9 +73,7 @@ export function buildExternalSecret(
  * form. Flux would see any other form as a difference, and apply the object again.
  */
 function goDuration(duration: string): string {
-  const perUnit: Readonly<Record<string, number>> = { h: 3600, m: 60, s: 1 };
-  const parts = [...duration.matchAll(/(\d+)([hms])/g)];
-  const seconds = parts.reduce((sum, [, count, unit = '']) => sum + Number(count) * (perUnit[unit] ?? 0), 0);
+  const seconds = parseDuration(duration) / 1000;
   const [hours, minutes] = [Math.floor(seconds / 3600), Math.floor((seconds % 3600) / 60)];
   const [inHours, inMinutes] = [hours > 0 ? `${hours}h` : '', seconds >= 60 ? `${minutes}m` : ''];
   return `${inHours}${inMinutes}${seconds % 60}s`;

@@ -306,7 +306,7 @@ function readsRole(entry: PlainMap, role: string): boolean {
 
 function entryLike(password: PlainMap, { key, role }: UserInTurn): PlainMap {
   const remoteRef = recordAt(password, 'remoteRef');
-  const path = textOf(remoteRef['key']).replace(/[^/]+$/, role);
+  const path = [...textOf(remoteRef['key']).split('/').slice(0, -1), role].join('/');
   return { ...password, secretKey: key, remoteRef: { ...remoteRef, key: path } };
 }
 

@@ -18,6 +18,7 @@ import {
   FreezeScope,
   parseScope,
 } from '../../src/permissions/scope.ts';
+import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 import { touchedByProposal } from '../../src/proposals/proposal.ts';
 
 /** Needs nothing but Kubernetes: it works while Vault is sealed. */
@@ -58,7 +59,10 @@ export const freeze = defineCommand({
     const covered = scope === everything ? undefined : await coveredBy(scope, context);
     if (covered === '') return { card: nothingCoveredCard(scope) };
     const answer = await freezes.freeze(requested, call);
-    if (answer.outcome === 'done') return { card: doneCard(context, requested, covered) };
+    if (answer.outcome === 'done') {
+      const card = doneCard(context, requested, covered);
+      return { card: covered === undefined && scope !== everything ? uncheckedCard(card, scope) : card };
+    }
     return {
       card: answer.outcome === 'already' ? alreadyCard(context, answer.freeze) : refusedCard(answer.outcome),
     };
@@ -77,7 +81,13 @@ async function coveredBy(
   const secrets = cluster
     .externalSecrets()
     .filter((each) =>
-      blocks(scope, [each.namespace, formatObjectName(each), ...each.reads.map(({ path }) => path)]),
+      blocks(scope, [
+        each.namespace,
+        formatObjectName(each),
+        ...each.reads.map(({ path }) => path),
+        ...(each.staticRoles ?? []).map(credentialsPath),
+        ...(each.dynamicRoles ?? []).map(newUserPath),
+      ]),
     );
   if (secrets.length > 0) return count(secrets.length, 'secret');
   try {
@@ -96,6 +106,18 @@ async function coveredBy(
   }
 }
 
+const freezeEverything = { label: 'Freeze everything', command: 'secret freeze' };
+
+function uncheckedCard(done: Card, scope: FreezeScope): Card {
+  return {
+    ...done,
+    state: 'warning',
+    title: `The freeze is saved, but whether anything matches ${scope} can’t be checked now`,
+    lines: ['If it is misspelled, nothing is frozen. To be sure, freeze everything.', ...(done.lines ?? [])],
+    actions: [freezeEverything, ...(done.actions ?? [])],
+  };
+}
+
 /** Threat: a slip in the scope that is answered with “frozen”, while every write goes on. */
 function nothingCoveredCard(scope: FreezeScope): Card {
   return {
@@ -105,7 +127,7 @@ function nothingCoveredCard(scope: FreezeScope): Card {
       'A scope is a namespace, a secret as namespace/name, a path in Vault, or a pattern of them.',
       ['To stop every write: ', { code: '/secret freeze --reason TEXT' }],
     ],
-    actions: [{ label: 'Freeze everything', command: 'secret freeze' }],
+    actions: [freezeEverything],
   };
 }
 

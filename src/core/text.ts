@@ -16,10 +16,12 @@ export function nameOrCount(names: readonly string[], noun: string): string {
   return different.length > 2 ? count(different.length, noun) : different.join(' and ');
 }
 
+const usualSkewMs = 5_000;
+
 /** A duration for people: `94 ms`, `1.9 s`, `3 min 12 s`. */
 export function describeDuration(milliseconds: number): string {
-  // Timestamps of other programs may be invalid.
-  if (!Number.isFinite(milliseconds)) return 'an unknown time';
+  // Timestamps of other programs may be invalid, or by a clock that is ahead of ours.
+  if (!Number.isFinite(milliseconds) || milliseconds < -usualSkewMs) return 'an unknown time';
   // Each limit is where rounding would reach the next unit: never `1000 ms` or `100.0 s`.
   if (milliseconds < 999.5) return `${Math.max(0, Math.round(milliseconds))} ms`;
   if (milliseconds < 99_950) return `${(milliseconds / 1000).toFixed(1)} s`;

@@ -11,6 +11,7 @@ import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { ExternalSecret, SecretRead } from '../ports/cluster.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
+import { assertCanAdd } from '../secrets/plan.ts';
 import { type ApprovedProperties, commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { existingProperties } from '../secrets/write.ts';
@@ -55,6 +56,7 @@ export async function planAddition(
   const [existing, base] = await Promise.all([
     existingProperties(vault, path, call),
     readBase(context, gitops, target),
+    assertCanAdd(context, secret, path),
   ]);
   assertNoneExists(properties, existing, where, request.target);
   assertNotAwaitingValue(properties, await approvedValues(context, call), request.target);

@@ -43,7 +43,7 @@ function snapshotStep({ snapshots, maxAgeMs, now }: ReadinessFacts): Step {
     ...(last?.state === 'failed' ? [`; the newest Job failed (${last.why ?? 'it does not say why'})`] : []),
     ...(cronJob.suspended ? ['; the CronJob is suspended'] : []),
   ];
-  const text: Text = [title, { time: lastGood }, ` (${describeDuration(Math.max(0, age))} ago)`, ...warnings];
+  const text: Text = [title, { time: lastGood }, ` (${describeDuration(age)} ago)`, ...warnings];
   return { text, state: age > maxAgeMs ? 'failed' : warnings.length > 0 ? 'unsure' : 'done' };
 }
 

@@ -186,7 +186,22 @@ interface Refusal {
   readonly target: string;
   /** `kv/media/jellyfin` */
   readonly where: string;
-  readonly words: VersionPlanWords;
+  readonly words: Pick<VersionPlanWords, 'doing'>;
+}
+
+/** Throws not-rotatable if a new property would be overwritten, or never reach the Secret. */
+export async function assertCanAdd(
+  context: Pick<PlanContext, 'vault' | 'call'>,
+  reader: ExternalSecret,
+  path: VaultPath,
+): Promise<void> {
+  const refusal = { target: formatObjectName(reader), words: { doing: 'adding to' } };
+  const { custom } = await context.vault.metadata(path, context.call).catch((error: unknown) => {
+    if (!isFault(error, 'vault-missing')) throw error;
+    return { custom: {} };
+  });
+  assertOurs({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
+  assertTaken(refusal, [{ reader, final: reader.final }]);
 }
 
 /** A PushSecret marks what it writes, and writes it again at its next interval. */

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { describeDuration } from '../../src/core/text.ts';
 
 test.each([
+  [-3_600_000, 'an unknown time'],
   [-5, '0 ms'],
   [0, '0 ms'],
   [93.6, '94 ms'],

@@ -184,6 +184,21 @@ describe('a property that can’t be added is refused before anything is propose
     expect([house.vault.writes, house.gitHost.did]).toEqual([[], []]);
   });
 
+  test('a PushSecret would take it back', async () => {
+    const house = openProposingHouse();
+    house.vault.put('media/jellyfin', { 'api-key': 'x' }, { 'managed-by': 'external-secrets' });
+    expect(wordsOf(await house.ask(ask))).toContain('A PushSecret writes kv/media/jellyfin');
+    expect(house.gitHost.did).toEqual([]);
+  });
+
+  test('its Secret is never updated', async () => {
+    const house = openProposingHouse();
+    const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
+    house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key'], { final }));
+    expect(wordsOf(await house.ask(ask))).toContain('media/jellyfin would not take a new value');
+    expect(house.gitHost.did).toEqual([]);
+  });
+
   test('a whole path is read without a template, so there is nothing to approve', async () => {
     const house = openProposingHouse();
     house.vault.put('media/plex', { claim: 'x' });

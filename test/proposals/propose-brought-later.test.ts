@@ -216,6 +216,14 @@ describe('a value that only a person has, for a new secret', () => {
   test.each([
     ['the reason', ` --reason ${brought}`, () => undefined],
     [
+      'the pull request',
+      '',
+      ({ gitHost }: ProposingHouse) => {
+        const read = gitHost.proposal.bind(gitHost);
+        gitHost.proposal = async (number) => ({ ...(await read(number)), body: `It is ${brought}` });
+      },
+    ],
+    [
       'the merged file',
       '',
       (house: ProposingHouse) => {

@@ -63,6 +63,20 @@ describe.each([
     expect(house.vault.writes).not.toEqual([]);
   });
 
+  test('changes nothing in Vault if whoever asked has lost the right since', async () => {
+    const before = openProposingHouse({ grants: [grant(9, syncPerson.id, ['propose', 'remove'], ['*'])] });
+    before.vault.put('media/plex', { claim: 'x' });
+    before.cluster.add(externalSecret('media/plex', ['media/plex']));
+    expect((await before.ask(line, syncPerson)).state).toBe('waiting');
+    const house = openProposingHouse({ over: before });
+    house.gitHost.merge(1);
+    applied(house);
+    await house.follow(() => house.replies.size > 0);
+    await house.operations.close();
+    expect(shownText(cardOf(house))).toMatch(/ou may not (?:propose|remove)/);
+    expect(house.vault.writes).toEqual([]);
+  });
+
   test('into another branch counts once the base has it', async () => {
     const house = await proposed(line);
     house.gitHost.approve('kim');

@@ -91,6 +91,9 @@ describe('rotating a certificate', () => {
     opened.certificates.add(certificate('media/web', { notBefore }));
     opened.certificates.requestedAt = new Date().toISOString();
     expect(wordsOf(await opened.ask('secret rotate media/web'))).toContain('the pause between two is 10 min');
+    // By a clock that is ahead of ours.
+    opened.certificates.requestedAt = new Date(Date.now() + 3_600_000).toISOString();
+    expect((await opened.ask('secret rotate media/web')).state).toBe('success');
   });
 
   test('accepts no recipe', async () => {

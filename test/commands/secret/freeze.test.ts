@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Actor } from '../../../src/core/names.ts';
+import { externalSecret } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { admin, mediaPerson, openHouse, syncPerson } from '../../support/house.ts';
 import { expectUntouched, wordsOf } from '../../support/read-card.ts';
@@ -50,6 +51,24 @@ describe('secret freeze and thaw', () => {
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
     const frozen = await house.ask('secret freeze home --reason moving');
     expect(wordsOf(frozen)).toMatch(/That covers \d+ secrets?\./);
+  });
+
+  test('warn if the scope can’t be checked, and keep the freeze', async () => {
+    const house = openHouse();
+    house.cluster.problems = ['the caches are not filled yet'];
+    const card = await house.ask('secret freeze media --reason moving');
+    expect(card.state).toBe('warning');
+    expect(card.actions?.[0]).toMatchObject({ command: 'secret freeze' });
+    house.cluster.problems = [];
+    expect(wordsOf(await house.ask('secret rotate media/jellyfin'))).toContain('have been frozen since');
+  });
+
+  test.each(['staticRoles', 'dynamicRoles'])('cover what reads %s of the database engine', async (kind) => {
+    const house = openHouse();
+    house.cluster.add(externalSecret('home/blog', [], { [kind]: [{ mount: 'database', name: 'blog' }] }));
+    expect(wordsOf(await house.ask('secret freeze database/** --reason moving'))).toContain(
+      'That covers 1 secret.',
+    );
   });
 
   test('work while Vault is down', async () => {

@@ -1,5 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Namespace, PropertyName, ResourceName } from '../../../src/core/names.ts';
+import {
+  type Namespace,
+  type PropertyName,
+  type ResourceName,
+  RoleName,
+  VaultMount,
+} from '../../../src/core/names.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { admin, mediaPerson, openHouse, shownText, stranger } from '../../support/house.ts';
@@ -208,6 +214,15 @@ describe('secret rotate', () => {
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain('media/sonarr would not take a new value: it');
     expect(wordsOf(card)).toContain(fix);
+    expectUntouched(house);
+  });
+
+  test('asks Vault for no new database user that nobody would take', async () => {
+    const house = openHouse();
+    const dynamicRoles = [{ mount: VaultMount.parse('database'), name: RoleName.parse('reports') }];
+    const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
+    house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles, final }));
+    expect(wordsOf(await house.ask('secret rotate apps/reports'))).toContain('never reads another one');
     expectUntouched(house);
   });
 

@@ -29,7 +29,7 @@ const plain = (text: string): string =>
 describe('vault readiness', () => {
   test('lists what recovery needs, with the evidence there is', async () => {
     const house = openWith({ cronJob, lastGood: ago(2), runs: [] });
-    await house.ask('vault confirm age-key --note in-the-safe');
+    await house.ask('vault confirm age-key --note in the safe');
     await house.ask('vault confirm shares');
     const card = await house.ask('vault readiness');
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
@@ -41,7 +41,7 @@ describe('vault readiness', () => {
         ▲ Unseal shares: confirmed by 1 of 2 holders since TIME; missing: @kim. Each checks that they still have theirs, then: /vault confirm shares
         ✓ Last snapshot: TIME (AGO)
         ✓ Replicas: 3 of 3 unsealed
-        ✓ Age key: confirmed by @robin, TIME (in-the-safe)
+        ✓ Age key: confirmed by @robin, TIME (in the safe)
         How to restore: https://docs.example.org/chatelaine/runbooks/restore.md
         Take a snapshot: /vault snapshot
         Request ID

@@ -121,3 +121,10 @@ test('a thaw freezes everything', async () => {
   const card = await house.ask('secret rotate media/jellyfin api-key');
   expect(JSON.stringify(card)).toContain('everything counts as frozen');
 });
+
+test('deleting its Lease ends a freeze: no signature helps against that', async () => {
+  const house = openProposingHouse();
+  await house.ask('secret freeze --reason moving');
+  expect(house.leases.stored.delete('freeze')).toBe(true);
+  expect((await house.ask('secret rotate media/jellyfin api-key')).state).toBe('success');
+});

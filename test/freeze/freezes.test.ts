@@ -1,10 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { type Call, type Clock, systemClock } from '../../src/core/call.ts';
-import { type Freeze, Freezes, findBlockingFreeze, maxFreezes } from '../../src/freeze/freeze.ts';
+import {
+  createGates,
+  type Freeze,
+  Freezes,
+  findBlockingFreeze,
+  maxFreezes,
+} from '../../src/freeze/freeze.ts';
+import { permissionsFrom } from '../../src/permissions/permissions.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';
-import { admin } from '../support/house.ts';
+import { admin, openHouse } from '../support/house.ts';
 import { recordsIn, signed } from '../support/records.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'test' };
@@ -117,4 +124,17 @@ describe('freezes', () => {
     await freezes.read();
     expect(gets).toHaveLength(3);
   });
+});
+
+test('a method that is added to a port is stopped until somebody lists it as harmless', async () => {
+  const house = openHouse();
+  await house.ask('secret freeze --reason moving');
+  const permissions = permissionsFrom([], house.cluster);
+  const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
+    () => ['media'],
+    () => undefined,
+  );
+  const vault = Object.assign(house.vault, { invented: async (_call: Call) => 'done' });
+  const guarded = gate.guard({ ...house, vault }).vault as typeof vault;
+  await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
 });

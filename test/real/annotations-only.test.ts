@@ -1,6 +1,7 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import type { Api, PatchType } from '../servers/api.ts';
 import { bot } from '../servers/cluster.ts';
+import { applyManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
 import {
   externalSecret,
@@ -12,9 +13,10 @@ import {
   stores,
   workloads,
 } from './kubernetes-world.ts';
-import { policyInForce, useCluster } from './support.ts';
+import { policyInForce } from './support.ts';
+import { useClusterWith } from './use-cluster-with.ts';
 
-const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));
+const cluster = useClusterWith({ flux: true, certManager: true }, ({ adminApi }) => prepareWorld(adminApi));
 let asBot: Api;
 
 beforeAll(async () => {
@@ -267,6 +269,49 @@ describe('even bound to cluster-admin, the bot is refused', () => {
     const answer = await asBot.patch('merge', `${path}/status`, patch);
     expect(answer.status, JSON.stringify(answer.body)).toBe(422);
     expect(answer.body.message).toContain('chatelaine may only annotate');
+  });
+});
+
+describe('of Flux and cert-manager the bot can’t change', () => {
+  const source = '/apis/source.toolkit.fluxcd.io/v1/namespaces/media/gitrepositories/own';
+  const kustomization = '/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/media/kustomizations/own';
+  const certificate = '/apis/cert-manager.io/v1/namespaces/media/certificates/own/status';
+
+  beforeAll(() => {
+    const metadata = { namespace: 'media', name: 'own' };
+    const idle = { interval: '1h', suspend: true };
+    return applyManifests(cluster().adminApi, [
+      {
+        apiVersion: 'source.toolkit.fluxcd.io/v1',
+        kind: 'GitRepository',
+        metadata,
+        spec: { ...idle, url: 'https://git.example.org/own.git' },
+      },
+      {
+        apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+        kind: 'Kustomization',
+        metadata,
+        spec: { ...idle, prune: true, sourceRef: { kind: 'GitRepository', name: 'own' } },
+      },
+      {
+        apiVersion: 'cert-manager.io/v1',
+        kind: 'Certificate',
+        metadata,
+        spec: { secretName: 'own-tls', dnsNames: ['own.example.org'], issuerRef: { name: 'none' } },
+      },
+    ]);
+  });
+
+  test.each([
+    ['the repository', source, { spec: { url: 'https://git.example.org/theirs.git' } }, 'what Flux applies'],
+    ['the folder', kustomization, { spec: { path: './theirs' } }, 'what Flux applies'],
+    ['an annotation', kustomization, { metadata: { annotations: { x: 'y' } } }, 'no annotation but'],
+    ['the next key', certificate, { status: { nextPrivateKeySecretName: 'jellyfin' } }, 'but its conditions'],
+    ['Ready', certificate, { status: { conditions: [{ type: 'Ready', status: 'True' }] } }, 'but Issuing'],
+  ])('%s', async (_what, path, patch, why) => {
+    const answer = await asBot.patch('merge', path, patch);
+    expect(answer.status, JSON.stringify(answer.body)).toBe(422);
+    expect(answer.body.message).toContain(why);
   });
 });
 

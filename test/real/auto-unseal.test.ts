@@ -58,7 +58,7 @@ test.each([
 ])('%s that a key unseals asks for no shares', async (_name, program, start) => {
   await writeFile(join(processes.folder, 'empty.hcl'), '');
   const address = await startUnsealedBy(await start(processes), program);
-  const { vault, close } = connectVault({
+  const { vault, inspector, close } = connectVault({
     address,
     mount: VaultMount.parse('kv'),
     auth: { kind: 'token-file', file: '/none' },
@@ -76,5 +76,8 @@ test.each([
   const sealed = await look();
   expect(sealed).toMatchObject({ state: 'sealed', unsealKey: 'transit key' });
   expect(sealed?.unseal).toBeUndefined();
+  const call = { signal: new AbortController().signal, requestId: 'r-doctor' };
+  const found = await inspector(async () => ({ paths: [], staticRoles: [] })).inspect(call);
+  expect(JSON.stringify(found)).toContain('Its transit key unseals it, not shares');
   await close();
 });

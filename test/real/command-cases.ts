@@ -112,6 +112,11 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'sops updatekeys FILE': { instead: { FILE: 'secret.sops.yaml' }, typed: ['y'] },
   'sops rotate -i FILE': { instead: { FILE: 'secret.sops.yaml' } },
   'sops decrypt ${} | kubectl apply --server-side -f -': { fill: [['secret.sops.yaml']] },
+  // talhelper isn't among the real programs: it prints YAML.
+  'talhelper gensecret | sops encrypt --filename-override ${} /dev/stdin > ${}': {
+    fill: [['talos.sops.yaml', 'talos.sops.yaml']],
+    instead: { 'talhelper gensecret': "echo 'data: {token: x}'" },
+  },
   'git remote -v': {},
   'git fetch origin && git switch -c ${} origin/${}': { runBy: 'test/real/changed-secret.test.ts' },
   'sops edit ${}': { runBy: 'test/real/changed-secret.test.ts' },

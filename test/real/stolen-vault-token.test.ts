@@ -54,7 +54,16 @@ describe.each([
     expect(first.body.data.data).toEqual({ 'api-key': 'good' });
   });
 
-  test('all that can be done to secrets counts against one quota', async () => {
+  test('its good version can be deleted, and an administrator brings it back', async () => {
+    const first = () => asRoot('GET', 'kv/data/media/jellyfin?version=1');
+    expect((await asThief('POST', 'kv/delete/media/jellyfin', { versions: [1] })).status).toBe(204);
+    expect((await first()).status).toBe(404);
+    expect((await asThief('POST', 'kv/destroy/media/jellyfin', { versions: [1] })).status).toBe(403);
+    await asRoot('POST', 'kv/undelete/media/jellyfin', { versions: [1] });
+    expect((await first()).body.data.data).toEqual({ 'api-key': 'good' });
+  });
+
+  test('new versions of all paths count against one quota', async () => {
     const quota = 'sys/quotas/rate-limit/kv-data';
     const { rate, path } = (await asRoot('GET', quota)).body.data;
     expect({ rate, path }).toEqual({ rate: 6000, path: 'kv/data/*' });

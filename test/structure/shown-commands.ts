@@ -5,7 +5,8 @@ import type { Source } from './read-source.ts';
  * between backticks, or after a colon at its end. What is filled in stands as `${}`.
  */
 
-const program = '(?:kubectl|bao|flux|helm|cmctl|sops|git|openssl|vault (?:operator|kv|read|write|policy)) ';
+const program =
+  '(?:kubectl|bao|flux|helm|cmctl|sops|git|openssl|talhelper gensecret|vault (?:operator|kv|read|write|policy)) ';
 
 const command = new RegExp(`^(?:${program}|age-keygen$)`);
 

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { commandCases } from '../real/command-cases.ts';
 import { readSources, sourceOf } from './read-source.ts';
@@ -52,6 +53,11 @@ describe('the structure', () => {
   test('a command that people are shown is run by a test on the real servers', () => {
     const shown = new Set(bot.flatMap(shownCommands));
     expect([...shown].toSorted()).toEqual(Object.keys(commandCases).toSorted());
+  });
+
+  test('base images are named by their digest', () => {
+    const images = readFileSync('Dockerfile', 'utf8').match(/^FROM .*/gm) ?? ['none'];
+    expect(images.filter((each) => !/@sha256:[0-9a-f]{64}\b/.test(each))).toEqual([]);
   });
 
   test('a name is exported by one file of the domain', () => {

@@ -322,6 +322,21 @@ describe('submitting the form', () => {
     expect([404, 429]).toContain(status);
   });
 
+  test('waits for no more than a few forms of one link, and serves other links meanwhile', async () => {
+    const path = await link();
+    const headers = { 'content-type': 'multipart/form-data; boundary=x', 'content-length': 1_000 };
+    const stalled = Array.from({ length: 5 }, () => httpRequest(at(path), { method: 'POST', headers }));
+    const status = await new Promise<number | undefined>((resolve) => {
+      for (const request of stalled) {
+        request.on('response', (response) => resolve(response.statusCode));
+        request.on('error', () => undefined).write('--x');
+      }
+    });
+    expect(status).toBe(503);
+    expect((await send(await link(), both)).status).toBe(200);
+    for (const request of stalled) request.destroy();
+  });
+
   test('refuses a form with more parts than the page has, and leaves the link open', async () => {
     const path = await link();
     const data = form(both);

@@ -8,6 +8,7 @@ import { configurationFaults, createConfigurationInspector } from './config/insp
 import { checkConfigurationFile, type LoadedConfiguration } from './config/load.ts';
 import type { SecretSource } from './config/schema.ts';
 import { openGit, openKubernetes, openVault, readSigningKeys, type StartOptions } from './connect.ts';
+import type { Call } from './core/call.ts';
 import { isFault } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
@@ -144,6 +145,8 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
   const { configuration } = loaded;
   const { vault, kubernetes, git, records, connectionCount } = parts;
   const { auth } = configuration.vault;
+  const awaitingValues = (call: Call): Promise<ReadonlySet<string>> =>
+    secretsAwaitingValues(records && { proposals: proposalRecords(records) }, call);
   return [
     createConfigurationInspector({
       configuration,
@@ -164,15 +167,18 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
       ? []
       : [
           vault.inspector(
-            async (call) => kubernetes?.inventory.vaultReads(call) ?? { paths: [], staticRoles: [] },
+            async (call) =>
+              kubernetes?.inventory.vaultReads(await awaitingValues(call), call) ?? {
+                paths: [],
+                staticRoles: [],
+              },
           ),
         ]),
     ...(kubernetes?.inspectors({
       replicas: async (call) => vault?.vault.replicas(call) ?? [],
       staticRole: async (role, call) => vault?.vault.staticRole(role, call),
       dynamicRole: async (role, call) => vault?.vault.dynamicRole(role, call),
-      awaitingValues: (call) =>
-        secretsAwaitingValues(records && { proposals: proposalRecords(records) }, call),
+      awaitingValues,
       ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
     }) ?? []),
     ...(records === undefined ? [] : [createRecordInspector(records)]),

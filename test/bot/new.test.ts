@@ -62,6 +62,16 @@ async function approveAndMerge(number: number): Promise<void> {
   await world.gitHost.as('ada').merge(number, 'squash');
 }
 
+test('the doctor takes a merged secret that waits for its value for no fault', async () => {
+  await approveAndMerge(await propose('/secret new media/ombi token --kind typed --category application'));
+  await until(/Now enter token of media\/ombi/);
+  await until(/token of media\/ombi needs its value/);
+  const { text } = await world.say('/vault doctor --all');
+  expect(text.split('\n').filter((line) => line.includes('ombi'))).toEqual([
+    expect.stringContaining('media/ombi is waiting for its value'),
+  ]);
+});
+
 describe('a new secret goes from the command to live', () => {
   test('application', async () => {
     const number = await propose('/secret new media/jellyseerr api-key --category application');

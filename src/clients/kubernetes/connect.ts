@@ -98,8 +98,13 @@ export interface ClusterInventory {
    * What ExternalSecrets read: paths of the mount, and roles whose passwords Vault sets. Empty until the caches are filled.
    * Throws only if the call was aborted.
    */
-  vaultReads(call: Call): Promise<{
+  vaultReads(
+    awaitingValues: ReadonlySet<string>,
+    call: Call,
+  ): Promise<{
     readonly paths: readonly VaultPath[];
+    /** Those of the ExternalSecrets that wait for their values. */
+    readonly awaited: readonly VaultPath[];
     readonly staticRoles: readonly StaticRole[];
   }>;
   /** Waits for a few seconds at most. Throws only if the call was aborted. */
@@ -166,10 +171,9 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
         vault,
         failures: async (call) => {
           await inventory.waitForCaches(call);
-          const failures = await listFailures(context, call);
-          const awaiting = await awaitingValues?.(call);
-          return failures.filter((each) => awaiting?.has(formatObjectName(each)) !== true);
+          return listFailures(context, call);
         },
+        awaitingValues,
         unsupportedReferences: () => cache.secrets.unsupportedReferences(),
       }),
       createDatabasesInspector({
@@ -234,7 +238,7 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
         return undefined;
       }
     },
-    async vaultReads(call) {
+    async vaultReads(awaitingValues, call) {
       await waitForCaches(call);
       const secrets = cache.hasSecrets() ? cache.secrets.all() : [];
       const references = secrets.flatMap(({ reads, turns }) => [
@@ -244,6 +248,9 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
       const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
       return {
         paths: [...new Set(references.map(({ path }) => path))].toSorted(),
+        awaited: secrets
+          .filter((each) => awaitingValues.has(formatObjectName(each)))
+          .flatMap(({ reads }) => reads.map(({ path }) => path)),
         staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
       };
     },

@@ -204,7 +204,11 @@ async function inspectWithToken(
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
     const [rights, secrets] = await Promise.all([
       inspectRights(kv, reads, call),
-      inspectPaths(kv, paths, call),
+      inspectPaths(
+        kv,
+        paths.filter((each) => all.awaited?.includes(each) !== true),
+        call,
+      ),
     ]);
     return [...rights, ...secrets];
   } finally {
@@ -448,6 +452,8 @@ export type Capabilities = ReadonlyMap<string, readonly string[]>;
 export interface VaultReads {
   /** Below the bot's mount. */
   readonly paths: readonly VaultPath[];
+  /** Those of them that are still to get the value of a merged proposal. */
+  readonly awaited?: readonly VaultPath[];
   /** Whose passwords it reads. */
   readonly staticRoles: readonly StaticRole[];
 }
@@ -564,7 +570,7 @@ function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): reado
       isTooMuch: (each) => !requiredCapabilities.metadata.some((may) => may === each),
     },
     {
-      // Only `update` is needed: when a proposal is closed, it soft-deletes what that proposal wrote.
+      // Only `update` is needed: it soft-deletes a secret whose removal was approved.
       what: 'the bot may do more about deleting versions than to delete them so that they can be brought back',
       paths: on('delete'),
       isTooMuch: (each) => each !== 'update',

@@ -25,6 +25,8 @@ export interface SecretsInspection {
   readonly role?: string;
   readonly replicas: (call: Call) => Promise<readonly Replica[]>;
   readonly failures: (call: Call) => Promise<readonly SyncFailure[]>;
+  /** ExternalSecrets of merged proposals whose values aren't in Vault yet. */
+  readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** References into the mount whose path Chatelaine doesn't accept. */
   readonly unsupportedReferences: () => { readonly references: number; readonly names: readonly string[] };
 }
@@ -259,9 +261,19 @@ function standbyServesReads(version: string): boolean {
   return major > 2 || (major === 2 && minor >= 5);
 }
 
-async function inspectFailures({ failures }: SecretsInspection, call: Call): Promise<readonly Finding[]> {
+async function inspectFailures(
+  { failures, awaitingValues }: SecretsInspection,
+  call: Call,
+): Promise<readonly Finding[]> {
   try {
-    return checkFailures(await failures(call));
+    const all = await failures(call);
+    const awaiting = [...((await awaitingValues?.(call)) ?? [])];
+    return [
+      ...checkFailures(all.filter((each) => !awaiting.includes(formatObjectName(each)))),
+      ...awaiting.map((name) =>
+        findings.ok(`${name} is waiting for its value`, 'its pull request is merged'),
+      ),
+    ];
   } catch (error) {
     if (!isFault(error) || call.signal.aborted) throw error;
     return [findings.unknown('which ExternalSecrets fail', error.wrong, error.next)];

@@ -22,21 +22,12 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/e2e/**', 'test/real/**', 'test/bench/**'],
-          globalSetup: ['test/support/bundle.ts'],
+          exclude: ['test/real/**', 'test/bench/**'],
+          globalSetup: ['test/support/bundle.ts', 'test/e2e/browser-for-all.ts'],
           // Half of the time went into loading the same libraries for each file.
           isolate: false,
           // Of the tests in one file that may run at once, because they wait.
           maxConcurrency: 16,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'e2e',
-          include: ['test/e2e/**/*.test.ts'],
-          isolate: false,
-          globalSetup: ['test/e2e/browser-for-all.ts'],
         },
       },
       {

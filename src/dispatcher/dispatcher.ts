@@ -63,7 +63,12 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   const rotations = new RotationSurvey(options);
   const reading = { commands: options.commands, secretsFor };
   // A request can be delivered twice. Across replicas the operation's id prevents a second run.
-  const deliveries = new LRUCache<string, true>({ max: 5_000, ttl: 60 * 60_000 });
+  // With `max` the room for all of them would be taken at once.
+  const deliveries = new LRUCache<string, true>({
+    maxSize: 5_000,
+    sizeCalculation: () => 1,
+    ttl: 60 * 60_000,
+  });
   return {
     commands: options.commands,
     parse: (words, actor, isQuoted) =>

@@ -449,7 +449,7 @@ export class Resumer {
     for (const lease of leases) {
       const observed = this.#observe(lease);
       try {
-        await this.#takeOverIfLeft(lease, this.#options.clock.monotonic() - observed.since, call);
+        await this.#takeOverIfLeft(lease, observed, call);
       } catch (error) {
         if (isFault(error, 'kubernetes-conflict', 'kubernetes-missing') || observed.isLogged) continue;
         if (isFault(error, 'record-rejected')) observed.isLogged = true;
@@ -482,18 +482,24 @@ export class Resumer {
     return observed;
   }
 
-  async #takeOverIfLeft(lease: Lease, silentMs: number, call: Call): Promise<void> {
-    const entry = this.#options.records.decode(journals, lease);
-    if (entry.phase === 'closed') {
-      if (silentMs > closedRetentionMs) await this.#options.records.leases.remove(lease, call);
+  async #takeOverIfLeft(lease: Lease, observed: Observation, call: Call): Promise<void> {
+    const { records, clock } = this.#options;
+    const silentMs = clock.monotonic() - observed.since;
+    observed.phase ??= records.decode(journals, lease).phase;
+    if (observed.phase === 'closed') {
+      if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
     // Threat: a duration of 0, which would take it from a healthy replica.
     const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
     const left = lease.holder === '' || silentMs >= seconds * 1000;
     if (!left || this.#takenOver.has(lease.name)) return;
+    await this.#takeOver(lease, call);
+  }
+
+  async #takeOver(lease: Lease, call: Call): Promise<void> {
     // Checked first: an older version would take it again and again from a replica that can run it.
-    this.#options.assertKnown(entry);
+    this.#options.assertKnown(this.#options.records.decode(journals, lease));
     const journal = await Journal.takeOver(this.#options, lease, call);
     // If it has ended already, only its card is left to show.
     const { phase, takenOver } = journal.entry;
@@ -508,6 +514,8 @@ export class Resumer {
 interface Observation {
   readonly resourceVersion: string;
   readonly since: number;
+  /** Read once: most journals are closed, and listed hundreds of times before they are removed. */
+  phase?: JournalEntry['phase'];
   /** Whether it was logged that this version can't be taken over: once is enough. */
   isLogged?: true;
 }

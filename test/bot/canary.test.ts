@@ -1,3 +1,4 @@
+import '../support/talkative.ts';
 import { randomBytes } from 'node:crypto';
 import { inspect } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
@@ -17,8 +18,6 @@ import { type App, withApps } from './apps.ts';
 import { askForForm } from './ask.ts';
 import { keepObjects, keptPlaces, ownTokens, receivedPlaces, secretValues } from './everywhere.ts';
 import { formsOf, hunt, type Place, type Quarry } from './hunt.ts';
-
-import '../support/talkative.ts';
 
 /*
  * Every command is driven, in calm and with every fault, where all secret values are known; then they are looked for
@@ -171,11 +170,15 @@ function keepOutput(): void {
 }
 
 beforeAll(async () => {
+  // The libraries have read it. Other files follow in this process.
+  delete process.env['DEBUG'];
   keepOutput();
   world = await startBotWorld({
     ...withApps(apps),
     timing: { storeRetryMs: 100, backoffMs: 100, progressDeadlineMs: 300 },
     limits: { syncSeconds: 1, rolloutSeconds: 1 },
+    // Proposals pile up here, and each round checks all of them.
+    git: { pollSeconds: 10 },
     configuration: { operations: { leaseSeconds: 20 }, ...(await pageOnLoopback()) },
   });
   objects = keepObjects(world);

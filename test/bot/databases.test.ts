@@ -62,8 +62,10 @@ let world: BotWorld;
 beforeAll(async () => {
   world = await startBotWorld({
     seed: { objects: [...objects, engineStore()] },
-    clock: hastyClock(20),
+    clock: hastyClock(60),
+    git: { pollSeconds: 15 },
     configuration: {
+      operations: { leaseSeconds: 120 },
       ...(await pageOnLoopback()),
       limits: { syncSeconds: 2, pauseSeconds: 0, rotationsPerDay: 50 },
       grants: grants.map((each) => ({ ...each, paths: ['**'] })),

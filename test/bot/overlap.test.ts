@@ -17,8 +17,11 @@ let world: BotWorld;
 
 beforeAll(async () => {
   world = await startBotWorld({
-    clock: hastyClock(20),
+    clock: hastyClock(60),
+    timing: { progressDeadlineMs: 1_000 },
+    git: { pollSeconds: 15 },
     configuration: {
+      operations: { leaseSeconds: 120 },
       ...(await pageOnLoopback()),
       limits: { syncSeconds: 2, pauseSeconds: 0, rotationsPerDay: 50 },
       grants: grants.map((each) => ({ ...each, paths: ['**'] })),

@@ -10,7 +10,8 @@ declare module 'vitest' {
 
 /** Starts one Chromium for all files: each start costs as much as the tests of a file. */
 export async function setup(project: TestProject): Promise<() => Promise<void>> {
-  const server = await launchChromium();
+  const isNeeded = project.vitest.state.getPaths().some((path) => path.includes('/test/e2e/'));
+  const server = isNeeded ? await launchChromium() : undefined;
   project.provide('chromium', server?.wsEndpoint());
   return async () => server?.close();
 }

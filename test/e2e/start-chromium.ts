@@ -4,6 +4,8 @@ import { type Browser, type BrowserServer, chromium, type Locator, type Page } f
 import { inject } from 'vitest';
 
 const places = [
+  // The same engine without the browser's own windows, which cost more than our page.
+  '/usr/bin/chromium-headless-shell',
   '/usr/bin/chromium',
   '/usr/bin/chromium-browser',
   '/usr/bin/google-chrome',

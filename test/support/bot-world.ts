@@ -42,6 +42,7 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
     rateLimits: false,
     ...options,
     timing: { reconcileMs: 20, spreadMs: 10, rolloutMs: 100, reloaderMs: 20, ...options.timing },
+    git: { pollSeconds: 1, ...options.git },
     record: (received) => {
       transcript.push(received);
       options.record?.(received);

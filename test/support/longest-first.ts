@@ -1,7 +1,19 @@
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** These mostly wait for processes and leases, so that others can use the processor beside them. */
-const longest = ['crash/kill-process', 'bot/canary', 'crash/propose'];
+const longest = [
+  'bot/canary',
+  'crash/kill-process',
+  'bot/terminal',
+  'crash/propose',
+  'e2e/playground',
+  'e2e/forms',
+  'bot/databases',
+  'bot/overlap',
+  'bot/faults-kubernetes',
+  'servers/processes',
+  'incidents/flaps',
+];
 
 /** Starts the longest files first: at the end each would run alone. */
 export class LongestFirst extends BaseSequencer {

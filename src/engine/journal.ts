@@ -385,11 +385,15 @@ export function journalName(id: string): string {
   return `op-${id}`;
 }
 
-/** Whether an operation has yet to show its last card. Throws what Leases throw. */
-export async function isJournalOpen(records: RecordStore, id: string, call: Call): Promise<boolean> {
+/** open: the operation has yet to show its last card. */
+export type JournalState = 'open' | 'closed' | 'missing';
+
+/** Throws what Leases throw. */
+export async function readJournalState(records: RecordStore, id: string, call: Call): Promise<JournalState> {
   const lease = await records.leases.get(journalName(id), call);
   const entry = lease && records.decodeOrIgnore(journals, lease);
-  return entry !== undefined && entry.phase !== 'closed';
+  if (entry === undefined) return 'missing';
+  return entry.phase === 'closed' ? 'closed' : 'open';
 }
 
 export interface LockOptions {

@@ -12,6 +12,7 @@ import type { Flux } from '../ports/flux.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { KeptRequest, MessageRef, ReplyTarget } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
+import type { JournalState } from './journal.ts';
 
 /**
  * Work that survives the death of its replica. Its state is plain data without secret values, saved in a
@@ -42,8 +43,11 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> {
    * something else by then.
    */
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
-  /** Whether others have put a later end on its message: then its own last card must not be shown again. */
-  isSuperseded?(id: string, call: Call): Promise<boolean>;
+  /**
+   * For an operation whose message others go on with: a card that stays true whatever they have shown since. It takes the place
+   * of the last card where a late edit has to be repaired.
+   */
+  lastingCard?(state: z.infer<State>): Card;
   /** From the write to the proof that everything runs with the new version; undefined without that proof. */
   provenMs?(state: z.infer<State>): number | undefined;
 }
@@ -160,8 +164,8 @@ export interface Operations {
    * when) if another operation holds one of the locks: then nothing was changed.
    */
   start(request: StartRequest): Promise<Card | undefined>;
-  /** Whether an operation of any replica has yet to show its last card. Throws what Leases throw. */
-  isOpen(id: string, call: Call): Promise<boolean>;
+  /** Of an operation of any replica. Throws what Leases throw. */
+  journalState(id: string, call: Call): Promise<JournalState>;
   /**
    * Claims a request that is carried out without an operation; false if any replica has already had it.
    * Threat: a signed request from Slack, replayed to a replica that hasn't seen it. Throws what Leases throw.

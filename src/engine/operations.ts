@@ -6,13 +6,13 @@ import type { Lease } from '../ports/cluster.ts';
 import type { KeptRequest } from '../ports/surface.ts';
 import {
   acquireLocks,
-  isJournalOpen,
   Journal,
   type JournalEntry,
   type JournalOptions,
   journalName,
   journals,
   lockRole,
+  readJournalState,
 } from './journal.ts';
 import type { Operation, Operations, StartRequest } from './operation.ts';
 import { type OperationResult, type RunOptions, runOperation } from './run.ts';
@@ -287,7 +287,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   return {
     receive: (request) => track(receive(request)),
     start: (request) => track(start(request)),
-    isOpen: (id, call) => isJournalOpen(options.records, id, call),
+    journalState: (id, call) => readJournalState(options.records, id, call),
     claim: (request) => track(claim(request)),
     async close() {
       stop.abort(stoppingError());

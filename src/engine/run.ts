@@ -5,8 +5,8 @@ import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/
 import type { Log, LogFields } from '../core/log.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Permissions } from '../permissions/permissions.ts';
-import type { CardChange, MessageRef, OperationSurface } from '../ports/surface.ts';
-import { acquireLocks, isJournalOpen, type Journal, type JournalEntry, releaseLocks } from './journal.ts';
+import type { CardChange, OperationSurface } from '../ports/surface.ts';
+import { acquireLocks, type Journal, type JournalEntry, readJournalState, releaseLocks } from './journal.ts';
 import {
   type CreateGate,
   type EndedOperation,
@@ -58,6 +58,8 @@ export async function runOperation(
     journal.stopRenewing();
   }
 }
+
+type Fence = Pick<CardChange, 'isStillWanted' | 'onOutdated'>;
 
 type State = Record<string, unknown>;
 
@@ -212,7 +214,12 @@ class OperationRun {
   async #showLast(card: Card, call: Call): Promise<boolean> {
     await this.#firstCard;
     await this.#awaitEarlierCard(call);
-    return showLastCard(this.#cardOptions(), this.#journal, card, call);
+    return showLastCard(
+      { ...this.#cardOptions(), fence: this.#onlyWhileHeld() },
+      this.#journal.entry,
+      card,
+      call,
+    );
   }
 
   /** The last card of the operation before it would replace ours, if Slack took that one later. */
@@ -220,7 +227,7 @@ class OperationRun {
     const { records, clock } = this.#options;
     const { continues } = this.#journal.entry;
     if (continues === undefined) return;
-    while (await isJournalOpen(records, continues, call).catch(isTransient))
+    while (await readJournalState(records, continues, call).then((state) => state === 'open', isTransient))
       await clock.sleep(initialPauseMs, call.signal);
   }
 
@@ -329,13 +336,16 @@ class OperationRun {
     if (messageRef === undefined || phase !== 'working' || this.#call.signal.aborted) return;
     const reopen = this.#reopens;
     this.#reopens = false;
-    const change: CardChange = {
-      final: false,
-      reopen,
-      isStillWanted: () => this.#journal.isHeld,
-      onOutdated: () => void this.#restoreLastCard(messageRef).catch(() => undefined),
-    };
+    const change = { ...this.#onlyWhileHeld(), final: false, reopen };
     await this.#options.surface.update(messageRef, this.#card(), change, this.#call);
+  }
+
+  /** Edits wait in a queue, and the message is no longer ours once another replica may have taken over. */
+  #onlyWhileHeld(): Fence {
+    return {
+      isStillWanted: () => this.#journal.isHeld || this.#journal.removed,
+      onOutdated: () => void this.#restoreLastCard().catch(() => undefined),
+    };
   }
 
   /**
@@ -343,12 +353,16 @@ class OperationRun {
    * operation. Its card would say "working" forever. If the other is still at work, it edits the card again
    * itself.
    */
-  async #restoreLastCard(messageRef: MessageRef): Promise<void> {
+  async #restoreLastCard(): Promise<void> {
+    const { messageRef } = this.#journal.entry;
     const stored = await this.#journal.readStored(this.#shutdownCall);
-    if (stored === undefined || stored.phase === 'working') return;
-    const hasGoneWell = stored.fault === undefined;
-    if (hasGoneWell && (await this.#operation.isSuperseded?.(this.#id, this.#shutdownCall)) === true) return;
-    const card = this.#cardOf(stored, this.#operation.state.parse(stored.state));
+    if (messageRef === undefined || stored === undefined || stored.phase === 'working') return;
+    const state = this.#operation.state.parse(stored.state);
+    const lasting = stored.fault === undefined ? this.#operation.lastingCard?.(state) : undefined;
+    const card =
+      lasting === undefined
+        ? this.#cardOf(stored, state)
+        : { askedBy: stored.actor, requestId: stored.requestId, ...lasting };
     await this.#options.surface.update(messageRef, card, { final: true }, this.#shutdownCall);
   }
 
@@ -489,21 +503,18 @@ const maxPauseMs = 60_000;
  * call's abort reason.
  */
 export async function showLastCard(
-  { surface, clock, log, fields, id }: CardOptions,
-  journal: Journal,
+  { surface, clock, log, fields, id, fence }: CardOptions & { readonly fence: Fence },
+  { replyTo, continues = id, ...entry }: Pick<JournalEntry, 'replyTo' | 'messageRef' | 'continues'>,
   card: Card,
   call: Call,
 ): Promise<boolean> {
-  const { replyTo, continues = id } = journal.entry;
-  let { messageRef } = journal.entry;
-  // Whoever takes over shows it, and a later card may follow in the same message.
-  const isStillWanted = (): boolean => journal.isHeld || journal.removed;
+  let { messageRef } = entry;
   // A message that refused the edit must not be found again.
   const name = messageRef === undefined ? continues : undefined;
   for (let pause = initialPauseMs; ; pause = Math.min(pause * 2, maxPauseMs)) {
     try {
       if (messageRef === undefined) await surface.show(replyTo, card, call, name);
-      else await surface.update(messageRef, card, { final: true, isStillWanted }, call);
+      else await surface.update(messageRef, card, { ...fence, final: true }, call);
       return true;
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;

@@ -409,7 +409,7 @@ async function pollUntilSeen(
   for (;;) {
     const result = await check().catch((error: unknown): CheckResult => {
       if (context.call.signal.aborted || isFault(error, 'lease-lost') || !isFault(error)) throw error;
-      const words = `it can’t be checked: ${error.wrong}`;
+      const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
       const mayPass = isTransient(error) || isFault(error, ...passWithTime) || call.signal.aborted;
       return mayPass ? 'not-yet' : { state: 'failed', words };
     });

@@ -66,8 +66,7 @@ export function proposeOperation(gitops: GitOps | undefined): Operation {
     card: proposeCard,
     touches: touchedByProposal,
     check: checkProposer,
-    isSuperseded: async (id, call) =>
-      (await requireGitOps(gitops).proposals.list(call)).every(({ record }) => record.id !== id),
+    lastingCard,
     steps: [
       { name: 'commit', run: undoOnFailure((context) => push(context, requireGitOps(gitops))) },
       { name: 'open', run: undoOnFailure((context) => open(context, requireGitOps(gitops))) },
@@ -89,6 +88,19 @@ export function proposeCard(state: ProposeState, status: OperationStatus): Card 
   if (status.fault !== undefined) return stoppedCard(state, status.fault);
   const expiry = state.expires === undefined ? {} : { expires: state.expires };
   return state.edit === undefined ? waitingCard(progress, expiry) : editCard(state, expiry);
+}
+
+function lastingCard(state: ProposeState): Card {
+  const { progress } = state;
+  // The person still needs its commands.
+  if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
+  const { number, url } = progress.proposal;
+  return {
+    state: 'info',
+    title: `${describeProposed(progress)}: pull request #${number} was opened`,
+    lines: ['The pull request shows where it stands. How it ends is posted in this thread.'],
+    links: [{ label: `Open pull request #${number}`, url }],
+  };
 }
 
 function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationStatus['fault']>): Card {

@@ -51,8 +51,13 @@ export class ProposalWatch {
   readonly #nextOperations = new Map<string, Promise<void>>();
   /** The last card of each proposal, as JSON. */
   readonly #lastShown = new Map<string, string>();
-  /** By proposal, once its message is ours: the newest request for an immediate check that was handled. */
+  /** By proposal: the newest request for an immediate check that was handled. */
   readonly #handledRequests = new Map<string, string | undefined>();
+  /**
+   * Proposals whose operation has yet to show its last card. They get none from here until then: its “waits for approval” would
+   * replace any later one.
+   */
+  readonly #stillProposing = new Set<string>();
   /** Since when the host says that a proposal conflicts with the base, by its newest commit. */
   readonly #conflicts = new Map<CommitId, number>();
   /** Requests to Flux that are under way, by proposal. */
@@ -115,28 +120,27 @@ export class ProposalWatch {
     const all = await gitops.proposals.list(call).catch((error: unknown) => this.#noteFault(error, signal));
     this.#waiting = all?.length;
     if (all === undefined) return;
-    const due = all.filter(filter);
+    const due = all.filter((stored) => filter(stored) || this.#stillProposing.has(stored.record.id));
     if (due.length > 0 || all.length === 0) this.#problem = undefined;
     for (const stored of due) {
       if (signal.aborted || role() !== 'leader') return;
       const { id, requestId, actor } = stored.record;
       if (this.#nextOperations.has(id)) continue;
       await within({ signal, requestId, actor }, checkTimeoutMs, 'checking a proposal', (limited) =>
-        this.#handle(stored, limited),
+        this.#handle(stored, filter(stored), limited),
       ).catch((error: unknown) => this.#noteFault(error, signal));
     }
   }
 
-  async #handle(stored: StoredProposal, call: Call): Promise<void> {
+  async #handle(stored: StoredProposal, isDue: boolean, call: Call): Promise<void> {
     const { id, checkRequestedAt } = stored.record;
-    if (this.#ownsMessage(id) || !(await this.#options.operations.isOpen(id, call)))
-      this.#handledRequests.set(id, checkRequestedAt);
+    const mayBeOpen = !this.#handledRequests.has(id) || this.#stillProposing.has(id);
+    if (mayBeOpen && (await this.#options.operations.journalState(id, call)) === 'open') {
+      this.#stillProposing.add(id);
+      if (!isDue) return;
+    } else this.#stillProposing.delete(id);
+    this.#handledRequests.set(id, checkRequestedAt);
     await this.#check(stored, call);
-  }
-
-  /** Not before the operation that proposed it has shown its last card: “waits for approval” would replace any later one. */
-  #ownsMessage(id: string): boolean {
-    return this.#handledRequests.has(id);
   }
 
   /** A proposal that can't be checked is retried at the next poll; the others don't wait for it. */
@@ -180,8 +184,10 @@ export class ProposalWatch {
    * in the end. Returns undefined if it can't be shown now.
    */
   async #showMissedCard(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
-    const { surface, gitops } = this.#options;
+    const { surface, gitops, operations } = this.#options;
     const { id, actor, requestId, replyTo, progress, expiresAt } = stored.record;
+    // The message is that operation's now.
+    if ((await operations.journalState(idAfterMerge(id), call)) !== 'missing') return undefined;
     const card = { ...waitingCard(progress, { expires: expiresAt }), askedBy: actor, requestId };
     const messageRef = await surface.show(replyTo, card, call, id).catch((error: unknown) => {
       if (isFault(error, 'slack-refused')) return { surface: 'none' };
@@ -469,7 +475,8 @@ export class ProposalWatch {
 
   /** With `last` whoever asked is told as well, and it throws if the surface didn't accept the card. */
   async #show(record: ProposalRecord, card: Card, call: Call, last = false): Promise<void> {
-    if (this.#ownsMessage(record.id)) await this.#edit(record, card, call, last);
+    const isMissed = record.messageRef === undefined && record.progress.proposal !== undefined;
+    if (!isMissed && !this.#stillProposing.has(record.id)) await this.#edit(record, card, call, last);
     else if (last) throw earlierCardPending();
     if (last) await this.#reply(record, card, 'has ended', call);
   }
@@ -512,7 +519,7 @@ export class ProposalWatch {
     const { operations, gitops, log } = this.#options;
     const { id, requestId, actor, replyTo, messageRef } = stored.record;
     const request = {
-      id: `${id}a`,
+      id: idAfterMerge(id),
       kind: next.kind,
       state: next.state,
       actor,
@@ -538,6 +545,7 @@ export class ProposalWatch {
         this.#lastShown.delete(id);
         this.#unlisted.delete(id);
         this.#handledRequests.delete(id);
+        this.#stillProposing.delete(id);
       });
     this.#nextOperations.set(id, running);
   }
@@ -546,7 +554,7 @@ export class ProposalWatch {
 export interface WatchProposalsOptions {
   readonly gitHost: GitHost;
   readonly gitops: Omit<GitOps, 'encrypter'>;
-  readonly operations: Pick<Operations, 'start' | 'isOpen'>;
+  readonly operations: Pick<Operations, 'start' | 'journalState'>;
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'properties'>;
   readonly cluster: Pick<Cluster, 'health' | 'externalSecret' | 'sourceNamespaces'>;
@@ -585,6 +593,10 @@ const expiryNoticeMs = 2 * dayMs;
 export interface NextOperation {
   readonly kind: 'apply';
   readonly state: { readonly progress: ProposalProgress; readonly [field: string]: unknown };
+}
+
+function idAfterMerge(id: string): string {
+  return `${id}a`;
 }
 
 function earlierCardPending(): ChatelaineError {

@@ -123,7 +123,8 @@ export function createCardSurface(options: {
         const key = editKey(shown);
         // It was posted before, and shows an earlier card. Whoever shows a last one closes its journal once this resolves.
         if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
-        else if (isOutdated) await queue.finish(key, card);
+        else if (isOutdated)
+          await waitForEdit(queue.finish(key, card, { isStillWanted: () => !call.signal.aborted }), call);
         return shown;
       } catch (error) {
         if (error instanceof ChatelaineError) throw error;

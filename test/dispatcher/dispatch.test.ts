@@ -43,7 +43,7 @@ function dispatcherOf(command: Command, deadline?: number) {
     operations: {
       receive: async () => undefined,
       start: async () => undefined,
-      isOpen: async () => false,
+      journalState: async () => 'missing',
       claim: async () => true,
     },
     freezes: new Freezes({ records: recordsIn(new FakeLeases()), clock: systemClock }),

@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { type Card, plainText } from '../../src/core/card.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
 import type { CardChange, OperationSurface } from '../../src/ports/surface.ts';
@@ -89,7 +89,7 @@ test('a replica that wakes up after the end of a proposal doesn’t say again th
   await house.follow(() => house.replies.size > 0);
   (drafts[0]?.onOutdated ?? expect.fail)();
   await setImmediate();
-  expect(titleOf(house)).toBe('media/jellyseerr was not added');
+  expect(titleOf(house)).toBe('New secret media/jellyseerr: pull request #1 was opened');
 });
 
 test('a fault that won’t pass is named after a merge, instead of an object that never came', async () => {
@@ -101,4 +101,48 @@ test('a fault that won’t pass is named after a merge, instead of an object tha
   };
   await house.follow(() => house.replies.size > 0);
   expect(JSON.stringify(house.messages[0]?.at(-1))).toContain('can’t be checked: the bot may not look');
+});
+
+/** As if Slack had been away until the proposal was handed over. */
+async function forgetMessage({ proposals }: ProposingHouse): Promise<void> {
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  for (const stored of await proposals.list(call))
+    await proposals.change(stored, { ...stored.record, messageRef: undefined }, call);
+}
+
+function openWithoutPosts(isAway: (card: Card) => boolean): ProposingHouse {
+  const through: Through = (port, target) => {
+    const show: OperationSurface['show'] = (place, card, call, name) =>
+      isAway(card)
+        ? Promise.reject(fault('slack-unreachable'))
+        : (target as OperationSurface).show(place, card, call, name);
+    return port === 'surface' ? { ...target, show } : target;
+  };
+  return openProposingHouse({ through });
+}
+
+test('a proposal whose message is unknown isn’t forgotten before its end was shown', async () => {
+  let isAway = false;
+  const house = openWithoutPosts(() => isAway);
+  await house.ask(ask);
+  await forgetMessage(house);
+  isAway = true;
+  await house.gitHost.closeProposal(1);
+  await house.follow(() => house.gitHost.branches().length === 1);
+  isAway = false;
+  await house.follow(() => house.replies.size > 0);
+  expect(house.messages.at(-1)?.at(-1)?.title).toBe('media/jellyseerr was not added');
+});
+
+test('a card that was missed isn’t made up for once the secret is live', async () => {
+  const house: ProposingHouse = openWithoutPosts(
+    ({ state }) => state === 'waiting' && house.replies.size === 0,
+  );
+  await house.ask(ask);
+  await forgetMessage(house);
+  vi.spyOn(house.proposals, 'forget').mockRejectedValueOnce(fault('kubernetes-unreachable'));
+  house.gitHost.merge(1);
+  house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
+  await house.follow(() => ![...house.leases.stored.keys()].some((name) => name.startsWith('proposal-')));
+  expect(house.messages.at(-1)?.at(-1)?.state).toBe('success');
 });

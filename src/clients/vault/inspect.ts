@@ -204,11 +204,7 @@ async function inspectWithToken(
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
     const [rights, secrets] = await Promise.all([
       inspectRights(kv, reads, call),
-      inspectPaths(
-        kv,
-        paths.filter((each) => all.awaited?.includes(each) !== true),
-        call,
-      ),
+      inspectPaths(kv, { paths, awaited: all.awaited }, call),
     ]);
     return [...rights, ...secrets];
   } finally {
@@ -246,7 +242,7 @@ const maxPathsToRead = 50;
 /** Checks the secrets without reading their values: whether they exist, and what protects their versions. */
 export async function inspectPaths(
   kv: Kv,
-  paths: readonly VaultPath[],
+  { paths, awaited = [] }: Pick<VaultReads, 'paths' | 'awaited'>,
   call: Call,
 ): Promise<readonly Finding[]> {
   const read = await Promise.all(
@@ -257,7 +253,7 @@ export async function inspectPaths(
         if (isFault(error)) return 'unseen' as const;
         throw error;
       });
-      return { where: `${kv.mount}/${path}`, metadata };
+      return { path, where: `${kv.mount}/${path}`, metadata };
     }),
   );
   // Metadata can be written before any value.
@@ -268,7 +264,9 @@ export async function inspectPaths(
       ? [{ where: each.where, metadata: each.metadata }]
       : [],
   );
-  const missing = read.filter(isMissing).map(({ where }) => where);
+  const missing = read
+    .filter((each) => isMissing(each) && !awaited.includes(each.path))
+    .map(({ where }) => where);
   return [...checkMissing(missing), ...checkVersions(existing), checkCas(kv, existing)];
 }
 

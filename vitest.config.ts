@@ -43,7 +43,7 @@ export default defineConfig({
           expect: { poll: { timeout: 80_000 } },
           // Each file has servers of its own. What costs the same for all of them is done once a worker.
           isolate: false,
-          maxWorkers: 2,
+          maxWorkers: 3,
         },
       },
     ],

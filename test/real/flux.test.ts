@@ -7,7 +7,9 @@ import type { Answer } from '../servers/api.ts';
 import { type BareRepository, makeBareRepository } from '../servers/bare-repository.ts';
 import { bot } from '../servers/cluster.ts';
 import { applyFolder, type FluxFolder, readyOf } from '../servers/flux-folder.ts';
+import { applyManifests } from '../servers/manifests.ts';
 import { type AgeKey, decrypt, encrypt, makeAgeKey } from '../servers/sops.ts';
+import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 import { type BotSite, keepReplicas, startSite } from './bot-world.ts';
 import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
@@ -240,4 +242,46 @@ describe('a value that Flux fills into manifests, and that the bot rotates', () 
     expect(filled.data.word).not.toBe('before');
     expect(filled.data.word).toBe(Buffer.from(data.WORD, 'base64').toString());
   });
+});
+
+test('a Kustomization that waits isn’t Ready while an ExternalSecret lacks its value', async () => {
+  const { adminApi, flux, folder } = cluster();
+  const address = 'https://git.example.org/home/waiting.git';
+  const own = await makeBareRepository(join(folder, 'waiting.git'));
+  flux.source.serve(address, own.folder);
+  const externalSecret = {
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { name: 'pending', namespace: 'waiting' },
+    spec: {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'vault' },
+      data: [{ secretKey: 'a', remoteRef: { key: 'kv/data/nowhere', property: 'a' } }],
+    },
+  };
+  await own.commit('main', 'Begin', {
+    'apps/namespace.yaml': stringify({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'waiting' } }),
+    'apps/externalsecret.yaml': stringify(externalSecret),
+  });
+  const { namespace } = flux;
+  const spec = { wait: true, timeout: '10s' };
+  // Flux takes one for healthy that External Secrets hasn't looked at yet.
+  await applyManifests(adminApi, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'waiting' } }]);
+  await applyManifests(adminApi, [externalSecret]);
+  const path = '/apis/external-secrets.io/v1/namespaces/waiting/externalsecrets/pending';
+  const isSeen = async (): Promise<boolean> =>
+    (await adminApi.need('GET', path)).status?.conditions?.[0]?.status === 'False';
+  await until(isSeen, { what: 'External Secrets to miss the value' });
+  const waiting = await applyFolder(adminApi, {
+    namespace,
+    name: 'waiting',
+    url: address,
+    path: './apps',
+    spec,
+  });
+  const failed = await waiting.seen(
+    'its health check to end',
+    (object) => readyOf(object)?.status === 'False',
+  );
+  expect(readyOf(failed).reason).toBe('HealthCheckFailed');
+  expect(failed.status.lastAppliedRevision).toBeUndefined();
 });

@@ -2,23 +2,14 @@ import { randomUUID } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { afterAll, beforeAll } from 'vitest';
 import type { Answer, Api } from '../servers/api.ts';
-import { bot, type RealCluster, startCluster } from '../servers/cluster.ts';
+import { bot, type RealCluster } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
+import { useClusterWith } from './use-cluster-with.ts';
 
 /** A cluster for the tests of one file: `cluster()` inside a test or a hook. */
 export function useCluster(prepare?: (cluster: RealCluster) => Promise<void>): () => RealCluster {
-  let cluster: RealCluster | undefined;
-  beforeAll(async () => {
-    cluster = await startCluster();
-    await prepare?.(cluster);
-  });
-  afterAll(() => cluster?.stop());
-  return () => {
-    if (!cluster) throw new Error('the cluster is there only inside tests and hooks');
-    return cluster;
-  };
+  return useClusterWith({}, prepare);
 }
 
 /** Bare HTTP calls to Vault under one token. */

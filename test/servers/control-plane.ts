@@ -117,6 +117,8 @@ async function startApiServer(
       `--service-account-signing-key-file=${file('sa.key')}`,
       `--token-auth-file=${file('tokens.csv')}`,
       '--endpoint-reconciler-type=none',
+      // Its bookkeeping costs every request, and no client here has to be held back.
+      '--enable-priority-and-fairness=false',
     ],
   });
 }
@@ -152,6 +154,7 @@ async function startControllerManager(processes: Processes, kubeconfig: string):
       `--kubeconfig=${kubeconfig}`,
       `--controllers=${controllers.join(',')}`,
       '--leader-elect=false',
+      '--kube-api-qps=200',
       // Nobody asks it anything.
       '--secure-port=0',
     ],

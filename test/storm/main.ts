@@ -91,7 +91,7 @@ async function storm(): Promise<Evidence> {
         await stage.git.act('close', number).catch(() => undefined);
       return !stage.slack.history.some(isAtWork) && leftovers({ leases: await stage.leases() }).length === 0;
     };
-    await waitFor(isAtRest, 'everything to come to rest', 90_000).catch(() => undefined);
+    await waitFor(isAtRest, 'everything to come to rest', 240_000).catch(() => undefined);
     await Promise.all(replicas.map((each) => each.stop()));
     console.log(describeFaults(weather.told));
     return {

@@ -2,6 +2,12 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 /** These mostly wait for processes and leases, so that others can use the processor beside them. */
 const longest = [
+  'real/crash-propose',
+  'real/seals',
+  'real/rehearsal',
+  'real/databases',
+  'real/new-secret',
+  'real/playground',
   'bot/canary',
   'crash/kill-process',
   'bot/terminal',

@@ -5,7 +5,7 @@ export default defineConfig({
   test: {
     reporters: ['default', './test/support/servers-reporter.ts', './test/support/plain-reporter.ts'],
     setupFiles: ['./test/support/well-formed-payloads.ts'],
-    maxWorkers: 4,
+    maxWorkers: 5,
     // Stand-ins and bots make much that is short-lived: with little room a tenth of the time went into collecting it.
     execArgv: ['--max-semi-space-size=64'],
     sequence: { sequencer: LongestFirst },

@@ -31,6 +31,7 @@ export class Repository {
   readonly #unwritten = new Map<string, Buffer>();
   #written: Promise<void> = Promise.resolve();
   readonly #files = new Map<string, ReadonlyMap<string, string>>();
+  readonly #entries = new Map<string, readonly PathEntry[]>();
   readonly #merged = new Map<string, Promise<string | undefined>>();
 
   /** `folder` is where git finds it, when it is needed. */
@@ -80,7 +81,10 @@ export class Repository {
 
   /** Every file and folder of a commit or a tree, in git's order. */
   entries(revision: string): readonly PathEntry[] {
-    return this.#below(this.commit(revision)?.tree ?? revision, '');
+    const tree = this.commit(revision)?.tree ?? revision;
+    const entries = this.#entries.get(tree) ?? this.#below(tree, '');
+    if (this.#trees.has(tree)) this.#entries.set(tree, entries);
+    return entries;
   }
 
   #below(tree: string, prefix: string): readonly PathEntry[] {

@@ -29,6 +29,8 @@ interface RealSceneOptions {
   /** Records what the Slack stand-in receives. The real servers keep their own logs. */
   readonly record?: (received: Received) => void;
   readonly slackSeed?: SlackSeed;
+  /** Slack's; on unless told. */
+  readonly rateLimits?: boolean;
   /** Overrides for the section git of the configuration. */
   readonly git?: object;
   /** Reports progress to whoever is waiting. */
@@ -54,7 +56,7 @@ export async function openRealScene(servers: Servers, options: RealSceneOptions)
     options.tell('Having Flux apply it…');
     await applyByFlux(servers, planted);
     await isSettled(servers);
-    const slack = await startSlack({ record: options.record, seed: options.slackSeed });
+    const slack = await startSlack({ record: options.record, seed: options.slackSeed, rateLimits: options.rateLimits });
     const files = await keepTokens(servers, ask);
     const lookout = new Lookout(servers);
     return {

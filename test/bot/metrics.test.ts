@@ -30,8 +30,11 @@ beforeAll(async () => {
     // Snapshots are looked at once a minute.
     clock: hastyClock(40),
     vaultSeed: homelab.map((each) => (each.path === 'home/homarr' ? { ...each, custom: everyDay } : each)),
+    git: { pollSeconds: 10 },
+    limits: { syncSeconds: 2 },
     configuration: {
-      alerts: { channel: channels.media, pollSeconds: 1, calmSeconds: 60, failingSeconds: 3600 },
+      operations: { leaseSeconds: 60 },
+      alerts: { channel: channels.media, pollSeconds: 5, calmSeconds: 60, failingSeconds: 3600 },
       web,
     },
   });

@@ -336,7 +336,7 @@ async function tell(lane: Lane, each: Case): Promise<Played> {
   const before = new Set(shown().map(({ ts }) => ts));
   const cards = (): readonly Entry[] => shown().filter(({ ts }) => !before.has(ts));
   const reach = (what: string, holds: () => unknown): Promise<unknown> =>
-    until(async () => holds(), { what, deadlineMs: 150_000, pollMs: 50 }).catch((error: Error) => {
+    until(async () => holds(), { what, deadlineMs: 150_000 }).catch((error: Error) => {
       const said = cards().map(({ text }) => text);
       const log = lane.bot
         .output()

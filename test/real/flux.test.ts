@@ -274,6 +274,7 @@ test('a Kustomization that waits isn’t Ready while an ExternalSecret lacks its
   const waiting = await applyFolder(adminApi, {
     namespace,
     name: 'waiting',
+    source: 'waiting',
     url: address,
     path: './apps',
     spec,

@@ -194,7 +194,7 @@ export async function startGitopsSite(options: GitopsSiteOptions): Promise<BotSi
         repository: homelab.repository.path,
         auth: { token: { env: 'GIT_TOKEN' } },
         people: { [people.admin]: [gitea.reviewer.name], [people.requester]: [gitea.admin.name] },
-        pollSeconds: 0.5,
+        pollSeconds: 1,
         ...options.git,
       },
       ...options.configuration,

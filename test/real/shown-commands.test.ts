@@ -115,7 +115,7 @@ async function prepareSops(folder: string): Promise<void> {
 
 /** Types a command, and in a terminal what it asks for. Answers all that it printed. */
 async function type(command: string, answer?: string): Promise<string> {
-  const cwd = command.startsWith('sops') ? (env['SOPS_FOLDER'] ?? '') : repository;
+  const cwd = /^sops|\| sops/.test(command) ? (env['SOPS_FOLDER'] ?? '') : repository;
   const shell = ['bash', '--norc', '-euo', 'pipefail', '-c', command];
   const inTerminal = ['script', '-qec', 'bash --norc -euc "$TYPED"', '/dev/null'];
   const [program = '', ...args] = answer === undefined ? shell : inTerminal;

@@ -4,6 +4,7 @@ export interface Wait {
   /** What is waited for, for the error: "kube-apiserver to be ready". */
   readonly what: string;
   readonly deadlineMs?: number;
+  /** Unless told, the pauses grow: each question takes time from the server that is waited for. */
   readonly pollMs?: number;
   /** Throws when waiting has become pointless, for example because the server ended. */
   readonly check?: () => void;
@@ -17,9 +18,10 @@ const patience = 4;
  * What `ask` throws counts as "not yet", and is named when the deadline passes.
  */
 export async function until<T>(ask: () => Promise<T | undefined | false>, waiting: Wait): Promise<T> {
-  const { what, pollMs = 50, check } = waiting;
+  const { what, pollMs, check } = waiting;
   const deadlineMs = (waiting.deadlineMs ?? 30_000) * patience;
-  const deadline = performance.now() + deadlineMs;
+  const began = performance.now();
+  const deadline = began + deadlineMs;
   let last: unknown = 'it answered no';
   for (;;) {
     check?.();
@@ -35,6 +37,6 @@ export async function until<T>(ask: () => Promise<T | undefined | false>, waitin
         `waiting for ${what}: not within ${deadlineMs / 1000} s; the last time: ${String(last)}`,
       );
     }
-    await wait(pollMs);
+    await wait(pollMs ?? Math.min(50 + (performance.now() - began) / 10, 400));
   }
 }

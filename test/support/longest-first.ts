@@ -8,6 +8,11 @@ const longest = [
   'real/databases',
   'real/new-secret',
   'real/playground',
+  'real/doctor',
+  'real/lease',
+  'real/crash',
+  'real/forge-contract',
+  'real/external-secrets-contract',
   'bot/canary',
   'crash/kill-process',
   'bot/terminal',
@@ -19,6 +24,10 @@ const longest = [
   'bot/faults-kubernetes',
   'servers/processes',
   'incidents/flaps',
+  'playground/act-by-line',
+  'playground/merge-at-once',
+  'contract/kubernetes/stand-in',
+  'crash/interrupt-terminal',
 ];
 
 /** Starts the longest files first: at the end each would run alone. */

@@ -53,6 +53,8 @@ export async function startBotProcess({
   const config = join(folder, `${randomUUID()}.yaml`);
   await writeFile(config, stringify(configuration));
   const child = spawn(process.execPath, [program ?? join(root, 'src', 'main.ts'), '--config', config], {
+    // Like the real servers: Linux shares the processor among sessions, and they would leave it next to nothing.
+    detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env['PATH'] ?? '', ...env },
   });

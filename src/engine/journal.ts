@@ -411,7 +411,9 @@ export async function acquireLocks(
   try {
     for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
   } catch (error) {
-    await releaseLocks(options, id, entry, call).catch(() => undefined);
+    // After any other fault it is tried again: an operation that was taken over half-way must not lose its locks by that.
+    if (isFault(error, 'already-at-work'))
+      await releaseLocks(options, id, entry, call).catch(() => undefined);
     throw error;
   }
 }

@@ -99,6 +99,19 @@ export function lockWithRetry(
   return retryWhileUnavailable(work.clock, work.call, () => work.lock([lock]), options);
 }
 
+/** An operation that was taken over more often than this is ended where it stands. */
+export const maxTakeOvers = 20;
+
+export function takenOverTooOften(times: number) {
+  return {
+    code: 'internal',
+    doing: 'going on with the operation',
+    wrong: `replicas that worked on it stopped, or could not keep it, more than ${times} times`,
+    state: 'It was given up where it stood.',
+    next: 'Ask again. If that fails too, the log of the replicas says why, by the request id.',
+  } as const;
+}
+
 export interface StartRequest {
   /** Derived from the request, so a request that is delivered twice has the same id, and runs once. */
   readonly id: string;

@@ -14,7 +14,13 @@ import {
   lockRole,
   readJournalState,
 } from './journal.ts';
-import type { Operation, Operations, StartRequest } from './operation.ts';
+import {
+  maxTakeOvers,
+  type Operation,
+  type Operations,
+  type StartRequest,
+  takenOverTooOften,
+} from './operation.ts';
 import { type OperationResult, type RunOptions, runOperation } from './run.ts';
 
 export interface OperationsOptions extends RunOptions {
@@ -401,9 +407,6 @@ export interface ResumerOptions extends JournalOptions {
 /** Closed journals are kept this long, so that a request that is delivered again doesn't run again. */
 const closedRetentionMs = 10 * 60_000;
 
-/** An operation that was taken over more often than this is ended instead of tried again. */
-const maxTakeOvers = 10;
-
 /**
  * Takes over operations whose replica is gone. A replica counts as gone when its Lease has not changed for
  * the Lease's duration by this process's own clock: clocks of different machines are never compared.
@@ -503,7 +506,8 @@ export class Resumer {
     const journal = await Journal.takeOver(this.#options, lease, call);
     // If it has ended already, only its card is left to show.
     const { phase, takenOver } = journal.entry;
-    if (phase === 'working' && takenOver > maxTakeOvers) await journal.save(endedAfterTooManyTakeOvers, call);
+    if (phase === 'working' && takenOver > maxTakeOvers)
+      await journal.save({ phase: 'ended', fault: takenOverTooOften(maxTakeOvers) }, call);
     this.#takenOver.add(lease.name);
     // Not awaited: the loop continues meanwhile.
     void this.#options.resume(journal).finally(() => this.#takenOver.delete(lease.name));
@@ -519,14 +523,3 @@ interface Observation {
   /** Whether it was logged that this version can't be taken over: once is enough. */
   isLogged?: true;
 }
-
-const endedAfterTooManyTakeOvers = {
-  phase: 'ended' as const,
-  fault: {
-    code: 'internal',
-    doing: 'going on with the operation',
-    wrong: `replicas that worked on it stopped, or could not keep it, more than ${maxTakeOvers} times`,
-    state: 'It was given up where it stood.',
-    next: 'Ask again. If that fails too, the log of the replicas says why, by the request id.',
-  },
-};

@@ -4,10 +4,12 @@ import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
 import { RepoPath } from '../core/names.ts';
 import {
   defineOperation,
+  maxTakeOvers,
   type Operation,
   type OperationStatus,
   type Operations,
   type StepContext,
+  takenOverTooOften,
 } from '../engine/operation.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { ApprovedProperties } from '../secrets/set.ts';
@@ -118,7 +120,7 @@ function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationSta
 function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<void>) {
   return async (context: StepContext<ProposeState>): Promise<void> => {
     try {
-      if (context.state.failed === undefined) await step(context);
+      if (context.state.failed === undefined) await unlessTakenOverTooOften(context, step);
     } catch (error) {
       if (!isFault(error) || isFault(error, 'lease-lost', 'stopping') || context.call.signal.aborted)
         throw error;
@@ -131,6 +133,16 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
   };
 }
 
+/** Gives up before the engine would, so that there are tries left to delete its branch. An open pull request is kept. */
+function unlessTakenOverTooOften(
+  context: StepContext<ProposeState>,
+  step: (context: StepContext<ProposeState>) => Promise<void>,
+): Promise<void> {
+  const most = maxTakeOvers / 2;
+  if (context.takenOver <= most || context.state.progress.proposal !== undefined) return step(context);
+  throw new ChatelaineError(takenOverTooOften(most));
+}
+
 const statesAfterUndo = {
   merged:
     'It was merged meanwhile, and nothing is in Vault for it. Ask for the same again: its value is written then.',
@@ -139,17 +151,27 @@ const statesAfterUndo = {
     'Nothing is in Vault. Its branch or pull request may still be on the Git host: close what is left there.',
 };
 
+const undoTimeoutMs = 30_000;
+
 async function undo(context: StepContext<ProposeState>): Promise<keyof typeof statesAfterUndo> {
   const host = requireGitHost(context);
   const { branch, edit } = context.state;
   // A person's own branch is theirs.
   if (edit !== undefined) return 'undone';
-  const call = context.within(30_000);
+  const call = context.within(undoTimeoutMs);
   try {
-    for (const { number } of await host.findProposals(branch, call)) {
-      if ((await host.closeProposal(number, call)).state === 'merged') return 'merged';
-    }
-    await host.deleteBranch(branch, call);
+    return await retryWhileUnavailable(
+      context.clock,
+      call,
+      async () => {
+        for (const { number } of await host.findProposals(branch, call)) {
+          if ((await host.closeProposal(number, call)).state === 'merged') return 'merged';
+        }
+        await host.deleteBranch(branch, call);
+        return 'undone';
+      },
+      { timeoutMs: undoTimeoutMs },
+    );
   } catch (error) {
     if (context.call.signal.aborted || !isFault(error)) throw error;
     context.log.warn(
@@ -158,7 +180,6 @@ async function undo(context: StepContext<ProposeState>): Promise<keyof typeof st
     );
     return 'unsure';
   }
-  return 'undone';
 }
 
 /** How long an unavailable Git host may hold up a proposal. */

@@ -208,7 +208,7 @@ describe('a write whose result is unknown', () => {
   it('is not reported as unchanged if the operation is ended by force', async () => {
     const world = new World();
     leaveJournal(world, {
-      takenOver: 10,
+      takenOver: 20,
       step: 1,
       state: { ...rotateState(), write: { state: 'intended' } },
     });

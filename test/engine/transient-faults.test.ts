@@ -1,5 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, test, vi } from 'vitest';
+import { systemClock } from '../../src/core/call.ts';
 import type { ErrorCode } from '../../src/core/errors.ts';
+import { acquireLocks, type JournalEntry } from '../../src/engine/journal.ts';
+import { FakeLeases } from '../support/fake-leases.ts';
+import { recordsIn } from '../support/records.ts';
 import { fault, Replica, startRotation, World } from './world.ts';
 
 /** What can happen to any call, by the server that it goes to. */
@@ -46,4 +50,16 @@ describe('a rotation goes on after faults that pass by themselves', async () => 
     expect(failures).toBe(3);
     expect(card?.state).toBe('success');
   });
+});
+
+test('an operation keeps its lock if the API server fails while another replica takes it over', async () => {
+  const leases = new FakeLeases();
+  const options = { records: recordsIn(leases), clock: systemClock };
+  const entry = { locks: [{ key: 'kv/media/jellyfin', what: 'rotating it' }] } as JournalEntry;
+  const acquire = () =>
+    acquireLocks(options, 'one', entry, { signal: new AbortController().signal, requestId: 'r' });
+  await acquire();
+  vi.spyOn(leases, 'create').mockRejectedValueOnce(fault('kubernetes-unreachable'));
+  await expect(acquire()).rejects.toMatchObject({ code: 'kubernetes-unreachable' });
+  expect([...leases.stored.values()].map(({ holder }) => holder)).toEqual(['one']);
 });

@@ -3,7 +3,10 @@ import { type Card, plainText } from '../../src/core/card.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { gitHostFault } from '../support/fake-git-host.ts';
 import { fault } from '../support/fake-vault.ts';
+import { Mortal } from '../support/mortal.ts';
 import { openProposingHouse, type ProposingHouse } from '../support/proposing-house.ts';
+import { signed } from '../support/records.ts';
+import { until } from '../support/until.ts';
 
 /* What can go wrong with a repository and its Git host: each problem is reported, and nothing is left half done. */
 
@@ -108,4 +111,20 @@ test('a proposal survives a leader election of Vault', async () => {
   await house.follow(() => lastOf(house).state === 'success');
   expect(refusals).toBe(0);
   expect(house.vault.secrets.get('media/jellyseerr')?.versions).toHaveLength(1);
+});
+
+test('a proposal that one replica after the other had to leave is given up without a branch left behind', async () => {
+  const mortal = new Mortal({ name: 'forge commit', time: 1 }, 'die after', () => undefined);
+  const first = openProposingHouse({ through: mortal.through });
+  void first.ask('secret new media/jellyseerr api-key --category application').catch(() => undefined);
+  await until('it dies', () => mortal.isDead);
+  expect(first.gitHost.branches()).toHaveLength(2);
+  const lease = [...first.leases.stored.values()].find(({ name }) => name.startsWith('op-')) ?? expect.fail();
+  const entry = { ...JSON.parse(lease.annotations['chatelaine.dev/record'] ?? ''), takenOver: 10 };
+  first.leases.stored.set(lease.name, signed({ ...lease, holder: '' }, 'journal', entry));
+  first.gitHost.fails.set('deleteBranch', [gitHostFault('forge-unreachable')]);
+  const last = openProposingHouse({ over: first });
+  await until('it has ended', () => last.messages.at(-1)?.at(-1)?.state === 'failure');
+  await last.operations.close();
+  expect(last.gitHost.branches()).toEqual(['main']);
 });

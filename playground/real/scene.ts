@@ -56,7 +56,11 @@ export async function openRealScene(servers: Servers, options: RealSceneOptions)
     options.tell('Having Flux apply it…');
     await applyByFlux(servers, planted);
     await isSettled(servers);
-    const slack = await startSlack({ record: options.record, seed: options.slackSeed, rateLimits: options.rateLimits });
+    const slack = await startSlack({
+      record: options.record,
+      seed: options.slackSeed,
+      rateLimits: options.rateLimits,
+    });
     const files = await keepTokens(servers, ask);
     const lookout = new Lookout(servers);
     return {

@@ -58,8 +58,13 @@ const judged: readonly App[] = apps.map(({ name, alsoReadIn, uses }) => ({
   isRestarted: uses === 'env',
 }));
 
-const everybody = crowd(40);
-const [rotating, proposing] = [everybody.slice(0, 30), everybody.slice(30)];
+/** Real servers need most of two cores themselves: with as many people and faults, hardly a proposal gets through. */
+const pace = given.real
+  ? { rotating: 6, proposing: 4, pauseMs: 8_000 }
+  : { rotating: 30, proposing: 10, pauseMs: 2_500 };
+
+const everybody = crowd(pace.rotating + pace.proposing);
+const [rotating, proposing] = [everybody.slice(0, pace.rotating), everybody.slice(pace.rotating)];
 
 async function storm(): Promise<Evidence> {
   const dice = createDice(seed);
@@ -80,7 +85,7 @@ async function storm(): Promise<Evidence> {
     const people = (ids: readonly string[]): readonly Person[] =>
       ids.map((id) => new Person(id, stage, { dice: dice.for(id), asked, answers, end }));
     const weather = new Weather(stage, replicas, dice.for('weather'));
-    const raging = given.calm ? Promise.resolve() : weather.rage();
+    const raging = given.calm ? Promise.resolve() : weather.rage(pace.pauseMs);
     await Promise.all([rotateAll(people(rotating)), proposeAll(people(proposing))]);
     clearInterval(telling);
     await weather.calm();

@@ -121,7 +121,7 @@ export class Person {
         const answer = this.#read(message, { name, since, isOwn });
         if (answer !== undefined) return answer;
       }
-      await pause(100);
+      await pause(250);
     }
     return 'none';
   }

@@ -45,7 +45,13 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   const received: Found['received'][number][] = [];
   const record = (each: Received): void => void received.push({ at: Date.now(), ...each });
   const servers = await startServers(tell);
-  const scene = await openRealScene(servers, { record, tell, slackSeed: workspace, rateLimits: false, git: { pollSeconds: 2 } });
+  const scene = await openRealScene(servers, {
+    record,
+    tell,
+    slackSeed: workspace,
+    rateLimits: false,
+    git: { pollSeconds: 2 },
+  });
   const ask = askVault(servers.vault);
   await plant(servers, ask, apps);
   // Two replicas on one machine can't have the same ports.
@@ -85,6 +91,7 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
       git: { ...git, address: proxies['the Git host'].url },
       alerts: undefined,
       ...quickConfiguration,
+      operations: { leaseSeconds: 7 },
     },
     env: scene.env,
     faults: {

@@ -29,9 +29,9 @@ export class Weather {
   }
 
   /** Until it is calmed. At most two spells at a time, so that something gets done. */
-  async rage(): Promise<void> {
+  async rage(longestPauseMs: number): Promise<void> {
     while (!this.#isOver) {
-      await this.#pause(this.#dice.between(300, 2_500));
+      await this.#pause(this.#dice.between(300, longestPauseMs));
       if (this.#running.size >= 2 || this.#isOver) continue;
       const spell = this.#dice.pick(this.#spells);
       const [least, most] = spell.lasts;

@@ -85,6 +85,11 @@ export function isReadOnly({ may }: Command): boolean {
   return may === 'read' || may === 'inspect';
 }
 
+/** Whether a request for it gets a journal when it is received. From then on no other replica runs a copy of it. */
+export function isJournaled({ writes, runsOnce }: Command): boolean {
+  return writes && runsOnce !== true;
+}
+
 /** Validated when the secret is looked up. */
 export function secretTarget() {
   return typedName(1).meta({

@@ -26,6 +26,7 @@ import {
   checkArguments,
   type Dispatcher,
   type DispatchRequest,
+  isJournaled,
   isReadOnly,
   type ParseResult,
   type RawArguments,
@@ -87,7 +88,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
         replyTo,
         asked: { command: command.name, given, deliveryId },
       };
-      if (!command.writes || command.runsOnce === true)
+      if (!isJournaled(command))
         return {
           ...request,
           signal: new AbortController().signal,
@@ -232,11 +233,11 @@ function nextActions(
   return actions.length === 0 ? undefined : actions;
 }
 
-function notBegun({ name }: Command): ChatelaineError {
+export function notBegun({ name }: Command): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: `running /${name}`,
-    wrong: 'Slack could not be told that it begins',
+    wrong: 'Slack could not be told in time that it begins',
     state: 'Nothing changed.',
     next: 'Ask again.',
   });

@@ -11,10 +11,11 @@ import {
   type Dispatcher,
   type DispatchRequest,
   fieldsOf,
+  isJournaled,
   type ParseResult,
   refusalForPastedKeys,
 } from '../dispatcher/command.ts';
-import { refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';
+import { notBegun, refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';
 import { typedCommand } from '../dispatcher/help.ts';
 import type { KeptRequest, ReplyTarget } from '../ports/surface.ts';
 import {
@@ -480,9 +481,21 @@ export async function runCommand(
     const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, kept) });
     await showAnswer(context, interaction, kept, card);
   } else {
-    await closeKept(context, kept);
+    await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, unacknowledgedCard(request));
   }
 }
+
+/** None for a request without a journal: another replica may be running a copy of it. */
+function unacknowledgedCard(request: DispatchRequest): Card | undefined {
+  const { command, deliveryId } = request;
+  return isJournaled(command) ? refusedCard(request, notBegun(command), requestIdOf(deliveryId)) : undefined;
+}
+
+/**
+ * For an answer that comes as a message, whatever Slack was told. Threat: a request that this replica kept and could not
+ * acknowledge, while another acknowledged a copy of it: Slack then says nothing, and only this one can.
+ */
+const noReceipt: Interaction['receipt'] = { acknowledge: async () => true, isAnsweredWith: () => true };
 
 /** Slack waits three seconds, and what was refused is first forgotten. */
 const formPatienceMs = 1_800;
@@ -515,14 +528,17 @@ async function runSubmitted(
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
     // First, or another replica would run later what the person thinks was refused.
     await closeKept(context, kept);
-    await receipt.acknowledge(refusalIn(form, request, early.refusal));
-    return;
+    if (await receipt.acknowledge(refusalIn(form, request, early.refusal))) return;
   }
-  const isAcknowledged = await close();
+  await close();
   const { card, refusal } = await running;
-  if (!isAcknowledged) return closeKept(context, kept);
   const isLost = card !== undefined && refusal !== undefined;
-  await showAnswer(context, interaction, kept, isLost ? withForm(card, request) : card);
+  await showAnswer(
+    context,
+    { ...interaction, receipt: noReceipt },
+    kept,
+    isLost ? withForm(card, request) : card,
+  );
 }
 
 /** Keeps the form open, with the refusal at the field that it is about. */
@@ -564,7 +580,7 @@ export async function answerKept(context: SlackContext, kept: KeptRequest): Prom
     triggerId: undefined,
     responseUrl: undefined,
     deliveryId: kept.requestId,
-    receipt: { acknowledge: async () => true, isAnsweredWith: () => true },
+    receipt: noReceipt,
   };
   const card = kept.answer ?? (await context.dispatcher.resume(kept, signalOf(context, kept))).card;
   await showAnswer(context, interaction, kept, card);

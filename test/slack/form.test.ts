@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
+import { internalError } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { RawArguments } from '../../src/dispatcher/command.ts';
 import { buildForm, readForm, readMetadata } from '../../src/slack/form.ts';
@@ -10,7 +11,15 @@ import { anyCharacter } from '../support/any-character.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
 import { brokenViewLimits } from './block-kit-limits.ts';
 import { list, rotate } from './fake-dispatcher.ts';
-import { ada, type Bot, closeAll, robin, startBot, visibleMessages } from './start-bot.ts';
+import {
+  ada,
+  type Bot,
+  closeAll,
+  dropSocketsOnceKept,
+  robin,
+  startBot,
+  visibleMessages,
+} from './start-bot.ts';
 
 afterEach(closeAll);
 
@@ -247,6 +256,21 @@ describe('a form', () => {
     const offered = await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     expect(offered).toMatchObject({ kind: 'options', options: [] });
     expect(ended?.aborted).toBe(true);
+  });
+
+  test.each([
+    ['before it begins', true],
+    ['with its refusal', false],
+  ])('that can’t be acknowledged %s is answered by a message', async (_, begins) => {
+    const { slack, bot, dispatcher } = await openForm('/secret rotate');
+    await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
+    dispatcher.onRun = async ({ mayBegin }) => {
+      if (begins) expect(await mayBegin?.()).toBe(false);
+      return { card: { state: 'failure', title: 'Not rotated' }, refusal: internalError('rotating') };
+    };
+    dropSocketsOnceKept({ slack, bot, dispatcher });
+    void slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
+    await expect.poll(() => visibleMessages(slack, robin.user, robin.channel)).toEqual(['🔴 Not rotated']);
   });
 
   test('is acknowledged in time even if Slack doesn’t say who submitted it', async () => {

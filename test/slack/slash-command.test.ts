@@ -6,8 +6,8 @@ import { silentLog } from '../../src/core/log.ts';
 import { runCommand } from '../../src/slack/answer.ts';
 import { connectSlack } from '../../src/slack/connect.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
-import { fakeDispatcher } from './fake-dispatcher.ts';
-import { ada, closeAll, robin, startBot, visibleMessages } from './start-bot.ts';
+import { fakeDispatcher, rotate } from './fake-dispatcher.ts';
+import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } from './start-bot.ts';
 
 afterEach(closeAll);
 
@@ -114,6 +114,15 @@ describe('a slash command', () => {
     await slack.say({ ...robin, text: '/secret list again' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 2, 'the answer');
     expect(dispatcher.requests.map(({ given }) => given)).toEqual([{ namespace: 'again' }]);
+  });
+
+  // Another replica may acknowledge a copy of it, and then Slack says nothing.
+  test('that is kept and can’t be acknowledged never runs, and the person is told', async () => {
+    const { slack, bot, dispatcher } = await startBot();
+    dropSocketsOnceKept({ slack, bot, dispatcher });
+    void slack.say({ ...robin, text: '/secret rotate media/jellyfin' });
+    await expect.poll(() => JSON.stringify(slack.history)).toContain('Slack could not be told');
+    expect(dispatcher.requests).toEqual([]);
   });
 
   test('that comes twice is acknowledged when the first one is', async () => {
@@ -274,9 +283,9 @@ test('that Slack has given up on, and that another replica has taken over, is an
     state: 'Another replica goes on.',
     next: 'Nothing needs to be done.',
   });
-  const close = vi.fn(() => Promise.reject(lost));
+  const keepAnswer = vi.fn(() => Promise.reject(lost));
   const context = {
-    dispatcher: { receive: async () => ({ close }) },
+    dispatcher: { receive: async () => ({ keepAnswer }) },
     responseUrls: new Map(),
     signal: new AbortController().signal,
   } as unknown as Parameters<typeof runCommand>[0];
@@ -285,9 +294,7 @@ test('that Slack has given up on, and that another replica has taken over, is an
     deliveryId: 'one',
     receipt: { acknowledge: async () => false, isAnsweredWith: () => true },
   } as unknown as Parameters<typeof runCommand>[1];
-  const ready = { kind: 'ready', command: { name: 'secret list' }, given: {} } as unknown as Parameters<
-    typeof runCommand
-  >[2];
+  const ready = { kind: 'ready', command: rotate, given: {} } as unknown as Parameters<typeof runCommand>[2];
   await runCommand(context, interaction, ready, { id: 'U0ADA0001', name: 'ada', surface: 'slack' });
-  expect(close).toHaveBeenCalledOnce();
+  expect(keepAnswer).toHaveBeenCalledOnce();
 });

@@ -1,4 +1,5 @@
 import { type AddressInfo, createServer } from 'node:net';
+import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import {
@@ -103,4 +104,18 @@ async function freePort(): Promise<number> {
   const { port } = server.address() as AddressInfo;
   await new Promise((resolve) => server.close(resolve));
   return port;
+}
+
+/** The connection of a request is gone by the time it is to be acknowledged. */
+export function dropSocketsOnceKept({
+  slack,
+  bot,
+  dispatcher,
+}: Pick<Bot, 'slack' | 'bot' | 'dispatcher'>): void {
+  const { receive } = dispatcher;
+  dispatcher.receive = async (request) => {
+    slack.dropSockets();
+    while (bot.health().connections > 0) await setImmediate();
+    return receive(request);
+  };
 }

@@ -372,7 +372,7 @@ export interface Databases {
   databaseUsers(change: ValueChange, call: Call): Promise<readonly DatabaseUser[]>;
   /** The properties of this path that a database gets when pods start, or never. */
   passwordsSetAtStart(change: ValueChange, call: Call): Promise<PasswordsSetAtStart>;
-  /** Which version of the Secret the operator has seen; undefined if none yet. Throws kubernetes-missing. */
+  /** Which versions of the Secret the operator reports, for `awaitPassword`; undefined if none yet. Throws kubernetes-missing. */
   seenSecret(user: DatabaseUserName, call: Call): Promise<string | undefined>;
   /**
    * Waits until the database has the password of a later version of the Secret than `before`, or until the call's

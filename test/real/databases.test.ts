@@ -80,10 +80,10 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     }
 
     /** The proof: the operator has seen another Secret than before, and PostgreSQL has the password of that one. */
-    async function untilApplied({ seen }: RoleStatus): Promise<void> {
+    async function untilApplied({ seen, applied }: RoleStatus): Promise<void> {
       const isApplied = async (): Promise<boolean> => {
         const now = await look();
-        return now.seen !== seen && now.applied === now.seen && now.errors.length === 0;
+        return ![seen, applied].includes(now.seen) && now.applied === now.seen && now.errors.length === 0;
       };
       await until(isApplied, { what: 'CloudNativePG to set the new password' });
       expect(await takes(passwords.at(-1))).toBe(true);

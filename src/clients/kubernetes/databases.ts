@@ -53,9 +53,13 @@ export function createDatabases(context: DatabasesContext): Databases {
     databaseUsers: (change, call) => findUsers(context, missing, change, call),
     passwordsSetAtStart: (change, call) => findSetAtStart(context, change, call),
     async seenSecret(user, call) {
-      return (await readProgress(context, user, call))?.seen;
+      const progress = await readProgress(context, user, call);
+      // Either may be behind the other. Threat: it catches up with the old password, and that is taken for the new one.
+      const versions = new Set([progress?.seen, progress?.set].filter((each) => each !== undefined));
+      return versions.size === 0 ? undefined : [...versions].join('+');
     },
-    awaitPassword: (user, before, call) => awaitPassword(context, user, { before, call }),
+    awaitPassword: (user, before, call) =>
+      awaitPassword(context, user, { before: before?.split('+') ?? [], call }),
   };
 }
 
@@ -384,7 +388,7 @@ const silentMs = 3_000;
 async function awaitPassword(
   context: DatabasesContext,
   user: DatabaseUserName,
-  { before, call }: { readonly before: string | undefined; readonly call: Call },
+  { before, call }: { readonly before: readonly string[]; readonly call: Call },
 ): Promise<PasswordOutcome> {
   const { clock, pollMs } = context;
   const operator = operators[user.kind];
@@ -412,13 +416,13 @@ function silentOutcome(operator: string, problem: string | undefined): PasswordO
 /** `late` for as long as it isn't decided. */
 function outcomeOf(
   { operator, server, isSilent }: DatabaseOperator,
-  before: string | undefined,
+  before: readonly string[],
   progress: Progress | undefined,
 ): PasswordOutcome {
   if (progress === undefined) return { state: 'gone' };
   const { seen, set, problem } = progress;
   if (isSilent === true) return silentOutcome(operator, problem);
-  if (seen === undefined || seen === before) {
+  if (seen === undefined || before.includes(seen)) {
     const why = problem ?? `${operator} hasn’t seen the new password: look whether its operator is running`;
     return { state: 'late', why, isUnchanged: problem === undefined && seen !== undefined && set === seen };
   }

@@ -215,6 +215,17 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
   });
 });
 
+test('a CloudNativePG that catches up with the old password has not set the new one', async () => {
+  const user = { kind: 'Cluster', ...name('home/paperless'), user: 'paperless' } as const;
+  const saying = (status: object) =>
+    startWorld({ objects: { Cluster: { ...operators[0]?.object, status } } }).databases;
+  const before = await saying(managed('600', '646')).seenSecret(user, call());
+  expect(await saying(managed('646', '646')).awaitPassword(user, before, call(100))).toMatchObject({
+    state: 'late',
+  });
+  expect(await saying(managed('694', '694')).awaitPassword(user, before, call())).toEqual({ state: 'set' });
+});
+
 test('a messaging-topology-operator that has copied the password is not relied on', async () => {
   const rabbit = operators.find(({ kind }) => kind === 'RabbitMQ User');
   const status = { username: 'paperless', credentials: { name: 'paperless-user-credentials' } };

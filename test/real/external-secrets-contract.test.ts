@@ -1,8 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { runSyncContract, type SyncServer } from '../contract/external-secrets/run-contract.ts';
-import { useCluster, vaultCall } from './support.ts';
+import { vaultCall } from './support.ts';
+import { useClusterWith } from './use-cluster-with.ts';
 
-const cluster = useCluster();
+// Only when asked: its own look at the store, right after a seal, would hide how an ExternalSecret fails.
+const cluster = useClusterWith({ storeRequeue: '1h' });
 const policy = 'sys/policies/acl/external-secrets';
 let kept = '';
 

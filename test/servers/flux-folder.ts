@@ -73,7 +73,8 @@ function openFolder(
   const seen: FluxFolder['seen'] = (what, holds, path) => {
     const look = async (): Promise<Body> => {
       const object = await read(path);
-      return holds(object) && object;
+      if (holds(object)) return object;
+      throw new Error(JSON.stringify(object.status?.conditions));
     };
     return until(look, { what, deadlineMs: 60_000 });
   };

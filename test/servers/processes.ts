@@ -73,7 +73,8 @@ function spawnServer({ name, program, args, env, user }: Start, folder: string):
       cwd: folder,
       detached: true,
       // Not our environment: a VAULT_ADDR or KUBECONFIG of the person's own must not reach a test server.
-      env: { PATH: process.env['PATH'] ?? '', HOME: folder, ...lazyCollector, ...env },
+      // Nor a shared TMPDIR: a kustomize-controller that starts removes the folders in which others work.
+      env: { PATH: process.env['PATH'] ?? '', HOME: folder, TMPDIR: folder, ...lazyCollector, ...env },
       stdio: ['ignore', log, log],
     });
   } finally {

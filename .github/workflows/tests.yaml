@@ -23,6 +23,7 @@ jobs:
       - run: npm ci
       - run: npm run check
       - run: npm test
+      - run: npm run test:storm
       - run: npm run image -- chatelaine:test
       - run: docker run --rm --read-only --cap-drop ALL chatelaine:test help
   real-servers:

@@ -94,7 +94,7 @@ async function findOnPath(program: Program): Promise<string | undefined> {
   return undefined;
 }
 
-function foldersOnPath(): readonly string[] {
+export function foldersOnPath(): readonly string[] {
   return (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
 }
 

@@ -177,8 +177,7 @@ beforeAll(async () => {
     ...withApps(apps),
     timing: { storeRetryMs: 100, backoffMs: 100, progressDeadlineMs: 300 },
     limits: { syncSeconds: 1, rolloutSeconds: 1 },
-    // Proposals pile up here, and each round checks all of them.
-    git: { pollSeconds: 10 },
+    git: { pollSeconds: 5 },
     configuration: { operations: { leaseSeconds: 20 }, ...(await pageOnLoopback()) },
   });
   objects = keepObjects(world);
@@ -298,6 +297,9 @@ describe('with every fault, every command', () => {
     } finally {
       end();
     }
+    // The first stays open, and is followed through every fault. Each look at all of them would cost more than the commands.
+    for (const { number, state } of world.gitHost.pulls())
+      if (number > 1 && state === 'open') world.gitHost.as('ada').close(number);
   });
 
   test('and a freeze, which would stop the others', async () => {
@@ -323,6 +325,7 @@ describe('with every fault, every command', () => {
 function settled(before: number): number {
   return world.slack.history
     .slice(before)
+    .filter(({ threadTs }) => threadTs === undefined)
     .filter(({ versions }) => stateOf(versions.at(-1)?.text ?? '') !== 'working').length;
 }
 

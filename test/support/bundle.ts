@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { withLock } from '../servers/cache.ts';
+import { lazyCollector } from '../servers/go.ts';
 
 /** The bot as one file with a compile cache: it starts in an eighth of the time that the sources take. */
 export interface Bundle {
@@ -34,7 +35,7 @@ export async function buildBundle(): Promise<Bundle> {
     const done = join(folder, 'done');
     if (existsSync(done)) return;
     const script = join(import.meta.dirname, '..', '..', 'scripts', 'build.ts');
-    const { stderr } = await run(process.execPath, [script, join(folder, 'program')]);
+    const { stderr } = await run(process.execPath, [script, join(folder, 'program')], { env: lazyCollector });
     if (stderr !== '') throw new Error(`the build complained:\n${stderr}`);
     // The cache is written when a process ends by itself: bots that tests kill would never fill it.
     await run(process.execPath, [program, '--version'], { env });

@@ -129,7 +129,8 @@ function drawOpened() {
   ]);
   replace(byId('pull-facts'), [pull.head, badgeOf(pull), pull.mergedBy], () => drawFacts(pull));
   replace(byId('pull-checks'), [pull.statuses, pull.reviews], () => drawChecks(pull));
-  replace(byId('pull-acts'), [pull.state, accounts, login], () => drawActs(pull));
+  // Not for another login: a button that is replaced while somebody presses it does nothing.
+  replace(byId('pull-acts'), [pull.state, accounts], () => drawActs(pull));
   replace(byId('pull-files'), pull.files, () => pull.files.map(drawFile));
   replace(byId('pull-body'), pull.body, () => markdown(pull.body));
   replace(byId('pull-comments'), pull.comments, () => pull.comments.map(drawComment));

@@ -2,7 +2,7 @@ import type { ModalView } from '@slack/types';
 import type { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { type Clock, waitAtMost } from '../core/call.ts';
-import { type Card, faultCard, internalError, plainText, sentence } from '../core/card.ts';
+import { type Answer, type Card, faultCard, internalError, plainText, sentence } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
@@ -528,17 +528,24 @@ async function runSubmitted(
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
     // First, or another replica would run later what the person thinks was refused.
     await closeKept(context, kept);
-    if (await receipt.acknowledge(refusalIn(form, request, early.refusal))) return;
+    const isShown = await receipt.acknowledge(refusalIn(form, request, early.refusal));
+    // Any later, a replica that has a copy may have closed the form.
+    if (isShown && patienceFor(context, interaction) > 0) return;
   }
-  await close();
-  const { card, refusal } = await running;
-  const isLost = card !== undefined && refusal !== undefined;
-  await showAnswer(
-    context,
-    { ...interaction, receipt: noReceipt },
-    kept,
-    isLost ? withForm(card, request) : card,
-  );
+  const isAcknowledged = await close();
+  const card = lateCard(request, await running, isAcknowledged);
+  await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, card);
+}
+
+/** The answer to a form, as a message. */
+function lateCard(
+  request: DispatchRequest,
+  { card, refusal }: Answer,
+  isAcknowledged: boolean,
+): Card | undefined {
+  if (card === undefined || refusal === undefined) return card;
+  // What has no journal, and was refused here, may have worked in another replica.
+  return isAcknowledged || isJournaled(request.command) ? withForm(card, request) : undefined;
 }
 
 /** Keeps the form open, with the refusal at the field that it is about. */

@@ -406,7 +406,8 @@ async function answerMessage(
     responseUrl: undefined,
     deliveryId,
     receipt: {
-      acknowledge: () => receipt.acknowledge(),
+      // It runs also if Slack can't be told: nobody is shown a failure, and copies of it are dropped.
+      acknowledge: () => receipt.acknowledge().then(() => true),
       isAnsweredWith(card) {
         // The answer is on its way, which can take longer than Slack waits.
         void receipt.acknowledge();

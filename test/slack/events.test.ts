@@ -4,7 +4,7 @@ import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { connectSlack } from '../../src/slack/connect.ts';
-import { ada, closeAll, robin, startBot, visibleMessages } from './start-bot.ts';
+import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } from './start-bot.ts';
 
 afterEach(closeAll);
 
@@ -129,6 +129,13 @@ describe('a direct message', () => {
     );
     expect(visibleMessages(slack, robin.user, channel)[1]).toContain('looks like an unseal share');
     expect(dispatcher.readings).toEqual([]);
+  });
+
+  test('runs also if it can’t be acknowledged', async () => {
+    const { slack, bot, dispatcher } = await startBot();
+    dropSocketsOnceKept({ slack, bot, dispatcher });
+    void slack.say({ user: robin.user, channel: directOf(slack, robin.user), text: 'secret list' });
+    await expect.poll(() => dispatcher.requests.length).toBe(1);
   });
 
   test('is not acknowledged before it is kept, and runs once in two replicas', async () => {

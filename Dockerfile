@@ -19,7 +19,7 @@ FROM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9
 WORKDIR /app
 COPY --from=build /src/dist/ ./
 ENV NODE_ENV=production CHATELAINE_CONFIG=/etc/chatelaine/chatelaine.yaml
-# glibc gives back what was needed for the start only. What V8 keeps is limited in src/v8-flags.ts.
+# glibc gives back what was needed for the start only. What V8 keeps is limited in src/main.ts.
 ENV MALLOC_ARENA_MAX=2 MALLOC_MMAP_THRESHOLD_=65536 MALLOC_TRIM_THRESHOLD_=65536
 USER 65532:65532
 ENTRYPOINT ["/nodejs/bin/node", "/app/chatelaine.js"]

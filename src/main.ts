@@ -1,3 +1,4 @@
+import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
 import { type Bot, startBot, startTerminal, version } from './app.ts';
 import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
@@ -18,8 +19,6 @@ import {
 } from './terminal/cli.ts';
 import { serveMcp } from './terminal/mcp.ts';
 import { serveHealth } from './web/server.ts';
-
-import './v8-flags.ts';
 
 /*
  * `chatelaine` starts the bot; `chatelaine secret list` runs one command; `chatelaine mcp` serves them to coding agents.
@@ -92,6 +91,7 @@ async function serveAgent(config: string, words: readonly string[]): Promise<num
 
 /** Runs the bot until a signal stops it. */
 async function serve(loaded: LoadedConfiguration): Promise<number> {
+  saveMemory();
   const { log: logging, web } = loaded.configuration;
   const log = createLog(logging.level, version);
   const stopped = stopSignal();
@@ -189,6 +189,16 @@ function interrupted(): ChatelaineError {
   });
 }
 
+/**
+ * Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 answers such a burst with large spaces for young
+ * objects, and keeps them. The bot mostly waits for others, so it trades a little speed for half of the memory. Not for a single
+ * command: from here on V8 refuses all code that it has cached, Node's own included.
+ */
+function saveMemory(): void {
+  setFlagsFromString('--optimize-for-size');
+  setFlagsFromString('--max-semi-space-size=2');
+}
+
 /** See https://no-color.org. */
 function useColours(): boolean {
   return process.stdout.isTTY && (process.env['NO_COLOR'] ?? '') === '';
@@ -225,5 +235,6 @@ try {
     ? printError(`${error.message}\n${error.state} ${error.next}`, exitCodes.failed)
     : printError(`a fault of Chatelaine itself: ${describeUnknown(error)}`, exitCodes.failed);
 }
-// Otherwise sockets that a library keeps open would keep the process running.
-process.exit();
+// Only if sockets that a library keeps open keep the process running. Called at once, `exit` can hang for ever in Node 24:
+// it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
+setTimeout(() => process.exit(), 250).unref();

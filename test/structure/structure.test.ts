@@ -44,10 +44,7 @@ describe('the structure', () => {
   });
 
   test('no short file has its only reader beside it', () => {
-    // V8's flags have to be set before anything else is loaded.
-    expect(
-      lonelyFiles([...bot, ...playground]).filter((each) => !each.startsWith('src/v8-flags.ts')),
-    ).toEqual([]);
+    expect(lonelyFiles([...bot, ...playground])).toEqual([]);
   });
 
   test('a command that people are shown is run by a test on the real servers', () => {

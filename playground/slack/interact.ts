@@ -283,10 +283,7 @@ function suggestedFor({ workspace }: ActContext, element: Block): readonly Optio
 
 /** Asks the app for options. It has three seconds to answer. */
 export async function suggest(context: ActContext, suggesting: Suggesting): Promise<Suggested> {
-  // A person may send the form while it still looks for what they typed.
-  const { viewId } = suggesting;
-  if (viewId !== undefined && context.modals.find(viewId) === undefined)
-    return { kind: 'closed', options: [] };
+  if (isGone(context, suggesting)) return { kind: 'closed', options: [] };
   const pointed = pointAt(context, suggesting);
   const least =
     typeof pointed.element['min_query_length'] === 'number' ? pointed.element['min_query_length'] : 3;
@@ -302,6 +299,13 @@ export async function suggest(context: ActContext, suggesting: Suggesting): Prom
   const delivered = await context.delivery.send('interactive', payload);
   if (delivered.kind !== 'acknowledged') return { kind: delivered.kind, options: [] };
   return remember(context, pointed.element, readSuggestions(delivered.payload));
+}
+
+/** While a form still looks for what a person typed, they may send it, and the app may replace the field. */
+function isGone({ modals }: ActContext, { viewId, blockId }: Suggesting): boolean {
+  if (viewId === undefined) return false;
+  const blocks = modals.find(viewId)?.definition.blocks ?? [];
+  return !blocks.some(({ block_id: id }) => blockId === undefined || id === blockId);
 }
 
 function suggestionPlace(context: ActContext, { place }: Pointed): Fields {

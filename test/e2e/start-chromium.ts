@@ -63,7 +63,8 @@ export async function openPage(browser: Browser, url: string): Promise<Opened> {
   const complaints: string[] = [];
   page.on('pageerror', (error) => complaints.push(error.message));
   page.on('console', (message) => {
-    if (message.type() === 'error' || message.type() === 'warning') complaints.push(message.text());
+    if (message.type() === 'error' || message.type() === 'warning')
+      complaints.push(`${message.text()} ${message.location().url}`);
   });
   await page.goto(url);
   await page.locator('#channels button').first().waitFor();

@@ -246,6 +246,15 @@ describe('a form', () => {
     ]);
   });
 
+  test('has no options for a field that was replaced meanwhile', async () => {
+    const { slack } = await openForm('/secret rotate');
+    const field = { viewId: slack.modal(robin.user)?.id, actionId: 'field:properties', blockId: 'replaced' };
+    expect(await slack.suggest({ user: robin.user, ...field, value: '' })).toEqual({
+      kind: 'closed',
+      options: [],
+    });
+  });
+
   test('offers no options rather than late ones', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate', await startBot({ clock: hastyClock(50) }));
     let ended: AbortSignal | undefined;

@@ -1,5 +1,9 @@
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { LongestFirst } from './test/support/longest-first.ts';
+
+// Each worker loads the same 25 MB of libraries and sources, and from the second run on finds them compiled.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules', '.cache', 'node');
 
 export default defineConfig({
   test: {
@@ -7,7 +11,8 @@ export default defineConfig({
     setupFiles: ['./test/support/well-formed-payloads.ts'],
     maxWorkers: 5,
     // Stand-ins and bots make much that is short-lived: with little room a tenth of the time went into collecting it.
-    execArgv: ['--max-semi-space-size=64'],
+    // Optimising the WebAssembly that strips types and parses HTTP takes longer than it saves.
+    execArgv: ['--max-semi-space-size=64', '--no-wasm-dynamic-tiering', '--no-wasm-tier-up'],
     sequence: { sequencer: LongestFirst },
     // Deadlines, not delays: generous, since a busy machine is no fault of a test.
     testTimeout: 60_000,
@@ -34,8 +39,7 @@ export default defineConfig({
         extends: true,
         test: {
           name: 'real',
-          // The stand-ins play the same cases beside the real servers.
-          include: ['test/real/**/*.test.ts', 'test/contract/**/*.test.ts'],
+          include: ['test/real/**/*.test.ts'],
           globalSetup: ['test/support/bundle.ts'],
           // What waits has deadlines of its own, which say what it waited for.
           testTimeout: 900_000,

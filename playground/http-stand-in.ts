@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 
@@ -118,7 +119,10 @@ export async function startHttpStandIn(
 
 async function receive(name: string, request: IncomingMessage): Promise<Received> {
   const chunks: Buffer[] = [];
-  for await (const chunk of request) chunks.push(chunk as Buffer);
+  await once(
+    request.on('data', (chunk: Buffer) => chunks.push(chunk)),
+    'end',
+  );
   const headers = Object.fromEntries(
     Object.entries(request.headers).map(([key, value]) => [
       key,
@@ -140,5 +144,6 @@ function send(response: ServerResponse, reply: Exclude<Reply, { take: unknown }>
     return;
   }
   const text = typeof reply.body === 'string' ? reply.body : JSON.stringify(reply.body);
-  response.writeHead(reply.status, { 'content-type': 'application/json', ...reply.headers }).end(text);
+  const headers = { 'content-type': 'application/json', 'content-length': Buffer.byteLength(text) };
+  response.writeHead(reply.status, { ...headers, ...reply.headers }).end(text);
 }

@@ -191,8 +191,8 @@ function interrupted(): ChatelaineError {
 
 /**
  * Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 answers such a burst with large spaces for young
- * objects, and keeps them. The bot mostly waits for others, so it trades a little speed for half of the memory. Not for a single
- * command: from here on V8 refuses all code that it has cached, Node's own included.
+ * objects, and keeps them. The bot mostly waits for others, so it trades a little speed for half of the memory. Set before the
+ * libraries are loaded, these flags would slow the start by a third.
  */
 function saveMemory(): void {
   setFlagsFromString('--optimize-for-size');

@@ -101,6 +101,8 @@ function allowsParameters(
 
 /** `+` matches one segment, `*` at the end matches any rest. */
 function matches(pattern: string, path: string): boolean {
+  if (!pattern.includes('+'))
+    return pattern.endsWith('*') ? path.startsWith(pattern.slice(0, -1)) : path === pattern;
   const form = pattern
     .replace(/[.?^${}()|[\]\\]/g, String.raw`\$&`)
     .replaceAll('+', '[^/]+')

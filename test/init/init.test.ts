@@ -19,11 +19,13 @@ import { addVaultPods, type Laptop, openLaptop } from './run-init.ts';
 let world: World;
 let identity: string;
 let recipient: string;
+let homelab: Readonly<Record<string, string>>;
 const laptops: Laptop[] = [];
 
 beforeAll(async () => {
   identity = await generateIdentity();
   recipient = await identityToRecipient(identity);
+  homelab = homelabFiles({ recipient });
   world = await startWorld({ rateLimits: false });
   addVaultPods(world);
 });
@@ -34,7 +36,7 @@ afterAll(async () => {
 });
 
 async function open(...options: [Parameters<typeof openLaptop>[1]?]): Promise<Laptop> {
-  const laptop = await openLaptop(world, { files: homelabFiles({ recipient }), ...options[0] });
+  const laptop = await openLaptop(world, { files: homelab, ...options[0] });
   laptops.push(laptop);
   return laptop;
 }

@@ -1,6 +1,6 @@
+import { statSync } from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
-/** These mostly wait for processes and leases, so that others can use the processor beside them. */
 const longest = [
   'real/crash-propose',
   'real/seals',
@@ -13,30 +13,43 @@ const longest = [
   'real/crash',
   'real/forge-contract',
   'real/external-secrets-contract',
+  'real/flux',
+  'real/changed-secret',
+  'real/leader-change',
+  'real/restore',
   'bot/canary',
   'crash/kill-process',
   'bot/terminal',
   'crash/propose',
   'e2e/playground',
-  'e2e/forms',
+];
+
+/** These mostly wait. Side by side they would leave the processor idle, so other files run between them. */
+const waiting = [
   'bot/databases',
-  'bot/overlap',
   'bot/faults-kubernetes',
+  'bot/new',
+  'incidents/watch-seals',
+  'e2e/forms',
   'servers/processes',
-  'incidents/flaps',
+  'bot/overlap',
+  'slack/connection',
+  'e2e/page',
+  'incidents/alerts',
+  'clients/kubernetes/flux',
+  'clients/kubernetes/sync',
   'playground/act-by-line',
-  'playground/merge-at-once',
-  'contract/kubernetes/stand-in',
-  'crash/interrupt-terminal',
 ];
 
 /** Starts the longest files first: at the end each would run alone. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => {
-      const found = longest.findIndex((name) => moduleId.endsWith(`/${name}.test.ts`));
-      return found === -1 ? longest.length : found;
-    };
-    return (await super.sort(files)).toSorted((one, other) => rank(one) - rank(other));
+    const named = (names: readonly string[]): TestSpecification[] =>
+      names.flatMap((name) => files.filter(({ moduleId }) => moduleId.endsWith(`/test/${name}.test.ts`)));
+    const listed = named([...longest, ...waiting]);
+    const size = ({ moduleId }: TestSpecification): number => statSync(moduleId).size;
+    const rest = files.filter((file) => !listed.includes(file)).toSorted((a, b) => size(b) - size(a));
+    const mixed = named(waiting).flatMap((file) => [file, ...rest.splice(0, 12)]);
+    return [...named(longest), ...mixed, ...rest];
   }
 }

@@ -7,10 +7,7 @@ import { isBuilt } from '../servers/cache.ts';
 import { usedVariable } from '../servers/locate.ts';
 import { type Program, type Target, targets } from '../servers/targets.ts';
 
-/**
- * Says, after the tests on the real servers, which servers they ran on and how many cases were played on a
- * stand-in and on a real one. Silent in every other run.
- */
+/** Says, after the tests on the real servers, which servers they ran on. Silent in every other run. */
 export default class ServersReporter implements Reporter {
   #folder: string | undefined;
 
@@ -35,9 +32,6 @@ export default class ServersReporter implements Reporter {
     const built = targets.flatMap(({ programs }) => programs.map(({ name }) => name));
     for (const line of [...used].filter((name) => !built.includes(name))) console.log(`  ${line}`);
     if (used.size === 0) console.log('  none');
-    const onStandIn = real.filter(isStandIn);
-    const onReal = real.filter((module) => !isStandIn(module));
-    console.log(`Cases run: ${countRun(onStandIn)} on stand-ins, ${countRun(onReal)} on real servers.`);
   }
 
   #readUsed(): ReadonlySet<string> {
@@ -71,14 +65,4 @@ function askVersion(path: string, { says }: Program): string {
   } catch {
     return unknown;
   }
-}
-
-/** The contract's cases are played on the stand-ins from a folder of their own. */
-function isStandIn(module: TestModule): boolean {
-  return module.moduleId.includes('/test/contract/');
-}
-
-function countRun(modules: readonly TestModule[]): number {
-  const tests = modules.flatMap((module) => [...module.children.allTests()]);
-  return tests.filter((each) => ['passed', 'failed'].includes(each.result().state)).length;
 }

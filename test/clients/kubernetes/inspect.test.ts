@@ -39,7 +39,7 @@ function problemsIn(found: readonly Finding[]): readonly string[] {
 /** The problems of a healthy cluster after `damage`. */
 async function problemsAfter(damage: (cluster: TestCluster) => void, replicas = vaults): Promise<string> {
   const cluster = await startCluster({ objects });
-  await expect.poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 }).toEqual([]);
+  await expect.poll(() => cluster.adapter.cluster.externalSecrets()[0]?.ready.status).toBe('True');
   damage(cluster);
   return problemsIn(await inspect(cluster, replicas)).join('\n');
 }

@@ -82,11 +82,13 @@ function open(key: Buffer, sealed: string, place: string): { type: string; text:
 }
 
 function decryptComment({ key, places }: Walk, sealed: string): string {
-  for (const place of places) {
+  for (const place of Array.from(places)) {
     try {
       return open(key, sealed, place).text;
     } catch {
-      // From another place.
+      // Comments come in the order of their places, mostly: this one is tried last from now on.
+      places.delete(place);
+      places.add(place);
     }
   }
   throw new Error('a comment decrypts at no place');

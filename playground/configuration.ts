@@ -1,5 +1,7 @@
-import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { randomInt } from 'node:crypto';
+import { createSocket } from 'node:dgram';
+import { type EventEmitter, once } from 'node:events';
+import { createServer } from 'node:net';
 import { rights } from '../src/permissions/permissions.ts';
 import { accounts } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
@@ -91,13 +93,35 @@ export async function pageOnLoopback(): Promise<{ readonly web: object }> {
   return { web: { port: health, page: { port: page, publicUrl: `http://127.0.0.1:${page}` } } };
 }
 
-/** A port on which nothing is listening. */
-export async function freePort(): Promise<number> {
-  const server = createServer();
-  server.listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
+/** Below the ports that Linux, macOS and Windows give to connections, and to servers that ask for any. */
+const usualRange = { first: 16_000, end: 30_000 };
+
+/**
+ * A port for a server that starts later, or starts again. No process gets it from here a second time while this one
+ * lives: the UDP port of the same number is held as its lock. It is even, since a Vault takes the next one as well.
+ */
+export async function freePort({ first, end } = usualRange): Promise<number> {
+  const count = (end - first) / 2;
+  const start = randomInt(count);
+  for (let step = 0; step < count; step += 1) {
+    const port = first + 2 * ((start + step) % count);
+    const lock = createSocket('udp4').unref();
+    if ((await listens(lock.bind(port, '127.0.0.1'))) && (await isUnused(port))) return port;
+    lock.close();
+  }
+  throw new Error(`no port from ${first} to ${end} is free`);
+}
+
+async function isUnused(port: number): Promise<boolean> {
+  const server = createServer().listen(port, '127.0.0.1');
+  if (!(await listens(server))) return false;
+  await once(server.close(), 'close');
+  return true;
+}
+
+function listens(socket: EventEmitter): Promise<boolean> {
+  return once(socket, 'listening').then(
+    () => true,
+    () => false,
+  );
 }

@@ -1,7 +1,8 @@
 import { join } from 'node:path';
+import { freePort } from '../../playground/configuration.ts';
 import { startWorld, type World } from '../../playground/world.ts';
 import { milliseconds, type Row } from './report.ts';
-import { freePort, startChild, untilReady } from './start-child.ts';
+import { startChild, untilReady } from './start-child.ts';
 import { median, percentile } from './statistics.ts';
 
 const rounds = 7;

@@ -1,6 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { readImage } from './read-image.ts';
 
 /** A program that is measured, in a process of its own: what the stand-ins cost is not its cost. */
@@ -57,18 +56,6 @@ export function nextMessage(child: Child): Promise<unknown> {
     child.process.once('message', (message) => {
       child.process.off('exit', ended);
       resolve(message);
-    });
-  });
-}
-
-/** A port of loopback that is free now. */
-export function freePort(): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const server = createServer();
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', () => {
-      const address = server.address();
-      server.close(() => resolve(typeof address === 'object' && address !== null ? address.port : 0));
     });
   });
 }

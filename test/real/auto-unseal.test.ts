@@ -1,10 +1,10 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { freePort } from '../../playground/configuration.ts';
 import { connectVault } from '../../src/clients/vault/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultMount } from '../../src/core/names.ts';
-import { freePorts } from '../servers/free-ports.ts';
 import { programPath } from '../servers/locate.ts';
 import { openProcesses, type Processes } from '../servers/processes.ts';
 import { until } from '../servers/until.ts';
@@ -23,7 +23,7 @@ async function startUnsealedBy({ address, rootToken }: Vault, program: string): 
   const asRoot = vaultCall(address, rootToken);
   await asRoot('POST', 'sys/mounts/transit', { type: 'transit' });
   await asRoot('POST', 'transit/keys/unseal', {});
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const configuration = join(processes.folder, `${program}-${port}.hcl`);
   await writeFile(
     configuration,

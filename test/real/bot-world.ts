@@ -1,13 +1,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { signing, signingKeys } from '../../playground/configuration.ts';
+import { freePort, signing, signingKeys } from '../../playground/configuration.ts';
 import type { StandInOptions } from '../../playground/http-stand-in.ts';
 import { app, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import { makeCertificate } from '../clients/vault/make-certificate.ts';
 import { bot, type RealCluster } from '../servers/cluster.ts';
-import { freePorts } from '../servers/free-ports.ts';
 import type { Replica } from '../servers/raft-vault.ts';
 import { type Proxy, startProxy } from '../servers/record-proxy.ts';
 import { until } from '../servers/until.ts';
@@ -63,7 +62,7 @@ export async function startSite(options: SiteOptions): Promise<BotSite> {
     kubernetes,
     namespace,
     async start({ page } = { page: true }) {
-      const [port = 0, pagePort = 0] = await freePorts(2);
+      const [port, pagePort] = [await freePort(), await freePort()];
       const served = { page: { port: pagePort, publicUrl: `http://127.0.0.1:${pagePort}` } };
       const serving = { ...configuration, web: { port, ...(page ? served : {}) } };
       const made = await startBotProcess({ configuration: serving, env, program: bundle.program });

@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
+import { freePort } from '../../playground/configuration.ts';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { people } from '../../playground/slack/seed.ts';
 import { hunt, type Place } from '../bot/hunt.ts';
 import { bot, type ClusterWith, startCluster } from '../servers/cluster.ts';
 import { isReady } from '../servers/flux-folder.ts';
-import { freePorts } from '../servers/free-ports.ts';
 import { whyNot } from '../servers/locate.ts';
 import { until } from '../servers/until.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
@@ -290,7 +290,7 @@ describe('where only a webhook has the bot look', () => {
 
   beforeAll(async () => {
     if (missing !== false) return;
-    const [port = 0] = await freePorts(1);
+    const port = await freePort();
     await addLeaseNamespace(cluster, namespace);
     hooked = await startGitopsSite({
       cluster,

@@ -1,10 +1,10 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
+import { freePort } from '../../playground/configuration.ts';
 import { Configuration } from '../../src/config/schema.ts';
 import type { Answer } from '../servers/api.ts';
 import type { Account, RealCluster } from '../servers/cluster.ts';
-import { freePorts } from '../servers/free-ports.ts';
 import type { Bundle } from '../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
 
@@ -42,7 +42,7 @@ export async function startPod({ cluster, bundle, of, slackApiUrl }: PodOptions)
   const [config] = container.args.slice(container.args.indexOf('--config') + 1);
   const written = Configuration.parse(parse(await readFile(join(root, config), 'utf8')));
   const mounts: readonly string[] = container.volumeMounts.map((each: Body) => each.mountPath);
-  const [port] = await freePorts(1);
+  const port = await freePort();
   const configuration = moveFiles(written, mounts, root) as Configuration;
   return startBotProcess({
     program: bundle.program,

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
+import { freePort } from '../../playground/configuration.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
-import { freePorts } from './free-ports.ts';
 import { filesOf, programPath } from './locate.ts';
 import { applyCrds, applyManifests } from './manifests.ts';
 import type { Processes } from './processes.ts';
@@ -17,7 +17,7 @@ export async function startCertManager(processes: Processes, plane: ControlPlane
     applyManifests(api, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }]),
     ...kinds.map((kind) => applyCrds(api, join(filesOf('cert-manager'), `${kind}.yaml`), withoutTemplates)),
   ]);
-  const [metrics = 0] = await freePorts(1);
+  const metrics = await freePort();
   const server = processes.start({
     name: 'cert-manager',
     program: await programPath('cert-manager'),

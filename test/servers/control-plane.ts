@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import { Agent, fetch } from 'undici';
+import { freePort } from '../../playground/configuration.ts';
 import { makeCertificate } from '../clients/vault/make-certificate.ts';
-import { freePorts } from './free-ports.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
@@ -24,7 +24,7 @@ export interface ControlPlane {
 
 /** Starts etcd, kube-apiserver and kube-controller-manager; answers when the API server is ready. */
 export async function startControlPlane(processes: Processes): Promise<ControlPlane> {
-  const [client = 0, peer = 0, secure = 0] = await freePorts(3);
+  const [client, peer, secure] = [await freePort(), await freePort(), await freePort()];
   const store = await startEtcd(processes, client, peer);
   const adminToken = randomBytes(16).toString('hex');
   const { cert: ca, key } = makeCertificate('127.0.0.1');

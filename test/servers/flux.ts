@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
+import { freePort } from '../../playground/configuration.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { type FluxSource, startFluxSource } from './flux-source.ts';
-import { freePorts } from './free-ports.ts';
 import { filesOf, programPath } from './locate.ts';
 import { applyCrds, applyManifests } from './manifests.ts';
 import type { Processes } from './processes.ts';
@@ -25,7 +25,7 @@ export async function startFlux(processes: Processes, plane: ControlPlane, api: 
     applyManifests(api, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }]),
     ...files.map((file) => applyCrds(api, file)),
   ]);
-  const [metrics = 0, health = 0] = await freePorts(2);
+  const [metrics, health] = [await freePort(), await freePort()];
   const server = processes.start({
     name: 'kustomize-controller',
     program: await programPath('kustomize-controller'),

@@ -5,9 +5,9 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { fetch } from 'undici';
+import { freePort } from '../../playground/configuration.ts';
 import type { Answer } from './api.ts';
 import { git } from './bare-repository.ts';
-import { freePorts } from './free-ports.ts';
 import { filesOf, programPath } from './locate.ts';
 import type { Processes } from './processes.ts';
 import { until } from './until.ts';
@@ -58,7 +58,7 @@ interface Person {
 
 /** Starts Gitea with SQLite; answers when the accounts are there. */
 export async function startGitea(processes: Processes): Promise<Gitea> {
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const address = `http://127.0.0.1:${port}`;
   const folder = join(processes.folder, 'gitea');
   await mkdir(folder);

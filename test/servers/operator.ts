@@ -1,6 +1,6 @@
 import { fetch } from 'undici';
+import { freePort } from '../../playground/configuration.ts';
 import type { ControlPlane } from './control-plane.ts';
-import { freePorts } from './free-ports.ts';
 import { programPath } from './locate.ts';
 import type { Processes } from './processes.ts';
 import { until } from './until.ts';
@@ -14,7 +14,7 @@ export async function startOperator(
   { adminFile }: ControlPlane,
   storeRequeue: string,
 ): Promise<void> {
-  const [metrics = 0, live = 0] = await freePorts(2);
+  const [metrics, live] = [await freePort(), await freePort()];
   const server = processes.start({
     name: 'external-secrets',
     program: await programPath('external-secrets'),

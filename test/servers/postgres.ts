@@ -4,7 +4,7 @@ import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { Client, DatabaseError } from 'pg';
-import { freePorts } from './free-ports.ts';
+import { freePort } from '../../playground/configuration.ts';
 import { foldersOnPath, noteUse } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
@@ -51,7 +51,7 @@ export async function startPostgres(processes: Processes): Promise<Postgres> {
   await mkdir(folder, { mode: 0o700 });
   if (nobody) await chown(folder, nobody.uid, nobody.gid);
   const data = await initialise(folder, programs);
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const asSuperuser = { host: folder, port, user: 'postgres' };
   const sql: Postgres['sql'] = (statement) =>
     withClient(asSuperuser, async (client) => (await client.query(statement)).rows);

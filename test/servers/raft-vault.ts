@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { z } from 'zod';
-import { freePorts } from './free-ports.ts';
+import { freePort } from '../../playground/configuration.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { startService } from './service.ts';
@@ -140,9 +140,8 @@ async function startNode(
 }
 
 async function makeNodes(processes: Processes): Promise<readonly [Node, Node, Node]> {
-  const ports = await freePorts(names.length * 2);
   const make = async (index: number): Promise<Node> => {
-    const [port = 0, cluster = 0] = ports.slice(index * 2);
+    const [port, cluster] = [await freePort(), await freePort()];
     const name = names[index] ?? names[0];
     const folder = join(processes.folder, `${name}-data`);
     await mkdir(join(folder, 'raft'), { recursive: true });

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { freePorts } from './free-ports.ts';
+import { freePort } from '../../playground/configuration.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
@@ -47,7 +47,7 @@ interface Dev {
 }
 
 async function startDev(processes: Processes, { name, program, args }: Dev): Promise<Vault> {
-  const [port = 0] = await freePorts(1);
+  const port = await freePort();
   const server: Running = processes.start({
     name,
     program,

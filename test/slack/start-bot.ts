@@ -1,6 +1,6 @@
-import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
+import { freePort } from '../../playground/configuration.ts';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import {
   type SlackStandIn,
@@ -96,14 +96,6 @@ export async function startHttpBot(
   const bot = await startBot({ mode, ...options });
   bot.slack.deliverTo({ requestUrl, signingSecret, skewSeconds });
   return { ...bot, port, requestUrl };
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
-  return port;
 }
 
 /** The connection of a request is gone by the time it is to be acknowledged. */

@@ -1,12 +1,13 @@
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
+import { freePort } from '../../playground/configuration.ts';
 import { isListening } from '../../src/web/server.ts';
 
 test('reports whether something listens on a port', async () => {
   const { signal } = new AbortController();
   const server = createServer();
-  await new Promise<void>((resolve) => void server.listen(0, resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await freePort();
+  await new Promise<void>((resolve) => void server.listen(port, resolve));
   expect(await isListening(port, signal)).toBe(true);
   expect(await isListening(port, AbortSignal.abort())).toBe(false);
   await new Promise((resolve) => void server.close(resolve));

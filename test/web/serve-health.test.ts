@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
+import { freePort } from '../../playground/configuration.ts';
 import { isFault } from '../../src/core/errors.ts';
 import { serveHealth, serveMetrics } from '../../src/web/server.ts';
 
@@ -8,14 +9,6 @@ afterEach(async () => {
   await close();
   close = async () => undefined;
 });
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve) => server.listen(0, resolve));
-  const { port } = server.address() as { readonly port: number };
-  await new Promise((resolve) => server.close(resolve));
-  return port;
-}
 
 async function serve(isReady: boolean) {
   const port = await freePort();

@@ -68,10 +68,12 @@ test('a Deployment: observed, one new pod, all of them', async () => {
 test('a StatefulSet ends with one revision, a DaemonSet with all nodes', async () => {
   world = await startWorld([workload('StatefulSet', {}, { replicas: 2 }), workload('DaemonSet')]);
   const before = app('StatefulSet').status;
+  const seen = statuses('StatefulSet');
   await restart('StatefulSet');
   await restart('DaemonSet');
   await until(() => app('StatefulSet').status?.['updateRevision'] !== before?.['updateRevision']);
-  expect(app('StatefulSet').status?.['currentRevision']).toBe(before?.['currentRevision']);
+  const begun = seen.find((status) => status?.['updateRevision'] !== before?.['updateRevision']);
+  expect(begun?.['currentRevision']).toBe(before?.['currentRevision']);
   await until(() => app('StatefulSet').status?.['currentRevision'] !== before?.['currentRevision']);
   expect(app('StatefulSet').status).toMatchObject({
     observedGeneration: 2,

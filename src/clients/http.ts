@@ -134,7 +134,7 @@ export async function withTimeout<T>(
 
 /** The connections to one server. */
 export class Transport {
-  /** PEM of the CA that signed the server's certificate, in addition to the system's CAs. */
+  /** PEM of the CA that signed the server's certificate. With it, no other CA is trusted. */
   readonly #ca: string | undefined;
   #agent: Agent;
 

@@ -1,13 +1,15 @@
 import pLimit from 'p-limit';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import { startWorld } from '../../playground/world.ts';
+import { startWorld, type World } from '../../playground/world.ts';
 import type { Bot } from '../../src/app.ts';
+import type { Clock } from '../../src/core/call.ts';
 import { startReplicaOf } from '../support/bot-world.ts';
-import { type Bundle, buildBundle } from '../support/bundle.ts';
-import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
+import { buildBundle } from '../support/bundle.ts';
+import { hastyClock } from '../support/hasty-clock.ts';
+import { startBotProcess } from '../support/start-bot.ts';
 
 /** One effect of a rotation, as the servers see it. */
 interface Effect {
@@ -69,17 +71,10 @@ const points = effects.flatMap((effect, index) => [
   { effect, moment: 'done' as const, when: 'after' },
 ]);
 
-/** Each has a process and a world of its own, and all of them a few seconds to answer. */
+/** Each has a world of its own, and all of them a few seconds to answer. */
 const atOnce = pLimit(4);
 
-let bundle: Bundle;
-
 describe('a bot that is killed', () => {
-  beforeAll(async () => {
-    bundle = await buildBundle();
-  });
-  afterAll(() => bundle.remove());
-
   it.concurrent.each(points.map((point) => ({ ...point, name: point.effect.name })))(
     '$when $name: another one ends its work, once',
     (point) => atOnce(() => killAt(point)),
@@ -87,8 +82,44 @@ describe('a bot that is killed', () => {
   );
 });
 
+/** A bot that is ready. Nothing of it reaches the servers from the call of `kill` until that has resolved. */
+interface Victim {
+  kill(): Promise<void>;
+}
+
+async function startAsProcess({ configuration, env }: World): Promise<Victim> {
+  const { program, ...bundle } = await buildBundle();
+  const started = await startBotProcess({ configuration, env: { ...env, ...bundle.env }, program });
+  await started.ready;
+  return started;
+}
+
+/** To the servers, a bot that is cut off from all of them is dead. It starts much faster than a process. */
+async function startHere(world: World): Promise<Victim> {
+  const hasty = hastyClock(5);
+  let state: 'alive' | 'dying' | 'dead' = 'alive';
+  const clock: Clock = {
+    ...hasty,
+    async sleep(milliseconds, signal) {
+      await hasty.sleep(state === 'alive' ? milliseconds : milliseconds / 10, signal);
+      // Whatever it would still try again.
+      if (state === 'dead') await new Promise(() => undefined);
+    },
+  };
+  const bot = await startReplicaOf(world, { clock, configuration: { operations: { leaseSeconds: 10 } } });
+  await waitFor(() => bot.problems().length === 0, 'the first bot to be ready', 120_000);
+  return {
+    async kill() {
+      state = 'dying';
+      world.slack.dropSockets();
+      await bot.close();
+      state = 'dead';
+    },
+  };
+}
+
 async function killAt({ effect, moment }: (typeof points)[number]): Promise<void> {
-  const trap: { process?: BotProcess; sprung: boolean } = { sprung: false };
+  const trap: { victim?: Victim; death?: Promise<void>; isCut: boolean } = { isCut: false };
   const world = await startWorld({
     rateLimits: false,
     timing: { reconcileMs: 20, spreadMs: 5, rolloutMs: 100, reloaderMs: 20 },
@@ -100,28 +131,29 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
       alerts: undefined,
     },
     async gate(when, received) {
-      if (trap.sprung || trap.process === undefined || when !== moment || !effect.is(received)) return;
-      trap.sprung = true;
-      await trap.process.kill();
-      // Its connection died with it: what had not been begun is not done.
-      if (when === 'received') throw new Error('the connection is gone');
+      if (trap.victim !== undefined && trap.death === undefined && when === moment && effect.is(received)) {
+        trap.isCut = true;
+        trap.death = trap.victim.kill();
+      }
+      if (trap.isCut) throw new Error('the connection is gone');
     },
   });
-  const env = { ...world.env, ...bundle.env };
-  const { program } = bundle;
-  const first = await startBotProcess({ configuration: world.configuration, env, program });
+  // SIGKILL where most is at stake; test/real/crash has it at every point.
+  const unknown = effect.name === 'the version is written';
+  const first = await (unknown ? startAsProcess : startHere)(world);
   let second: Bot | undefined;
   try {
     const before = world.vault.read('media/jellyfin');
-    await first.ready;
     await waitFor(() => world.slack.connections >= 2, 'the first bot to connect', 120_000);
-    trap.process = first;
+    trap.victim = first;
     await world.slack.say({
       user: people.admin,
       channel: channels.platform,
       text: '/secret rotate media/jellyfin api-key',
     });
-    await waitFor(() => trap.sprung, 'the crash', 120_000);
+    await waitFor(() => trap.isCut, 'the crash', 120_000);
+    await trap.death;
+    trap.isCut = false;
     // In this process: it has nothing of the first but what the servers keep.
     second = await startReplicaOf(world, { configuration: { operations: { leaseSeconds: 10 } } });
     const lastCards = (): readonly string[] =>
@@ -149,7 +181,6 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
     const after = world.vault.read('media/jellyfin');
     expect(after?.version).toBe(8);
     const told = JSON.stringify(world.slack.history).includes('perhaps somebody else’s');
-    const unknown = effect.name === 'the version is written';
     expect(told).toBe(unknown);
     expect(card.startsWith(unknown ? '🟠' : '✅')).toBe(true);
     const value = String(after?.data['api-key']);
@@ -158,7 +189,7 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
       world.kubernetes.objects('Lease').filter(({ metadata }) => metadata.name?.startsWith('lock-')),
     ).toEqual([]);
   } finally {
-    await Promise.all([first.kill(), second?.close()]);
+    await Promise.all([trap.death ?? first.kill(), second?.close()]);
     await world.close();
   }
 }

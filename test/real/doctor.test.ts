@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../src/core/call.ts';
-import type { Finding } from '../../src/ports/inspector.ts';
+import type { Area, Finding } from '../../src/ports/inspector.ts';
 import { bot } from '../servers/cluster.ts';
 import { applyManifests, readManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';
@@ -73,10 +73,10 @@ async function expectFound(wanted: RegExp, changes: Changes = {}): Promise<void>
   expect(seen?.fix).toBeDefined();
 }
 
-async function expectHealthy(): Promise<void> {
+async function expectHealthy(only?: Area): Promise<void> {
   let wrong: readonly string[] = [];
   const look = async (): Promise<boolean> => {
-    wrong = wrongIn(await examine());
+    wrong = wrongIn(await examine({ only }));
     return wrong.length === 0;
   };
   await until(look, { what: 'a healthy installation', pollMs: 300 }).catch((error: unknown) => {
@@ -90,13 +90,15 @@ async function broken(
   fix: () => Promise<unknown>,
   wanted: RegExp,
 ): Promise<void> {
+  // The inspection of the cluster is a hundred requests.
+  const only = wanted.source.includes(': Vault: ') ? 'Vault' : undefined;
   await harm();
   try {
-    await expectFound(wanted);
+    await expectFound(wanted, { only });
   } finally {
     await fix();
   }
-  await expectHealthy();
+  await expectHealthy(only);
 }
 
 describe('a healthy installation', () => {

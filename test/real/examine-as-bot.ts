@@ -4,7 +4,7 @@ import { readConfiguration } from '../../src/config/load.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { startExamination } from '../../src/doctor.ts';
-import { type Finding, inspectAll } from '../../src/ports/inspector.ts';
+import { type Area, type Finding, inspectAll } from '../../src/ports/inspector.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 
@@ -14,13 +14,15 @@ export interface Changes {
   readonly kubernetes?: object;
   readonly grants?: readonly object[];
   readonly clock?: Clock;
+  /** Only the inspectors of this area run. */
+  readonly only?: Area;
 }
 
 /** What `chatelaine doctor` finds with the bot's own credentials and this configuration. */
 export async function examineAsBot(
   { url, vault: { address } }: RealCluster,
   files: BotFiles,
-  { vault, kubernetes, grants, clock = systemClock }: Changes = {},
+  { vault, kubernetes, grants, clock = systemClock, only }: Changes = {},
 ): Promise<readonly Finding[]> {
   const text = stringify({
     vault: {
@@ -37,7 +39,8 @@ export async function examineAsBot(
   const loaded = readConfiguration(text, 'chatelaine.yaml', { env: signingKeys, readFile: () => '' });
   const examination = await startExamination({ loaded, clock, log: silentLog, version: 'test' }, []);
   try {
-    return await inspectAll(examination.inspectors, {
+    const inspectors = examination.inspectors.filter(({ area }) => only === undefined || area === only);
+    return await inspectAll(inspectors, {
       signal: AbortSignal.timeout(60_000),
       requestId: 'doctor',
     });

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { findExcessRights, neededRights } from '../../../src/clients/kubernetes/inspect/cluster.ts';
-import type { Finding } from '../../../src/ports/inspector.ts';
+import type { Area, Finding } from '../../../src/ports/inspector.ts';
 import type { Replica } from '../../../src/ports/vault.ts';
 import { call, manifest, startCluster, type TestCluster, vaultStore } from './cluster.ts';
 
@@ -24,9 +24,14 @@ const vaults: readonly Replica[] = [
   { name: 'vault-1', address: 'http://vault-1:8200', state: 'standby', version: '2.4.0' },
 ];
 
-async function inspect({ adapter }: TestCluster, replicas = vaults): Promise<readonly Finding[]> {
+async function inspect(
+  { adapter }: TestCluster,
+  replicas = vaults,
+  only?: Area,
+): Promise<readonly Finding[]> {
   const inspectors = adapter.inspectors({ role: 'chatelaine', replicas: async () => replicas });
-  const found = await Promise.all(inspectors.map((each) => each.inspect(call())));
+  const asked = inspectors.filter(({ area }) => only === undefined || area === only);
+  const found = await Promise.all(asked.map((each) => each.inspect(call())));
   return found.flat();
 }
 
@@ -36,12 +41,16 @@ function problemsIn(found: readonly Finding[]): readonly string[] {
   return wrong.map(({ state, area, what, evidence }) => `${state}: ${area}: ${what} (${evidence})`);
 }
 
-/** The problems of a healthy cluster after `damage`. */
-async function problemsAfter(damage: (cluster: TestCluster) => void, replicas = vaults): Promise<string> {
+/** The problems in one area of a healthy cluster after `damage`. */
+async function problemsAfter(
+  area: Area,
+  damage: (cluster: TestCluster) => void,
+  replicas = vaults,
+): Promise<string> {
   const cluster = await startCluster({ objects });
   await expect.poll(() => cluster.adapter.cluster.externalSecrets()[0]?.ready.status).toBe('True');
   damage(cluster);
-  return problemsIn(await inspect(cluster, replicas)).join('\n');
+  return problemsIn(await inspect(cluster, replicas, area)).join('\n');
 }
 
 function bindRule(cluster: TestCluster, rule: object, namespace?: string): void {
@@ -178,7 +187,7 @@ describe('the inspection of the cluster reports', () => {
       'error: Kubernetes: the API server cut the connection without an answer',
     ],
   ])('%s', async (_what, damage, wanted) => {
-    expect(await problemsAfter(damage)).toContain(wanted);
+    expect(await problemsAfter('Kubernetes', damage)).toContain(wanted);
   });
 
   test('an unreachable API server without waiting for the caches', async () => {
@@ -239,11 +248,14 @@ describe('the inspection of External Secrets reports', () => {
       'error: External Secrets: ClusterSecretStore vault logs in with the bot’s own role',
     ],
   ])('a store with %s', async (_what, store, wanted) => {
-    expect(await problemsAfter(({ standIn }) => void standIn.put(storeWith(store)))).toContain(wanted);
+    expect(
+      await problemsAfter('External Secrets', ({ standIn }) => void standIn.put(storeWith(store))),
+    ).toContain(wanted);
   });
 
   test('a second store that uses another Vault', async () => {
     const wrong = await problemsAfter(
+      'External Secrets',
       ({ standIn }) => void standIn.put(storeWith({ server: 'http://other:8200' }, 'second')),
     );
     expect(wrong).toContain(
@@ -252,7 +264,7 @@ describe('the inspection of External Secrets reports', () => {
   });
 
   test('that there is no store', async () => {
-    const wrong = await problemsAfter(({ standIn }) =>
+    const wrong = await problemsAfter('External Secrets', ({ standIn }) =>
       standIn.remove('ClusterSecretStore', undefined, 'vault'),
     );
     expect(wrong).toContain(
@@ -265,7 +277,9 @@ describe('the inspection of External Secrets reports', () => {
     cluster.vault.isSealed = true;
     cluster.standIn.put(storeWith({ caProvider: {} }));
     await expect
-      .poll(async () => problemsIn(await inspect(cluster)).join('\n'), { timeout: 5_000 })
+      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n'), {
+        timeout: 5_000,
+      })
       .toContain(
         'error: External Secrets: ClusterSecretStore vault is not Ready: External Secrets delivers nothing (InvalidProviderConfig: unable to create client',
       );
@@ -274,7 +288,7 @@ describe('the inspection of External Secrets reports', () => {
   test('ExternalSecrets that fail, with the reason', async () => {
     const cluster = await startCluster({ objects: [...objects, manifest('media/gone')] });
     await expect
-      .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
+      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')), { timeout: 5_000 })
       .toEqual([
         'warning: External Secrets: an ExternalSecret fails: the secret does not exist (media/gone)',
       ]);
@@ -285,7 +299,7 @@ describe('the inspection of External Secrets reports', () => {
       data: [{ secretKey: 'a', remoteRef: { key: 'kv/data/a b', property: 'a' } }],
     });
     const cluster = await startCluster({ objects: [...objects, odd] });
-    expect(problemsIn(await inspect(cluster)).join('\n')).toContain(
+    expect(problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n')).toContain(
       'warning: External Secrets: ExternalSecrets read paths whose names Chatelaine does not take (media/odd)',
     );
   });
@@ -326,7 +340,8 @@ describe('the inspection of External Secrets reports', () => {
       objects: [...objects, storeWith({ server })],
       options: { vault: { addresses: [server], mount: 'kv' } },
     });
-    const wrong = async (): Promise<string> => problemsIn(await inspect(cluster, replicas)).join('\n');
+    const wrong = async (): Promise<string> =>
+      problemsIn(await inspect(cluster, replicas, 'External Secrets')).join('\n');
     const poll = { timeout: 5_000 };
     await (wanted === '' ? expect.poll(wrong, poll).toBe('') : expect.poll(wrong, poll).toContain(wanted));
   });

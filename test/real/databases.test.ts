@@ -34,6 +34,7 @@ import { examineAsBot } from './examine-as-bot.ts';
 import {
   type BotFiles,
   forceSync,
+  isQuick,
   policyInForce,
   readSecretAsAdmin,
   vaultAsBot,
@@ -236,20 +237,23 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
     };
 
     /** What happens to the other side while the bot works, and how it ends. */
-    const troubles: readonly {
-      readonly begin: () => Promise<unknown>;
-      readonly end: () => Promise<unknown>;
-    }[] = [
-      { begin: async () => undefined, end: async () => undefined },
+    const troubles: readonly (
+      | {
+          readonly begin: () => Promise<unknown>;
+          readonly end: () => Promise<unknown>;
+        }
+      | undefined
+    )[] = [
+      undefined,
       { begin: () => postgres().stop(), end: () => postgres().start() },
-      { begin: async () => undefined, end: async () => undefined },
+      undefined,
       { begin: () => postgres().pause(), end: () => postgres().resume() },
-      { begin: async () => undefined, end: async () => undefined },
+      undefined,
       { begin: () => operator().stop(), end: () => operator().start() },
     ];
 
-    /** `npm run test:real` does twenty in all. */
-    const rotations = Number(process.env['DATABASE_ROTATIONS'] ?? 20) / 2;
+    /** Twenty in all; twelve are enough to meet each trouble. */
+    const rotations = Number(process.env['DATABASE_ROTATIONS'] ?? (isQuick ? 12 : 20)) / 2;
 
     test.each([
       ['CloudNativePG', `home/${managed}-db db-password`, `${managed}-db`, managed],
@@ -263,7 +267,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
           await trouble?.begin();
           const working = say(`/secret rotate ${what}`);
           // Within the time that the bot waits for the database.
-          const recovering = setTimeout(3_000).then(() => trouble?.end());
+          const recovering = trouble && setTimeout(3_000).then(trouble.end);
           const [said] = await Promise.all([working, recovering]);
           expect(said).toContain('✅');
           const { password = '' } = await readSecretAsAdmin(cluster(), 'home', secret);

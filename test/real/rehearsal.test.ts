@@ -20,7 +20,7 @@ import { askIn, numberIn } from './follow-cards.ts';
 import { personOn } from './gitea-person.ts';
 import { startPod } from './start-pod.ts';
 import { readInstallPage, type Stranger, sitDown } from './stranger.ts';
-import { vaultCall } from './support.ts';
+import { isQuick, vaultCall } from './support.ts';
 
 /*
  * The rehearsal: somebody who has never seen Chatelaine installs it by docs/install.md, and nothing else, into a cluster that
@@ -144,7 +144,8 @@ describe.each([
   ['a folder for each namespace', 'hashicorp'],
   ['a base for several clusters', 'dev'],
 ] as const)('where the repository has %s, and Vault is %s', (kind, vault) => {
-  test('the page leads to a bot that rotates and proposes', async () => {
+  test('the page leads to a bot that rotates and proposes', async ({ skip }) => {
+    skip(isQuick && kind !== 'a base for several clusters', 'a quick run installs once');
     const building = buildBundle();
     const [homelab, slack] = await Promise.all([
       startHomelab(vault, clusterRepositories[kind]),

@@ -1,26 +1,24 @@
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll } from 'vitest';
 import { runCertificateContract } from '../contract/cert-manager/run-contract.ts';
+import { runSyncContract, type SyncServer } from '../contract/external-secrets/run-contract.ts';
 import { type FluxServer, runFluxContract } from '../contract/flux/run-contract.ts';
-import { runAdapterContract } from '../contract/vault/run-adapter.ts';
-import { type ContractServer, runVaultContract } from '../contract/vault/run-contract.ts';
 import { type BareRepository, makeBareRepository } from '../servers/bare-repository.ts';
-import { bot } from '../servers/cluster.ts';
+import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
-/* These contracts share a cluster, in which each has a server of its own. That of Vault comes last: it leaves Vault sealed. */
+/* These contracts share a cluster, in which each has a server of its own. */
 
-const cluster = useClusterWith({ flux: true, certManager: true });
+// External Secrets' own look at the store, right after a seal, would hide how an ExternalSecret fails.
+const cluster = useClusterWith({ flux: true, certManager: true, storeRequeue: '1h' });
 const fluxUrl = 'https://git.example.org/home/contract.git';
-const jwts = { bot: '', other: '' };
 let repository: BareRepository | undefined;
 
 beforeAll(async () => {
-  const { flux, folder, tokenOf } = cluster();
+  const { flux, folder } = cluster();
   repository = await makeBareRepository(join(folder, 'contract.git'));
   flux.source.serve(fluxUrl, repository.folder);
-  jwts.bot = await tokenOf(bot, 'vault');
-  jwts.other = await tokenOf({ namespace: 'chatelaine', name: 'default' }, 'vault');
 });
 
 runFluxContract('a real Flux', (): FluxServer => {
@@ -35,10 +33,31 @@ runFluxContract('a real Flux', (): FluxServer => {
 
 runCertificateContract('a real cert-manager', () => cluster().adminApi);
 
-function vaultServer(): ContractServer {
-  const { address, rootToken } = cluster().vault;
-  return { address, rootToken, jwts };
+const policy = 'sys/policies/acl/external-secrets';
+let kept = '';
+
+function syncServer(): SyncServer {
+  const { adminApi, vault } = cluster();
+  const asRoot = vaultCall(vault.address, vault.rootToken);
+  return {
+    api: adminApi,
+    vault: asRoot,
+    seal: () => must(asRoot('PUT', 'sys/seal')),
+    async unseal() {
+      const key = /^Unseal Key: (\S+)$/m.exec(await readFile(vault.log, 'utf8'))?.[1];
+      await must(asRoot('PUT', 'sys/unseal', { key }));
+    },
+    async deny(denied) {
+      if (denied) kept = (await asRoot('GET', policy)).body.data.policy;
+      const metadataOnly = 'path "kv/metadata/*" { capabilities = ["read", "list"] }';
+      await must(asRoot('PUT', policy, { policy: denied ? metadataOnly : kept }));
+    },
+  };
 }
 
-runAdapterContract('a real OpenBao', vaultServer);
-runVaultContract('a real OpenBao', vaultServer);
+async function must(answer: ReturnType<ReturnType<typeof vaultCall>>): Promise<void> {
+  const { status, body } = await answer;
+  if (status >= 300) throw new Error(`Vault answers ${status} ${JSON.stringify(body)}`);
+}
+
+runSyncContract('a real External Secrets', syncServer);

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { at, externalSecret, mark, restart } from '../contract/kubernetes/objects.ts';
 import { type ContractServer, runKubernetesContract } from '../contract/kubernetes/run-contract.ts';
+import { runSnapshotJobs } from '../contract/kubernetes/snapshot-jobs.ts';
 import { bot } from '../servers/cluster.ts';
 import { compact } from './etcd.ts';
 import { policyInForce, useCluster, vaultCall } from './support.ts';
@@ -66,3 +67,5 @@ describe('what Flux applies again', () => {
     expect(JSON.stringify(own.fieldsV1).match(/"f:[^"]+":\{\}/g)).toHaveLength(1);
   });
 });
+
+runSnapshotJobs('a real API server', server);

@@ -7,6 +7,7 @@ import type { Api } from '../servers/api.ts';
 import { bot } from '../servers/cluster.ts';
 import { startKubelet } from '../servers/kubelet.ts';
 import { until } from '../servers/until.ts';
+import { buildBundle } from '../support/bundle.ts';
 import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
 import { externalSecret } from './kubernetes-world.ts';
 import { policyInForce, useCluster, vaultAsBot, vaultCall, writeBotFiles } from './support.ts';
@@ -71,8 +72,10 @@ describe('the whole bot on real servers', () => {
     const files = await writeBotFiles(cluster());
     await policyInForce(await cluster().apiOf(bot));
     await until(async () => (await secretValue(adminApi)) === before, { what: 'the first sync' });
+    const { program, env } = await buildBundle();
     process = await startBotProcess({
-      env: { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys },
+      program,
+      env: { ...env, SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys },
       configuration: {
         slack: {
           botToken: { env: 'SLACK_BOT_TOKEN' },

@@ -34,7 +34,7 @@ export async function sitDown({ home, repository, gitEnv, env }: StrangerOptions
   const all = {
     PATH: process.env['PATH'] ?? '',
     HOME: home,
-    NODE_COMPILE_CACHE: join(home, '.cache'),
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     GIT_CONFIG_GLOBAL: '/dev/null',
     // It would ask the registry whether there is a newer npm.
     npm_config_update_notifier: 'false',

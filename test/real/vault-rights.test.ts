@@ -1,5 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { beforeAll, describe, expect, test } from 'vitest';
+import { runAdapterContract } from '../contract/vault/run-adapter.ts';
+import { type ContractServer, runVaultContract } from '../contract/vault/run-contract.ts';
 import { bot } from '../servers/cluster.ts';
 import { until } from '../servers/until.ts';
 import { type VaultCall, vaultAsBot, vaultCall } from './support.ts';
@@ -73,20 +75,23 @@ const refused: readonly [what: string, method: string, path: string, body?: unkn
   ['wrap', 'POST', 'sys/wrapping/wrap', { a: 'b' }],
 ];
 
-/** The same rights on both servers: manifests/vault/setup.sh sets either up. */
+/** The same rights and the same contracts on both servers: manifests/vault/setup.sh sets either up. */
 describe.each([
   ['OpenBao', 'dev'],
   ['HashiCorp Vault', 'hashicorp'],
-] as const)('on %s', (_name, vault) => {
+] as const)('on %s', (name, vault) => {
   const cluster = useClusterWith({ vault });
   let asRoot: VaultCall;
   let asBot: VaultCall;
+  let server: ContractServer;
 
   /** media/jellyfin with two live versions, home/gone with its only version deleted. */
   beforeAll(async () => {
     const { address, rootToken } = cluster().vault;
     asRoot = vaultCall(address, rootToken);
     asBot = await vaultAsBot(cluster());
+    const jwtOf = (account: string) => cluster().tokenOf({ ...bot, name: account }, 'vault');
+    server = { address, rootToken, jwts: { bot: await jwtOf(bot.name), other: await jwtOf('default') } };
     for (const cas of [0, 1]) {
       await asRoot('POST', 'kv/data/media/jellyfin', {
         options: { cas },
@@ -235,4 +240,8 @@ describe.each([
     expect(log).toContain('U0ACTOR');
     expect(log).not.toContain(canary);
   });
+
+  runAdapterContract(`a real ${name}`, () => server);
+  // Last: it leaves Vault sealed.
+  runVaultContract(`a real ${name}`, () => server);
 });

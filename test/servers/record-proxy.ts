@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 import { pipeline } from 'node:stream/promises';
+import { createSecureContext } from 'node:tls';
 import { Agent, request } from 'undici';
 import type { Received, StandInOptions } from '../../playground/http-stand-in.ts';
 
@@ -32,12 +33,13 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   // Each connection has one of its own behind it, as through a service: who gives theirs up to reach another replica
   // must not be led back to the old one.
   const upstreams = new WeakMap<Socket, Agent>();
+  const secureContext = createSecureContext({ ca });
   let isDown = false;
 
   function upstreamOf(socket: Socket): Agent {
     const known = upstreams.get(socket);
     if (known !== undefined) return known;
-    const made = new Agent(ca === undefined ? {} : { connect: { ca } });
+    const made = new Agent({ allowH2: false, connect: { secureContext } });
     upstreams.set(socket, made);
     socket.once('close', () => void made.destroy());
     return made;
@@ -49,7 +51,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     if (isDown) throw new Error('cut');
     await gate?.('received', received);
     const gone = new AbortController();
-    answer.once('close', () => gone.abort());
+    answer.once('close', () => answer.writableFinished || gone.abort());
     const { statusCode, headers, body } = await request(`${to}${received.url}`, {
       method: received.method,
       headers: headersToPass(received.headers),
@@ -59,7 +61,8 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     });
     await gate?.('done', received);
     answer.writeHead(statusCode, headersToPass(headers));
-    answer.flushHeaders();
+    // A watch is answered before it has anything to say.
+    if (headers['content-length'] === undefined) answer.flushHeaders();
     await pipeline(body, answer);
   }
 

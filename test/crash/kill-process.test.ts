@@ -6,6 +6,7 @@ import { waitFor } from '../../playground/wait-for.ts';
 import { startWorld, type World } from '../../playground/world.ts';
 import type { Bot } from '../../src/app.ts';
 import type { Clock } from '../../src/core/call.ts';
+import { startProxy } from '../servers/record-proxy.ts';
 import { startReplicaOf } from '../support/bot-world.ts';
 import { buildBundle } from '../support/bundle.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
@@ -106,14 +107,24 @@ async function startHere(world: World): Promise<Victim> {
       if (state === 'dead') await new Promise(() => undefined);
     },
   };
-  const bot = await startReplicaOf(world, { clock, configuration: { operations: { leaseSeconds: 10 } } });
+  // Closing the bot doesn't take back an edit that is on its way to Slack.
+  const { origin, pathname } = new URL(world.slack.apiUrl);
+  const proxy = await startProxy({ name: 'slack', to: origin });
+  const { slack } = world.configuration as { readonly slack: object };
+  const configuration = { ...world.configuration, slack: { ...slack, apiUrl: proxy.url + pathname } };
+  const bot = await startReplicaOf(
+    { ...world, configuration },
+    { clock, configuration: { operations: { leaseSeconds: 10 } } },
+  );
   await waitFor(() => bot.problems().length === 0, 'the first bot to be ready', 120_000);
   return {
     async kill() {
       state = 'dying';
+      proxy.down(true);
       world.slack.dropSockets();
       await bot.close();
       state = 'dead';
+      await proxy.close();
     },
   };
 }

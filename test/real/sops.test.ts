@@ -10,7 +10,7 @@ import { systemClock } from '../../src/core/call.ts';
 import { Namespace, PropertyName, ResourceName } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { hunt } from '../bot/hunt.ts';
-import { cases, selections } from '../clients/sops/arbitrary-document.ts';
+import { casesOf, selections } from '../clients/sops/arbitrary-document.ts';
 import { byValue, readPlain } from '../clients/sops/compare-documents.ts';
 import { makeKey, makeRule } from '../clients/sops/make-rule.ts';
 import { decrypt, encrypt, runSops } from '../servers/sops.ts';
@@ -29,14 +29,15 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-const documents = isQuick ? 200 : 1000;
+const documents = isQuick ? 180 : 1020;
 
 describe('the sops program', () => {
   test(`decrypts ${documents} random documents, by rules of all kinds, to what they were`, async () => {
     const seed = randomBytes(4).readInt32BE();
-    const drawn = fc.sample(cases, { numRuns: documents, seed });
-    const seen = new Set(drawn.map(([, { selection }]) => selection.by));
-    expect([...seen].toSorted()).toEqual(selections.map(({ by }) => by).toSorted());
+    // As many for each kind: left to chance, rules that select by comments are rare.
+    const drawn = selections.flatMap((selection, index) =>
+      fc.sample(casesOf([selection]), { numRuns: documents / selections.length, seed: seed ^ index }),
+    );
     const files: string[] = [];
     for (const [{ text }, shape] of drawn) {
       files.push(await encryptDocument(text, makeRule([key.recipient], shape), surroundings));

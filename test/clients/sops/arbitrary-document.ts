@@ -15,11 +15,12 @@ export const selections: readonly Selection[] = [
 ];
 
 /** The other settings of a rule. */
-const shapes = fc.record({
-  selection: fc.constantFrom(...selections),
-  macOnlyEncrypted: fc.boolean(),
-  indent: fc.constantFrom(2, 3, 4, 8),
-});
+const shapesOf = (among: readonly Selection[]) =>
+  fc.record({
+    selection: fc.constantFrom(...among),
+    macOnlyEncrypted: fc.boolean(),
+    indent: fc.constantFrom(2, 3, 4, 8),
+  });
 
 /** A document and its content: the writer gets the text, and a reader must return the content. */
 export interface Sample {
@@ -211,6 +212,11 @@ const samples: fc.Arbitrary<Sample> = map
   });
 
 /** Documents, each with a rule that can encrypt it. */
-export const cases = fc
-  .tuple(samples, shapes)
-  .filter(([{ endsInComment }, { selection }]) => !(endsInComment && selection.by.endsWith('comment_regex')));
+export const casesOf = (among: readonly Selection[]) =>
+  fc
+    .tuple(samples, shapesOf(among))
+    .filter(
+      ([{ endsInComment }, { selection }]) => !(endsInComment && selection.by.endsWith('comment_regex')),
+    );
+
+export const cases = casesOf(selections);

@@ -8,7 +8,7 @@ import { type BareRepository, makeBareRepository } from '../servers/bare-reposit
 import { vaultCall } from './support.ts';
 import { useClusterWith } from './use-cluster-with.ts';
 
-/* These contracts share a cluster, in which each has a server of its own. */
+/* These contracts share a cluster, in which each has a server of its own. Flux's comes first: it makes their namespace. */
 
 // External Secrets' own look at the store, right after a seal, would hide how an ExternalSecret fails.
 const cluster = useClusterWith({ flux: true, certManager: true, storeRequeue: '1h' });

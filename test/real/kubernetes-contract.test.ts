@@ -68,4 +68,5 @@ describe('what Flux applies again', () => {
   });
 });
 
-runSnapshotJobs('a real API server', server);
+// Last: it deletes the CronJob.
+runSnapshotJobs('snapshots on a real API server', server);

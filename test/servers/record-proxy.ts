@@ -33,7 +33,8 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   // Each connection has one of its own behind it, as through a service: who gives theirs up to reach another replica
   // must not be led back to the old one.
   const upstreams = new WeakMap<Socket, Agent>();
-  const secureContext = createSecureContext({ ca });
+  // Every watch of every bot is a handshake, and post-quantum keys are slow to make.
+  const secureContext = createSecureContext({ ca, ecdhCurve: 'X25519' });
   let isDown = false;
 
   function upstreamOf(socket: Socket): Agent {

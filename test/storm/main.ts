@@ -25,6 +25,8 @@ const { values: given } = parseArgs({
     proposals: { type: 'string', default: '100' },
     /** Afterwards nobody asks for anything new. */
     minutes: { type: 'string', default: '5' },
+    /** How many ask at once. */
+    people: { type: 'string' },
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e6)) },
     real: { type: 'boolean', default: false },
     calm: { type: 'boolean', default: false },
@@ -34,8 +36,6 @@ const { values: given } = parseArgs({
 const [rotations, proposals] = [Number(given.rotations), Number(given.proposals)];
 const { seed } = given;
 const end = Date.now() + Number(given.minutes) * 60_000;
-const size = `--rotations ${rotations} --proposals ${proposals} --minutes ${given.minutes}`;
-const repeat = `npm run test:storm -- ${size}${given.real ? ' --real' : ''} --seed ${seed}`;
 
 /** Of a path. */
 const rotationsOfEach = 10;
@@ -59,12 +59,14 @@ const judged: readonly App[] = apps.map(({ name, alsoReadIn, uses }) => ({
 }));
 
 /** Real servers need most of two cores themselves: with as many people and faults, hardly a proposal gets through. */
-const pace = given.real
-  ? { rotating: 6, proposing: 4, pauseMs: 8_000 }
-  : { rotating: 30, proposing: 10, pauseMs: 2_500 };
+const pace = given.real ? { people: 10, pauseMs: 8_000 } : { people: 40, pauseMs: 2_500 };
 
-const everybody = crowd(pace.rotating + pace.proposing);
-const [rotating, proposing] = [everybody.slice(0, pace.rotating), everybody.slice(pace.rotating)];
+const everybody = crowd(Number(given.people ?? pace.people));
+const proposers = Math.min(10, Math.ceil(everybody.length * 0.4));
+const [rotating, proposing] = [everybody.slice(0, -proposers), everybody.slice(-proposers)];
+
+const size = `--rotations ${rotations} --proposals ${proposals} --minutes ${given.minutes} --people ${everybody.length}`;
+const repeat = `npm run test:storm -- ${size}${given.real ? ' --real' : ''} --seed ${seed}`;
 
 async function storm(): Promise<Evidence> {
   const dice = createDice(seed);

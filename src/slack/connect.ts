@@ -275,6 +275,8 @@ export function listen(app: App, options: ListenOptions): void {
           log.warn({ reason: describeUnknown(error) }, 'acknowledgement not sent');
           throw error;
         }
+        // What follows an acknowledgement must not hold up those of the requests that came with it.
+        await waitForTurn();
       }, render);
       const read = schema.safeParse(body);
       if (!read.success || context['replayed'] === true) {
@@ -282,7 +284,7 @@ export function listen(app: App, options: ListenOptions): void {
         await receipt.acknowledge();
         return;
       }
-      const handled = logErrors(waitForTurn().then(() => work(read.data, receipt)));
+      const handled = logErrors(Promise.resolve().then(() => work(read.data, receipt)));
       const tellSlack = async (): Promise<void> => {
         const done = handled.then(() => true);
         if (isRepeated) await done;

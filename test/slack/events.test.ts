@@ -159,7 +159,7 @@ describe('a direct message', () => {
     kept.resolve();
     expect((await event)?.kind).toBe('acknowledged');
     expect(bot.health().problems).toEqual([]);
-    expect(dispatcher.requests).toHaveLength(1);
+    await expect.poll(() => dispatcher.requests).toHaveLength(1);
   });
 });
 

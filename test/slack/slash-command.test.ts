@@ -38,6 +38,22 @@ describe('a slash command', () => {
     expect(dispatcher.requests[0]?.deliveryId).toMatch(/^[0-9a-f]{64}$/);
   });
 
+  test('is not held up by the work of those that came with it', async () => {
+    const { slack, dispatcher } = await startBot();
+    const ask = () => slack.say({ ...robin, text: '/secret list' });
+    // Afterwards it knows the person.
+    await ask();
+    await expect.poll(() => dispatcher.requests.length).toBe(1);
+    const receive = vi.spyOn(dispatcher, 'receive');
+    const receivedAtFirstRun = Promise.withResolvers<number>();
+    dispatcher.onRun = async () => {
+      receivedAtFirstRun.resolve(receive.mock.calls.length);
+      return {};
+    };
+    await Promise.all(Array.from({ length: 20 }, ask));
+    expect(await receivedAtFirstRun.promise).toBeGreaterThan(1);
+  });
+
   test('in a channel without the bot is told there, once, where the card is', async () => {
     const { slack, bot, dispatcher } = await startBot();
     dispatcher.onRun = async ({ replyTo, signal }) => {

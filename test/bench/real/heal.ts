@@ -87,9 +87,10 @@ async function healByBot(
   await world.untilTold({ words: 'Vault is sealed' });
   await unsealAll(world);
   const unsealed = Date.now();
+  // While it heals: an incident that has ended leaves the record.
+  const seen = await until(() => servedSince(world), { what: 'the healing to be kept' });
   await allAre(world.cluster, 'True');
   const ended = Date.now();
-  const seen = await until(() => servedSince(world), { what: 'the healing to be kept' });
   await world.untilTold({ words: 'it took' });
   await bot.stop();
   return { sinceSeen: ended - seen, sinceUnseal: ended - unsealed };

@@ -33,7 +33,7 @@ const owners = {
     import { dirname, join } from 'node:path';
     import { startBotProcess } from '${join(import.meta.dirname, '..', 'support', 'start-bot.ts')}';
     // In its place a program that does not end by itself; the configuration is the last argument of any.
-    const program = join(process.env.SCRATCH, 'waits.mjs');
+    const program = join(process.env.SCRATCH, process.pid + '.mjs');
     writeFileSync(program, 'setInterval(() => {}, 1000)');
     const { child } = await startBotProcess({ configuration: {}, program });
     console.log(child.pid + ' ' + dirname(child.spawnargs.at(-1)));
@@ -48,7 +48,7 @@ beforeAll(async () => {
 afterAll(() => rm(scratch, { recursive: true }));
 
 describe('the servers of a test run', () => {
-  test.each([
+  test.concurrent.each([
     ['a server', 'SIGKILL'],
     ['a server', 'SIGINT'],
     ['a bot', 'SIGKILL'],

@@ -46,6 +46,7 @@ import {
   type Shortcut,
   type SlashCommand,
   type ViewSubmission,
+  type WaitForTurn,
 } from './receive.ts';
 import {
   detailsAction,
@@ -82,6 +83,8 @@ export async function answerCommand(
 }
 
 export interface SlackContext {
+  /** Awaited before a command runs, so that the requests that came with it are acknowledged first. */
+  readonly waitForTurn: WaitForTurn;
   readonly dispatcher: Dispatcher;
   readonly members: MemberCheck;
   readonly deliveries: Deliveries;
@@ -476,8 +479,10 @@ export async function runCommand(
     if (patience > 0) await context.clock.sleep(patience, context.signal).catch(() => undefined);
     await receipt.acknowledge();
   } else if (form !== undefined && patience > 0) {
+    await context.waitForTurn();
     await runSubmitted(context, { ...interaction, form }, request, kept);
   } else if (await receipt.acknowledge()) {
+    await context.waitForTurn();
     const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, kept) });
     await showAnswer(context, interaction, kept, card);
   } else {

@@ -175,6 +175,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       log,
       signal: shutdown.signal,
       responseUrls,
+      waitForTurn: createTurnQueue(),
       receipts: new LRUCache({ max: 1_000, ttl: 60_000 }),
       botUserId: () => identity.botUserId(),
       shownHomes: new LRUCache({ max: 100 }),
@@ -259,7 +260,6 @@ const acknowledgeWithinMs = 2_300;
 export function listen(app: App, options: ListenOptions): void {
   const { slackContext, log } = options;
   const { clock } = slackContext;
-  const waitForTurn = createTurnQueue();
 
   /** Never throws, because Bolt would log the raw error. */
   function handle<Schema extends z.ZodType>(
@@ -275,8 +275,6 @@ export function listen(app: App, options: ListenOptions): void {
           log.warn({ reason: describeUnknown(error) }, 'acknowledgement not sent');
           throw error;
         }
-        // What follows an acknowledgement must not hold up those of the requests that came with it.
-        await waitForTurn();
       }, render);
       const read = schema.safeParse(body);
       if (!read.success || context['replayed'] === true) {

@@ -214,7 +214,7 @@ describe('a form', () => {
     kept.resolve();
     await slack.say({ ...robin, text: '/secret list' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
-    expect(dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret list']);
+    await expect.poll(() => dispatcher.requests.map(({ command }) => command.name)).toEqual(['secret list']);
   });
 
   test('becomes a card with the correct command if it can’t be opened in time', async () => {

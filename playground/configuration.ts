@@ -93,7 +93,7 @@ export async function pageOnLoopback(): Promise<{ readonly web: object }> {
   return { web: { port: health, page: { port: page, publicUrl: `http://127.0.0.1:${page}` } } };
 }
 
-/** Below the ports that Linux, macOS and Windows give to connections, and to servers that ask for any. */
+/** Below the ephemeral ports of Linux, macOS and Windows. */
 const usualRange = { first: 16_000, end: 30_000 };
 
 /**

@@ -83,7 +83,7 @@ describe('a bot that is killed', () => {
   );
 });
 
-/** A bot that is ready. Nothing of it reaches the servers from the call of `kill` until that has resolved. */
+/** A bot that is ready. The caller must block its requests until `kill` has resolved. */
 interface Victim {
   kill(): Promise<void>;
 }
@@ -103,7 +103,7 @@ async function startHere(world: World): Promise<Victim> {
     ...hasty,
     async sleep(milliseconds, signal) {
       await hasty.sleep(state === 'alive' ? milliseconds : milliseconds / 10, signal);
-      // Whatever it would still try again.
+      // Stops retries that outlive `close`.
       if (state === 'dead') await new Promise(() => undefined);
     },
   };

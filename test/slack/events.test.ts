@@ -159,7 +159,9 @@ describe('a direct message', () => {
     kept.resolve();
     expect((await event)?.kind).toBe('acknowledged');
     expect(bot.health().problems).toEqual([]);
-    await expect.poll(() => dispatcher.requests).toHaveLength(1);
+    // Waits for all work, so that a second run would be seen.
+    await bot.close();
+    expect(dispatcher.requests).toHaveLength(1);
   });
 });
 

@@ -41,17 +41,18 @@ describe('a slash command', () => {
   test('is not held up by the work of those that came with it', async () => {
     const { slack, dispatcher } = await startBot();
     const ask = () => slack.say({ ...robin, text: '/secret list' });
-    // Afterwards it knows the person.
+    // Fills the cache of members.
     await ask();
     await expect.poll(() => dispatcher.requests.length).toBe(1);
-    const receive = vi.spyOn(dispatcher, 'receive');
-    const receivedAtFirstRun = Promise.withResolvers<number>();
+    let acknowledged = 0;
+    const acknowledgedAtRun: number[] = [];
     dispatcher.onRun = async () => {
-      receivedAtFirstRun.resolve(receive.mock.calls.length);
+      acknowledgedAtRun.push(acknowledged);
       return {};
     };
-    await Promise.all(Array.from({ length: 20 }, ask));
-    expect(await receivedAtFirstRun.promise).toBeGreaterThan(1);
+    await Promise.all(Array.from({ length: 40 }, () => ask().then(() => (acknowledged += 1))));
+    await expect.poll(() => acknowledgedAtRun).toHaveLength(40);
+    expect(acknowledgedAtRun[30]).toBe(40);
   });
 
   test('in a channel without the bot is told there, once, where the card is', async () => {

@@ -288,7 +288,7 @@ describe('the inspection of External Secrets reports', () => {
   test('ExternalSecrets that fail, with the reason', async () => {
     const cluster = await startCluster({ objects: [...objects, manifest('media/gone')] });
     await expect
-      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')), { timeout: 5_000 })
+      .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
       .toEqual([
         'warning: External Secrets: an ExternalSecret fails: the secret does not exist (media/gone)',
       ]);
@@ -340,8 +340,7 @@ describe('the inspection of External Secrets reports', () => {
       objects: [...objects, storeWith({ server })],
       options: { vault: { addresses: [server], mount: 'kv' } },
     });
-    const wrong = async (): Promise<string> =>
-      problemsIn(await inspect(cluster, replicas, 'External Secrets')).join('\n');
+    const wrong = async (): Promise<string> => problemsIn(await inspect(cluster, replicas)).join('\n');
     const poll = { timeout: 5_000 };
     await (wanted === '' ? expect.poll(wrong, poll).toBe('') : expect.poll(wrong, poll).toContain(wanted));
   });

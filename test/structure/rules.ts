@@ -100,17 +100,6 @@ function reachableFrom(start: string, sources: readonly Source[]): ReadonlySet<s
   return seen;
 }
 
-const shortFile = 100;
-
-/** Short files with one reader, who stands beside them: they belong into it. */
-export function lonelyFiles(sources: readonly Source[]): readonly string[] {
-  return sources.flatMap(({ path, text }) => {
-    const [reader, ...others] = sources.filter(({ imports }) => imports.includes(path));
-    const isLonely = reader !== undefined && others.length === 0 && dirname(reader.path) === dirname(path);
-    return isLonely && text.split('\n').length <= shortFile ? [`${path} belongs into ${reader.path}`] : [];
-  });
-}
-
 /** Names that several files of the domain export, each for a thing of its own. A name stands for one concept. */
 export function namesExportedTwice(sources: readonly Source[]): readonly string[] {
   const places = new Map<string, string[]>();

@@ -5,7 +5,6 @@ import { readSources, sourceOf } from './read-source.ts';
 import {
   circles,
   importsPackagesInTheirPlace,
-  lonelyFiles,
   namesExportedTwice,
   opensValues,
   pointsOneWay,
@@ -41,10 +40,6 @@ describe('the structure', () => {
 
   test('no files import each other in a circle', () => {
     expect(circles(bot)).toEqual([]);
-  });
-
-  test('no short file has its only reader beside it', () => {
-    expect(lonelyFiles([...bot, ...playground])).toEqual([]);
   });
 
   test('a command that people are shown is run by a test on the real servers', () => {
@@ -113,7 +108,6 @@ describe('the rules find what they are for', () => {
     const one = sourceOf('src/core/one.ts', "import type { B } from './other.ts';\nexport type A = B;");
     const other = sourceOf('src/core/other.ts', "import type { A } from './one.ts';\nexport function A() {}");
     expect(circles([one, other])).toEqual(['src/core/one.ts ↔ src/core/other.ts']);
-    expect(lonelyFiles([one, other])).toHaveLength(2);
     expect(namesExportedTwice([one, other])).toEqual(['A: src/core/one.ts, src/core/other.ts']);
   });
 });

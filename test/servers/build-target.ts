@@ -1,26 +1,15 @@
-import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';
-import { basename, dirname, join } from 'node:path';
+import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { cacheFolder, isBuilt, sourcesOf, withLock } from './cache.ts';
+import { cacheFolder, createOnce, sourcesOf } from './cache.ts';
 import { type GoRun, go } from './go.ts';
 import type { Module, Target } from './targets.ts';
 
 const Downloaded = z.object({ Dir: z.string(), Sum: z.string() });
 
-/**
- * Builds one target into the cache. Safe to run twice at once and after a killed build: the work is done
- * in a folder of another name and appears in one rename.
- */
+/** Builds one target into the cache, unless it is there already. */
 export async function buildTarget(target: Target): Promise<void> {
-  const folder = cacheFolder(target);
-  await withLock(`${folder}.lock`, async () => {
-    // Whoever held the lock before us may have built it.
-    if (isBuilt(target)) return;
-    await removeLeftovers(folder);
-    const draft = `${folder}.building-${process.pid}`;
-    await build(target, draft);
-    await rename(draft, folder);
-  });
+  await createOnce(cacheFolder(target), (draft) => build(target, draft));
 }
 
 async function build(target: Target, draft: string): Promise<void> {
@@ -67,12 +56,4 @@ async function copyWritable(from: string, to: string): Promise<void> {
   if (!(await stat(from)).isDirectory()) return writeFile(to, await readFile(from));
   await mkdir(to);
   for (const name of await readdir(from)) await copyWritable(join(from, name), join(to, name));
-}
-
-/** What a killed build left behind. We hold the lock, so nobody works in it. */
-async function removeLeftovers(folder: string): Promise<void> {
-  const prefix = `${basename(folder)}.building-`;
-  for (const name of await readdir(dirname(folder))) {
-    if (name.startsWith(prefix)) await rm(join(dirname(folder), name), { recursive: true });
-  }
 }

@@ -1,12 +1,13 @@
 /**
- * `npm run servers`: builds the real servers that `npm run test:real` runs against, from their published
- * Go modules, into the user's cache folder. What is there already is left alone.
- * `npm run servers -- openbao gitea` builds only these.
+ * `npm run servers`: puts the real servers that `npm run test:real` needs into the user's cache folder. It installs
+ * them from conda-forge if it can, and builds the rest from their published Go modules.
+ * `npm run servers -- openbao gitea` prepares only these.
  */
 import { buildTarget } from './build-target.ts';
 import { isBuilt } from './cache.ts';
+import { installTarget, isInstalled } from './conda.ts';
 import { requireGo } from './go.ts';
-import { type Found, find, whyNot } from './locate.ts';
+import { type Found, find, onPath, whyNot } from './locate.ts';
 import { type Target, targets } from './targets.ts';
 
 /** One build leaves a core idle while it links; three want more memory than a small machine has. */
@@ -20,7 +21,7 @@ async function foundOf(target: Target): Promise<readonly (Found | undefined)[]> 
 function tellForeign(target: Target, found: readonly (Found | undefined)[]): void {
   for (const [index, program] of target.programs.entries()) {
     const each = found[index];
-    if (each && each.by !== 'cache') {
+    if (each && (each.by === 'environment' || each.by === 'path')) {
       const from = each.by === 'path' ? 'the PATH' : program.variable;
       console.log(`${program.name}: using ${each.path}, from ${from}`);
     }
@@ -46,6 +47,8 @@ async function build(target: Target): Promise<void> {
 
 /** Whether the programs are all there. Files come with the module, so a target with files is also built. */
 function isComplete(target: Target, found: readonly (Found | undefined)[]): boolean {
+  // The conda-forge programs have their files compiled in.
+  if (isInstalled(target)) return true;
   const { files, filesVariable = '' } = target;
   const filesAtHand = files.length === 0 || isBuilt(target) || Boolean(process.env[filesVariable]);
   return filesAtHand && found.every((each) => each !== undefined);
@@ -59,6 +62,20 @@ function chosen(names: readonly string[]): readonly Target[] {
     );
   }
   return names.length === 0 ? targets : targets.filter(({ name }) => names.includes(name));
+}
+
+/** Installs the targets that conda-forge has. A target that fails to install is left for the Go build. */
+async function installAll(wanted: readonly Target[]): Promise<void> {
+  if (!(await onPath('micromamba'))) return;
+  for (const target of wanted) {
+    const isOverridden = target.programs.every(({ variable }) => process.env[variable]);
+    if (target.conda === undefined || isInstalled(target) || isOverridden) continue;
+    console.log(`${target.name}: installing ${target.conda.join(', ')} from conda-forge`);
+    await installTarget(target).catch((error: unknown) => {
+      const reason = error instanceof Error ? error.message : String(error);
+      console.log(`${target.name}: the install failed, falling back to the Go build.\n${reason}`);
+    });
+  }
 }
 
 /** What has to be built and can be, in the order of the list. */
@@ -99,7 +116,9 @@ async function buildAll(missing: readonly Target[]): Promise<void> {
 }
 
 try {
-  const missing = await findMissing(chosen(process.argv.slice(2)));
+  const wanted = chosen(process.argv.slice(2));
+  await installAll(wanted);
+  const missing = await findMissing(wanted);
   if (missing.length > 0) await buildAll(missing);
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { mkdir, open, readFile, rm } from 'node:fs/promises';
+import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Target } from './targets.ts';
 
@@ -38,6 +38,33 @@ export function cacheFolder(target: Target): string {
 /** Whether a target was built. The folder appears in one rename, so it is either whole or not there. */
 export function isBuilt(target: Target): boolean {
   return existsSync(cacheFolder(target));
+}
+
+/**
+ * Creates a folder in the cache unless it exists. `fill` works in a draft folder, which is then renamed, so this is
+ * safe to run twice at once and after a killed run.
+ */
+export async function createOnce(folder: string, fill: (draft: string) => Promise<void>): Promise<void> {
+  await withLock(`${folder}.lock`, async () => {
+    // The previous holder of the lock may have created it.
+    if (existsSync(folder)) return;
+    await removeDrafts(folder);
+    const draft = `${folder}.building-${process.pid}`;
+    try {
+      await fill(draft);
+      await rename(draft, folder);
+    } finally {
+      await rm(draft, { recursive: true, force: true });
+    }
+  });
+}
+
+/** Removes the drafts of killed runs. The caller holds the lock, so none of them is in use. */
+async function removeDrafts(folder: string): Promise<void> {
+  const prefix = `${basename(folder)}.building-`;
+  for (const name of await readdir(dirname(folder))) {
+    if (name.startsWith(prefix)) await rm(join(dirname(folder), name), { recursive: true });
+  }
 }
 
 /**

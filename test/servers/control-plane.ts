@@ -65,6 +65,8 @@ async function startEtcd(processes: Processes, client: number, peer: number): Pr
       `--listen-peer-urls=${peerUrl}`,
       `--initial-advertise-peer-urls=${peerUrl}`,
       `--initial-cluster=default=${peerUrl}`,
+      // Tests read the client URL from the JSON log, which is not the default in etcd 3.4.
+      '--logger=zap',
       // Nothing of it outlives the test: waiting for the disk buys nothing.
       '--unsafe-no-fsync=true',
     ],

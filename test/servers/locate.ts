@@ -4,6 +4,7 @@ import { access, constants } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheFolder, isBuilt } from './cache.ts';
+import { condaFolder, isInstalled } from './conda.ts';
 import { type Program, type Target, targets } from './targets.ts';
 
 const run = promisify(execFile);
@@ -14,12 +15,12 @@ export const usedVariable = 'CHATELAINE_TEST_USED';
 /** A program that was found, and where, for the line that says which one is used. */
 export interface Found {
   readonly path: string;
-  readonly by: 'environment' | 'cache' | 'path';
+  readonly by: 'environment' | 'conda' | 'cache' | 'path';
 }
 
 /**
- * Finds a program: the one that the environment names, else the one in the cache, else one on the PATH
- * of the same minor version. Answers undefined when it has to be built.
+ * Finds a program: the one that the environment names, else the one from conda-forge, else the Go build, else
+ * a supported version on the PATH. Answers undefined when it has to be built.
  * Throws when the environment names something that can't be run, rather than use another one silently.
  */
 export async function find(target: Target, program: Program): Promise<Found | undefined> {
@@ -28,6 +29,7 @@ export async function find(target: Target, program: Program): Promise<Found | un
     if (await isExecutable(named)) return { path: named, by: 'environment' };
     throw new Error(`${program.variable} names ${named}, which is not a program that can be run`);
   }
+  if (isInstalled(target)) return { path: join(condaFolder(target), 'bin', program.name), by: 'conda' };
   if (isBuilt(target)) return { path: join(cacheFolder(target), 'bin', program.name), by: 'cache' };
   const installed = await findOnPath(program);
   return installed === undefined ? undefined : { path: installed, by: 'path' };
@@ -80,7 +82,8 @@ export async function hasCompiler(): Promise<boolean> {
   return found.includes(true);
 }
 
-async function onPath(name: string): Promise<boolean> {
+/** Whether a program with this name is on the PATH. */
+export async function onPath(name: string): Promise<boolean> {
   const all = foldersOnPath().map((folder) => isExecutable(join(folder, name)));
   return (await Promise.all(all)).includes(true);
 }

@@ -22,6 +22,8 @@ export interface Module {
 export interface Target {
   readonly name: string;
   readonly version: string;
+  /** Pinned conda-forge packages that replace the Go build if micromamba is available. Their versions may differ. */
+  readonly conda?: readonly string[];
   /** The target whose go.mod it is built from, where it has none of its own. */
   readonly goModOf?: string;
   /** The module whose go.sum vouches for everything that it needs. */
@@ -67,6 +69,7 @@ export const targets: readonly Target[] = [
   {
     name: 'kubernetes',
     version: '1.34.4',
+    conda: ['kubernetes-server=1.34.3', 'etcd=3.4.16'],
     module: kubernetes,
     ldflags: `${strip} -X k8s.io/component-base/version.gitVersion=v1.34.4`,
     programs: [
@@ -136,6 +139,7 @@ export const targets: readonly Target[] = [
   {
     name: 'hashicorp-vault',
     version: '1.19.0',
+    conda: ['vault=2.0.1'],
     module: {
       path: 'github.com/hashicorp/vault',
       version: 'v1.19.0',
@@ -156,6 +160,7 @@ export const targets: readonly Target[] = [
   {
     name: 'gitea',
     version: '1.24.6',
+    conda: ['gitea=1.25.5'],
     module: {
       path: 'code.gitea.io/gitea',
       version: 'v1.24.6',
@@ -243,6 +248,7 @@ export const targets: readonly Target[] = [
   {
     name: 'kubectl',
     version: '1.34.4',
+    conda: ['kubernetes-client=1.34.3'],
     goModOf: 'kubernetes',
     module: kubernetes,
     ldflags: `${strip} -X k8s.io/component-base/version.gitVersion=v1.34.4`,
@@ -260,6 +266,7 @@ export const targets: readonly Target[] = [
   {
     name: 'sops',
     version: '3.11.0',
+    conda: ['go-sops=3.13.1'],
     module: {
       path: 'github.com/getsops/sops/v3',
       version: 'v3.11.0',
@@ -280,6 +287,7 @@ export const targets: readonly Target[] = [
   {
     name: 'age',
     version: '1.3.1',
+    conda: ['age=1.3.1'],
     module: {
       path: 'filippo.io/age',
       version: 'v1.3.1',
@@ -306,6 +314,7 @@ export const targets: readonly Target[] = [
   {
     name: 'helm',
     version: '3.22.1',
+    conda: ['kubernetes-helm=4.2.0'],
     module: {
       path: 'helm.sh/helm/v3',
       version: 'v3.22.1',
@@ -352,6 +361,7 @@ export const targets: readonly Target[] = [
   {
     name: 'actionlint',
     version: '1.7.12',
+    conda: ['actionlint=1.7.12'],
     module: {
       path: 'github.com/rhysd/actionlint',
       version: 'v1.7.12',

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Reporter, TestModule, Vitest } from 'vitest/node';
 import { isBuilt } from '../servers/cache.ts';
+import { condaFolder, isInstalled } from '../servers/conda.ts';
 import { usedVariable } from '../servers/locate.ts';
 import { type Program, type Target, targets } from '../servers/targets.ts';
 
@@ -52,6 +53,9 @@ function describeProgram(target: Target, program: Program): string {
   const { name, variable, version = target.version } = program;
   const named = process.env[variable];
   if (named) return `${name} ${askVersion(named, program)}, named by ${variable}`;
+  if (isInstalled(target)) {
+    return `${name} ${askVersion(join(condaFolder(target), 'bin', name), program)}, from conda-forge`;
+  }
   if (isBuilt(target)) return `${name} ${version}, built into the cache`;
   return `${name} ${askVersion(name, program)}, from the PATH`;
 }

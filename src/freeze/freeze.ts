@@ -170,7 +170,7 @@ export const FreezeState = z.strictObject({
 
 export type FreezeState = z.infer<typeof FreezeState>;
 
-const freezeRecord: RecordKind<FreezeState> = {
+export const freezeRecord: RecordKind<FreezeState> = {
   role: 'freeze',
   schema: FreezeState,
   // The record holds everybody's freezes. Whoever may write Leases could also end them by removing it.

@@ -200,7 +200,7 @@ function looksRandom(word: string): boolean {
   return /\d/.test(word) && /[A-Za-z]/.test(word) && turns.length >= 5;
 }
 
-const confirmationRecords: RecordKind<Confirmation> = {
+export const confirmationRecords: RecordKind<Confirmation> = {
   role: 'confirmation',
   schema: Confirmation,
   id: ({ item, by }) => `${item}-${by.surface}-${by.id.toLowerCase()}`,

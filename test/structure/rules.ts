@@ -43,6 +43,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/config',
     'src/terminal',
   ],
+  'src/migration': ['src/core', 'src/ports', 'src/permissions', 'src/engine', ...features, 'src/terminal'],
   playground: ['src/core', 'src/permissions'],
   'playground/main.ts': ['src', 'playground'],
   // Real servers are built and started by the tests' own code, which the product must not ship. Only the playground

@@ -10,6 +10,7 @@ import {
   credentialsPath,
   type DynamicRole,
   describeMaxVersions,
+  isExpiringSoon,
   newUserPath,
   type SecretMetadata,
   type StaticRole,
@@ -38,6 +39,7 @@ import {
   newestUser,
   newestVersion,
 } from '../../src/secrets/sync.ts';
+import { expiryLines } from '../../src/secrets/version-expiry.ts';
 
 /** Reads no value, only Vault's metadata, the cache and the Certificate. */
 export const status = defineCommand({
@@ -91,6 +93,8 @@ interface PathStatus {
   readonly where: string;
   /** Who wrote the newest version, and when; or why that is not known. */
   readonly line: Text;
+  /** Set if `delete_version_after` may apply. */
+  readonly expiry?: { readonly lines: readonly Text[]; readonly isSoon: boolean };
   readonly fields: readonly Field[];
   readonly details: readonly Text[];
   readonly newest?: Newest | NewestVersion;
@@ -113,6 +117,10 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
     return {
       where,
       line: versionLine(where, metadata, clock.now()),
+      expiry: {
+        lines: expiryLines(where, metadata, clock.now()),
+        isSoon: isExpiringSoon(metadata, clock.now()),
+      },
       fields: [
         { label: 'Properties', value: properties.join(', ') || 'none' },
         ...managerFields(metadata),
@@ -333,14 +341,18 @@ function cardOf(context: CommandContext, secret: Secret, paths: readonly PathSta
   const isFine = [notReady, outdated, missing, lastSeen].every(({ length }) => length === 0);
   return {
     state:
-      isFine && paths.every(({ known }) => known) ? (unknown.length > 0 ? 'info' : 'success') : 'warning',
+      isFine && paths.every(({ known, expiry }) => known && expiry?.isSoon !== true)
+        ? unknown.length > 0
+          ? 'info'
+          : 'success'
+        : 'warning',
     title: titleOf(secret, coverage, paths),
     lines: [
       // What Vault lacks explains the rest.
       ...(missing.length > 0 ? missing : [...notReady.map(failureLine), ...outdatedLines(outdated)]),
       ...(unknown.length === 0 ? [] : [`Not seen to restart since it was written: ${unknown.join(', ')}.`]),
       ...lastSeen,
-      ...paths.map(({ line }) => line),
+      ...paths.flatMap(({ line, expiry }) => [line, ...(expiry?.lines ?? [])]),
     ],
     fields: paths.flatMap(({ fields }) => fields),
     details: [

@@ -45,7 +45,7 @@ const answers: Readonly<Record<string, Answer>> = {
   'config read': ({ config }) =>
     withData({
       cas_required: config.casRequired,
-      delete_version_after: '0s',
+      delete_version_after: formatDuration(config.deleteVersionAfter),
       max_versions: config.maxVersions,
     }),
   'config write': writeConfig,
@@ -70,7 +70,7 @@ function readData(store: KvStore, request: KvRequest): Reply {
   const seen = lookUp(store, request);
   if (seen === undefined) return notFound;
   const { entry, version } = seen;
-  const lives = version.data !== undefined && version.deletedAt === undefined;
+  const lives = store.isLive(version);
   return withData(
     { data: lives ? version.data : null, metadata: metadataOf(entry, version) },
     lives ? 200 : 404,
@@ -82,7 +82,7 @@ function readSubkeys(store: KvStore, request: KvRequest): Reply {
   if (seen === undefined) return notFound;
   const { entry, version } = seen;
   const depth = Number(request.query.get('depth') ?? 0);
-  const lives = version.deletedAt === undefined ? version.data : undefined;
+  const lives = store.isLive(version) ? version.data : undefined;
   const subkeys = lives === undefined ? null : subkeysOf(lives, depth);
   return withData({ metadata: metadataOf(entry, version), subkeys }, subkeys === null ? 404 : 200);
 }
@@ -161,7 +161,7 @@ function readMetadata(store: KvStore, { secret, seenUntil }: KvRequest): Reply {
     current_metadata_version: entry.metadataVersion,
     current_version: newestSeen(entry, seenUntil),
     custom_metadata: entry.custom ?? null,
-    delete_version_after: '0s',
+    delete_version_after: formatDuration(entry.deleteVersionAfter),
     max_versions: entry.maxVersions,
     oldest_version: entry.oldest,
     updated_time: timeOf(entry.updatedAt),
@@ -177,10 +177,12 @@ function listPaths(store: KvStore, { secret }: KvRequest): Reply {
 function changeMetadata(store: KvStore, { secret, body, who, operation }: KvRequest, create: boolean): Reply {
   const custom = body['custom_metadata'];
   const next = isData(custom) ? customAfter(store.entry(secret)?.custom, custom, operation) : undefined;
+  const deleteAfter = parseDuration(body['delete_version_after']);
   const known = store.annotate(secret, who, create, (entry) => {
     if (next !== undefined) entry.custom = next;
     if (typeof body['max_versions'] === 'number') entry.maxVersions = body['max_versions'];
     if (typeof body['cas_required'] === 'boolean') entry.casRequired = body['cas_required'];
+    entry.deleteVersionAfter = deleteAfter ?? entry.deleteVersionAfter;
   });
   return known ? noContent : emptyNotFound;
 }
@@ -239,5 +241,25 @@ function markVersions(
 function writeConfig(store: KvStore, { body }: KvRequest): Reply {
   if (typeof body['max_versions'] === 'number') store.config.maxVersions = body['max_versions'];
   if (typeof body['cas_required'] === 'boolean') store.config.casRequired = body['cas_required'];
+  store.config.deleteVersionAfter =
+    parseDuration(body['delete_version_after']) ?? store.config.deleteVersionAfter;
   return noContent;
+}
+
+/** Parses seconds, or a duration such as `1h30m`, into milliseconds. Throws KvRefusal for anything else. */
+function parseDuration(given: unknown): number | undefined {
+  if (given === undefined) return undefined;
+  if (typeof given === 'number') return given * 1000;
+  const parts = typeof given === 'string' ? /^(?:(\d+)h)?(?:(\d+)m)?(?:(\d+)s?)?$/.exec(given) : null;
+  if (parts === null) throw new KvRefusal(400, 'error converting input for field "delete_version_after"');
+  const [, hours = 0, minutes = 0, seconds = 0] = parts;
+  return (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * 1000;
+}
+
+/** Formats milliseconds as Go does: `0s`, `1m30s`, `720h0m0s`. */
+function formatDuration(milliseconds: number): string {
+  const seconds = Math.floor(milliseconds / 1000);
+  const minutes = Math.floor(seconds / 60);
+  const hours = Math.floor(minutes / 60);
+  return `${hours > 0 ? `${hours}h` : ''}${minutes > 0 ? `${minutes % 60}m` : ''}${seconds % 60}s`;
 }

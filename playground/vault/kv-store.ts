@@ -5,6 +5,7 @@ export interface KvVersion {
   readonly data: KvData | undefined;
   /** Milliseconds since 1970. */
   readonly at: number;
+  /** In the future if `delete_version_after` applies: the version is readable until then. */
   readonly deletedAt: number | undefined;
   readonly destroyed: boolean;
   /** Who wrote it. Vault itself doesn't record this; it is for tests and for the page. */
@@ -22,6 +23,8 @@ export interface KvEntry {
   metadataVersion: number;
   maxVersions: number;
   casRequired: boolean;
+  /** In milliseconds; 0 if not set. */
+  deleteVersionAfter: number;
   custom: Record<string, string> | undefined;
 }
 
@@ -35,6 +38,8 @@ export interface ReadSecret {
 interface KvConfig {
   maxVersions: number;
   casRequired: boolean;
+  /** In milliseconds; 0 if not set. */
+  deleteVersionAfter: number;
 }
 
 export interface KvChange {
@@ -67,7 +72,7 @@ export class KvRefusal extends Error {
 
 /** The contents of one KV v2 mount, with the rules of OpenBao 2.4 as measured. */
 export class KvStore {
-  readonly config: KvConfig = { maxVersions: 20, casRequired: true };
+  readonly config: KvConfig = { maxVersions: 20, casRequired: true, deleteVersionAfter: 0 };
   readonly #entries = new Map<string, KvEntry>();
   readonly #listeners = new Set<(change: KvChange) => void>();
   readonly #now: () => number;
@@ -90,6 +95,11 @@ export class KvStore {
     return this.#entries.get(path);
   }
 
+  /** Whether a version can be read now. */
+  isLive({ destroyed, deletedAt }: KvVersion): boolean {
+    return !destroyed && (deletedAt === undefined || deletedAt > this.#now());
+  }
+
   /** Names directly below a folder, sorted. Those that end in `/` are folders themselves. */
   list(folder: string): readonly string[] {
     const start = folder === '' ? '' : `${folder.replace(/\/$/, '')}/`;
@@ -102,8 +112,8 @@ export class KvStore {
     const entry = this.#entries.get(path);
     const found = entry?.versions.get(wanted ?? entry.current);
     if (found === undefined) return undefined;
-    const { version, data, deletedAt } = found;
-    return data === undefined || deletedAt !== undefined
+    const { version, data } = found;
+    return data === undefined || !this.isLive(found)
       ? { version, data: {}, deleted: true }
       : { version, data };
   }
@@ -118,7 +128,7 @@ export class KvStore {
   patch(path: string, write: KvWrite): KvVersion | undefined {
     const entry = this.#entries.get(path);
     const newest = entry?.versions.get(entry.current);
-    if (newest?.data === undefined || newest.deletedAt !== undefined) return undefined;
+    if (newest?.data === undefined || !this.isLive(newest)) return undefined;
     this.#assertCas(entry, write.cas);
     return this.#add(path, { ...write, data: mergePatch(newest.data, write.data) });
   }
@@ -137,11 +147,24 @@ export class KvStore {
     const entry = this.#made(path, at);
     entry.current += 1;
     entry.updatedAt = at;
-    const version = { version: entry.current, data, at, deletedAt: undefined, destroyed: false, who };
+    const version = {
+      version: entry.current,
+      data,
+      at,
+      deletedAt: this.#expiry(entry, at),
+      destroyed: false,
+      who,
+    };
     entry.versions.set(entry.current, version);
     this.#dropOld(entry);
     this.#tell({ path, version: entry.current, what: 'written', who });
     return version;
+  }
+
+  /** The shorter of the path's and the mount's `delete_version_after` applies. */
+  #expiry(entry: KvEntry, from: number): number | undefined {
+    const settings = [entry.deleteVersionAfter, this.config.deleteVersionAfter].filter((each) => each > 0);
+    return settings.length === 0 ? undefined : from + Math.min(...settings);
   }
 
   /** The larger of the path's and the mount's setting applies, so a path can't lower it (measured). */
@@ -165,9 +188,15 @@ export class KvStore {
     for (const number of versions) {
       const version = entry.versions.get(number);
       if (version === undefined || version.destroyed) continue;
-      entry.versions.set(number, marked(version, what, this.#now()));
+      entry.versions.set(number, this.#marked(entry, version, what));
       this.#tell({ path, version: number, what, who });
     }
+  }
+
+  #marked(entry: KvEntry, version: KvVersion, what: 'deleted' | 'undeleted' | 'destroyed'): KvVersion {
+    if (what === 'destroyed') return { ...version, data: undefined, destroyed: true };
+    if (what === 'undeleted') return { ...version, deletedAt: this.#expiry(entry, this.#now()) };
+    return this.isLive(version) ? { ...version, deletedAt: this.#now() } : version;
   }
 
   /** Changes metadata, and creates the path if `create` allows it. Returns whether it exists. */
@@ -197,6 +226,7 @@ export class KvStore {
       metadataVersion: 0,
       maxVersions: 0,
       casRequired: false,
+      deleteVersionAfter: 0,
       custom: undefined,
     };
     this.#entries.set(path, entry);
@@ -206,11 +236,6 @@ export class KvStore {
   #tell(change: KvChange): void {
     for (const listener of this.#listeners) listener(change);
   }
-}
-
-function marked(version: KvVersion, what: 'deleted' | 'undeleted' | 'destroyed', now: number): KvVersion {
-  if (what === 'destroyed') return { ...version, data: undefined, destroyed: true };
-  return { ...version, deletedAt: what === 'deleted' ? now : undefined };
 }
 
 /** The data of a secret: JSON, usually strings. */

@@ -152,7 +152,10 @@ export class VaultServer {
     if (writes && this.faults.conflict > 0) this.#writeAsAnother(secret);
     const lag = name === this.replicas.active ? 0 : this.faults.standbyLag;
     const reply = answerKv(this.store, { ...request, kind, secret, seenUntil: this.#now() - lag });
-    if (!writes || this.faults.loseAnswer === 0) return reply;
+    // Clients compare `deletion_time` with the Date header, so both must come from the same clock.
+    const date = new Date(this.#now()).toUTCString();
+    if (!writes || this.faults.loseAnswer === 0)
+      return 'status' in reply ? { ...reply, headers: { ...reply.headers, date } } : reply;
     this.faults.loseAnswer -= 1;
     return { take: (_response, incoming) => incoming.socket.destroy() };
   }

@@ -170,12 +170,12 @@ function contentsOf(store: KvStore): Contents {
       store.write(path, { data, cas: store.entry(path)?.current ?? 0, who }).version,
     versions: (path) =>
       [...(store.entry(path)?.versions.values() ?? [])]
-        .map(({ version, who, destroyed, deletedAt }) => ({
-          version,
-          who,
-          state: destroyed
+        .map((each) => ({
+          version: each.version,
+          who: each.who,
+          state: each.destroyed
             ? ('destroyed' as const)
-            : deletedAt === undefined
+            : store.isLive(each)
               ? ('live' as const)
               : ('deleted' as const),
         }))

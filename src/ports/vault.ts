@@ -196,6 +196,16 @@ export interface SecretVersion {
   readonly version: number;
   readonly createdTime: string;
   readonly state: 'live' | 'deleted' | 'destroyed';
+  /** When `delete_version_after` will delete this live version, in milliseconds since 1970. */
+  readonly expiresAt?: number | 'unknown';
+}
+
+const expiryWarningMs = 7 * 24 * 60 * 60_000;
+
+/** Whether Vault will delete the newest version within a week, or at a time that can't be determined. */
+export function isExpiringSoon({ versions }: Pick<SecretMetadata, 'versions'>, now: number): boolean {
+  const expiresAt = versions.at(-1)?.expiresAt;
+  return expiresAt !== undefined && (expiresAt === 'unknown' || expiresAt - now < expiryWarningMs);
 }
 
 export interface Replica {

@@ -1,6 +1,7 @@
 import { AccessLogins } from '../../playground/vault/access.ts';
 import { customAfter } from '../../playground/vault/answer-kv.ts';
 import { type KvEntry, KvRefusal, KvStore, type KvVersion } from '../../playground/vault/kv-store.ts';
+import { versionState } from '../../src/clients/vault/version-state.ts';
 import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
 import { PropertyName, type RoleName, VaultMount, type VaultPath } from '../../src/core/names.ts';
 import type {
@@ -134,10 +135,13 @@ export class FakeVault implements Vault {
       maxVersionsIs: maxVersions > 0 ? ('minimum' as const) : ('default' as const),
       casRequired: true,
       updatedTime: new Date(updatedAt).toISOString(),
-      versions: [...versions.values()].map(({ version, at, deletedAt }) => ({
+      versions: [...versions.values()].map(({ version, at, deletedAt, destroyed }) => ({
         version,
         createdTime: new Date(at).toISOString(),
-        state: deletedAt === undefined ? ('live' as const) : ('deleted' as const),
+        ...versionState(
+          { deletion_time: deletedAt === undefined ? '' : new Date(deletedAt).toISOString(), destroyed },
+          this.#now(),
+        ),
       })),
       custom: { ...custom },
     };

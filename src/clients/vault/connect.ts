@@ -67,7 +67,7 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const transport = new Transport(options.caFile === undefined ? undefined : readCa(options.caFile));
   const wire: Wire = { ask: openClient(address, options.namespace, transport), transport, clock, random };
   const session = new Session(wire, auth, log);
-  const kv: Kv = { mount, ask: createBotClient(wire, session, log) };
+  const kv: Kv = { mount, ask: createBotClient(wire, session, log), clock };
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
   const vault: Vault = {

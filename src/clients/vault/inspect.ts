@@ -15,6 +15,7 @@ import {
 } from '../../ports/inspector.ts';
 import {
   credentialsPath,
+  isExpiringSoon,
   type Replica,
   type SecretMetadata,
   type StaticRole,
@@ -195,6 +196,7 @@ async function inspectWithToken(
   const headers = { ...actorHeaders(call), 'x-vault-token': token };
   const kv: Kv = {
     mount,
+    clock: wire.clock,
     ask: (attempt, request, { signal }) =>
       sendRequest(wire, attempt, { ...request, headers: { ...request.headers, ...headers } }, signal),
   };
@@ -267,7 +269,12 @@ export async function inspectPaths(
   const missing = read
     .filter((each) => isMissing(each) && !awaited.includes(each.path))
     .map(({ where }) => where);
-  return [...checkMissing(missing), ...checkVersions(existing), checkCas(kv, existing)];
+  return [
+    ...checkMissing(missing),
+    ...checkVersions(existing),
+    ...checkExpiry(kv, existing),
+    checkCas(kv, existing),
+  ];
 }
 
 function checkMissing(missing: readonly string[]): readonly Finding[] {
@@ -316,6 +323,22 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
             ['For each: ', { code: `bao kv metadata patch -max-versions=500 ${firstFew.where}` }],
           ),
         ]),
+  ];
+}
+
+function checkExpiry({ clock }: Kv, existing: ReadSecrets): readonly Finding[] {
+  const expiring = existing.filter(({ metadata }) => isExpiringSoon(metadata, clock.now()));
+  if (expiring.length === 0) return [];
+  return [
+    findings.warning(
+      'Vault will soon delete the newest version of a secret that is in use',
+      listSome(expiring.map(({ where }) => where)),
+      [
+        'Rotate each secret. To stop new versions from expiring, first turn off ',
+        { code: 'delete_version_after' },
+        ' on the path and the mount.',
+      ],
+    ),
   ];
 }
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Call } from '../../core/call.ts';
+import type { Call, Clock } from '../../core/call.ts';
 import { PropertyName, type RoleName, type VaultMount, VaultPath } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
 import type {
@@ -29,11 +29,13 @@ import {
   unexpectedAnswer,
 } from './request.ts';
 import type { RequestAsBot } from './session.ts';
+import { serverTime, versionState } from './version-state.ts';
 
 /** A KV v2 mount, and how to send requests about it. */
 export interface Kv {
   readonly mount: VaultMount;
   readonly ask: RequestAsBot;
+  readonly clock: Clock;
 }
 
 /** Throws vault-missing. Safe to repeat. */
@@ -43,7 +45,7 @@ export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<
   });
   const answer = await kv.ask(attempt, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
   if (answer.status === 404) throw missingFault(attempt, `${kv.mount}/${path}`);
-  return readMetadata(parseAnswer(attempt, Metadata, answer).data);
+  return readMetadata(parseAnswer(attempt, Metadata, answer).data, serverTime(answer, kv.clock));
 }
 
 /** Describes a request for error messages. A read by default. */
@@ -56,12 +58,15 @@ export function describeAttempt(
   return { path: policyPath(kv.mount, area, path), capability: 'read', writes: false, ...what };
 }
 
-export function readMetadata(data: Metadata['data']): SecretMetadata {
+function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
   const versions = Object.entries(data.versions)
-    .map(([number, facts]): SecretVersion => {
-      const state = facts.destroyed ? 'destroyed' : facts.deletion_time === '' ? 'live' : 'deleted';
-      return { version: Number(number), createdTime: facts.created_time, state };
-    })
+    .map(
+      ([number, facts]): SecretVersion => ({
+        version: Number(number),
+        createdTime: facts.created_time,
+        ...versionState(facts, now),
+      }),
+    )
     .toSorted((a, b) => a.version - b.version);
   return {
     currentVersion: data.current_version,

@@ -314,6 +314,22 @@ describe('the secrets', () => {
     ]);
   });
 
+  test.each([
+    [90, []],
+    [
+      2,
+      ['warning: Vault will soon delete the newest version of a secret that is in use (kv/home/paperless)'],
+    ],
+  ])('are not reported as deleted if they expire in %i days', async (days, problems) => {
+    await fetch(`${world.standIn.url}/v1/kv/metadata/home/paperless`, {
+      method: 'POST',
+      headers: { 'x-vault-token': world.standIn.rootToken },
+      body: JSON.stringify({ delete_version_after: `${days * 24}h` }),
+    });
+    world.standIn.write('home/paperless', { token: 'new' }, 'someone');
+    expect(problemsIn(await inspect(paths))).toEqual(problems);
+  });
+
   test('are fine if each of them requires check-and-set', async () => {
     const headers = {
       'x-vault-token': world.standIn.rootToken,

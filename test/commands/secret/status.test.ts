@@ -26,6 +26,19 @@ describe('secret status', () => {
     `);
   });
 
+  test.each([
+    [90, 'success'],
+    [2, 'warning'],
+  ])('says that the version the bot wrote expires in %i days', async (days, state) => {
+    const house = openHouse();
+    house.vault.store.config.deleteVersionAfter = days * 86_400_000;
+    await house.ask('secret rotate jellyfin');
+    const card = await house.ask('secret status jellyfin');
+    expect(card.state).toBe(state);
+    expect(wordsOf(card)).toContain('Vault will delete v8 of kv/media/jellyfin in ');
+    expect(wordsOf(card)).not.toContain('is deleted');
+  });
+
   test('is no success while the cluster can’t be watched', async () => {
     const house = openHouse();
     house.cluster.problems = ['externalsecrets: the watch broke off'];

@@ -238,6 +238,67 @@ const gone: readonly ContractCase[] = [
     ],
   },
   {
+    what: 'serves a version until its deletion_time when the path has delete_version_after',
+    steps: [
+      made,
+      { as: 'root', ask: 'POST kv/metadata/$p', body: { delete_version_after: '720h' }, status: 204 },
+      { ask: 'PATCH kv/data/$p', body: write(1), status: 200, answer: { data: { deletion_time: time } } },
+      {
+        ask: 'GET kv/metadata/$p',
+        status: 200,
+        answer: {
+          data: {
+            delete_version_after: '720h0m0s',
+            versions: { 1: { deletion_time: '' }, 2: { deletion_time: time } },
+          },
+        },
+      },
+      { as: 'root', ask: 'GET kv/data/$p', status: 200 },
+      { ask: 'GET kv/subkeys/$p', status: 200 },
+      { ask: 'PATCH kv/data/$p', body: write(2), status: 200 },
+      { ask: 'POST kv/delete/$p', body: { versions: [2] }, status: 204 },
+      { as: 'root', ask: 'GET kv/data/$p?version=2', status: 404 },
+      { as: 'root', ask: 'POST kv/undelete/$p', body: { versions: [2] }, status: 204 },
+      {
+        as: 'root',
+        ask: 'GET kv/data/$p?version=2',
+        status: 200,
+        answer: { data: { metadata: { deletion_time: time } } },
+      },
+    ],
+  },
+  {
+    what: 'applies the delete_version_after of the mount without showing it in the metadata of a path',
+    steps: [
+      { as: 'root', ask: 'POST kv/config', body: { delete_version_after: '720h' }, status: 204 },
+      made,
+      { as: 'root', ask: 'POST kv/config', body: { delete_version_after: '0s' }, status: 204 },
+      {
+        ask: 'GET kv/metadata/$p',
+        status: 200,
+        answer: { data: { delete_version_after: '0s', versions: { 1: { deletion_time: time } } } },
+      },
+      { as: 'root', ask: 'GET kv/data/$p', status: 200 },
+      { ask: 'PATCH kv/data/$p', body: write(1), status: 200, answer: { data: { deletion_time: '' } } },
+    ],
+  },
+  {
+    what: 'lists the keys of an old version, unless it is deleted',
+    steps: [
+      made,
+      { ask: 'PATCH kv/data/$p', body: write(1, { other: null }), status: 200 },
+      {
+        ask: 'GET kv/subkeys/$p?version=1',
+        status: 200,
+        answer: { data: { subkeys: { other: null } } },
+        without: canary,
+      },
+      { ask: 'GET kv/subkeys/$p?version=2', status: 200, without: 'other' },
+      { ask: 'POST kv/delete/$p', body: { versions: [1] }, status: 204 },
+      { ask: 'GET kv/subkeys/$p?version=1', status: 404 },
+    ],
+  },
+  {
     what: 'forgets a path whose metadata was removed',
     steps: [
       made,

@@ -85,6 +85,27 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       ]);
     });
 
+    test('treats a version as live until delete_version_after has passed', async () => {
+      const expiring = VaultPath.parse('expiring/secret');
+      const expireAfter = (duration: string): Promise<Response> =>
+        fetch(`${getServer().address}/v1/kv/metadata/${expiring}`, {
+          method: 'POST',
+          headers: { 'x-vault-token': getServer().rootToken },
+          body: JSON.stringify({ delete_version_after: duration }),
+        });
+      const states = async (): Promise<readonly string[]> =>
+        (await vault.metadata(expiring, call)).versions.map(({ state }) => state);
+      await vault.create(expiring, values({ token: 'one' }), call);
+      await expireAfter('1h');
+      const { createdTime } = await vault.patch(expiring, values({ token: 'two' }), 1, call);
+      expect((await vault.metadata(expiring, call)).versions[1]).toMatchObject({
+        state: 'live',
+        expiresAt: Date.parse(createdTime) + 3_600_000,
+      });
+      await vault.deleteVersions(expiring, [2], call);
+      expect(await states()).toEqual(['live', 'deleted']);
+    });
+
     test('tells missing, deleted and refused apart', async () => {
       const missing = [
         () => vault.metadata(never, call),

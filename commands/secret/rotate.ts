@@ -9,6 +9,7 @@ import {
   secretProperties,
   secretTarget,
 } from '../../src/dispatcher/command.ts';
+import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
 import { findSecretOrCertificate, type Secret } from '../../src/permissions/visible-secrets.ts';
 import { credentialsPath, type StaticRole } from '../../src/ports/vault.ts';
@@ -46,6 +47,7 @@ const args = z.object({
     isAskedLater: true,
   }),
   reason: reasonArgument(),
+  regenerate: regenerateArgument(),
   location: z.enum(locations).optional().meta({
     title: 'Location',
     description: 'where else the property lives, where that is not known yet; it is remembered',
@@ -79,7 +81,8 @@ export const rotate = defineCommand({
   ],
   may: 'rotate',
   writes: true,
-  needsPerson: ({ location, confirm }) => location !== undefined || confirm !== undefined,
+  needsPerson: ({ location, confirm, regenerate }) =>
+    location !== undefined || confirm !== undefined || regenerate === true,
   args,
   positional: ['target', 'properties'],
   handler: (context, { confirm, before, ...given }) =>
@@ -107,21 +110,21 @@ async function rotateSeveral(
 
 async function rotateOne(
   context: CommandContext,
-  { target, properties, restart, reason, location, overlap, ...recipeOptions }: RotateArguments,
+  { target, properties, restart, reason, location, overlap, regenerate, ...recipeOptions }: RotateArguments,
 ): Promise<Answer> {
   const find = (): Secret => context.secrets.find(target, 'rotate', properties);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
   if ('certificate' in found) {
     const notApplicable = [
       ...properties,
-      ...Object.keys(withoutUndefined({ ...recipeOptions, restart, location, overlap })),
+      ...Object.keys(withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate })),
     ];
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
   const { secret } = found;
   const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
   const chosen = Object.keys(withoutUndefined({ ...recipeOptions, location }));
-  const request = { secret, mode, reason, properties, overlap, chosen } as const;
+  const request = { secret, mode, reason, regenerate, properties, overlap, chosen } as const;
   const answer = await rotateInDatabase(context, request);
   if (answer !== undefined) return answer;
   try {
@@ -134,6 +137,7 @@ async function rotateOne(
         recipeOptions: withoutUndefined(recipeOptions),
         mode,
         reason,
+        regenerate,
         location,
       },
     );

@@ -8,6 +8,7 @@ import {
   secretProperties,
   secretTarget,
 } from '../../src/dispatcher/command.ts';
+import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import { approvedValues } from '../../src/proposals/propose.ts';
 import { touchedFields } from '../../src/secrets/card.ts';
@@ -47,11 +48,12 @@ export const set = defineCommand({
       description: 'restart all workloads, or none; otherwise those that would not see the new value',
     }),
     reason: reasonArgument(),
+    regenerate: regenerateArgument(),
   }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties, restart, reason }) {
+  async handler(context, { target, properties, restart, reason, regenerate }) {
     const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
-    const options: SetOptions = { target, properties, mode, reason };
+    const options: SetOptions = { target, properties, mode, reason, regenerate };
     const planning = {
       ...context,
       approved: (call: Call) => approvedValues(context, call),
@@ -66,7 +68,7 @@ export const set = defineCommand({
 
 async function byPage(
   context: CommandContext,
-  { mode, reason }: SetOptions,
+  { mode, reason, regenerate }: SetOptions,
   {
     state,
     requests,
@@ -92,6 +94,7 @@ async function byPage(
     properties: fields,
     mode,
     reason,
+    ...(regenerate === true ? { regenerate } : {}),
     path: state.path,
   };
   const link = await requests.ask(

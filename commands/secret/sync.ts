@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
+import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { planSync } from '../../src/secrets/sync.ts';
 
 /** Makes the newest version run everywhere, and waits for the proof. Safe to repeat. */
@@ -12,19 +13,21 @@ export const sync = defineCommand({
   examples: ['secret sync media/jellyfin', 'secret sync media/jellyfin --restart'],
   may: 'sync',
   writes: true,
+  needsPerson: ({ regenerate }) => regenerate === true,
   args: z.object({
     target: secretTarget(),
     restart: z.boolean().optional().meta({
       title: 'Restart',
       description: 'restart all workloads, or none; otherwise those that still have an older version',
     }),
+    regenerate: regenerateArgument(),
   }),
   positional: ['target'],
-  async handler(context, { target, restart }) {
+  async handler(context, { target, restart, regenerate }) {
     const { actor, requestId, replyTo } = context;
     const secret = context.secrets.find(target, 'sync');
     const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
-    const state = await planSync(context, secret, mode);
+    const state = await planSync(context, secret, { mode, regenerate });
     const operationCard = await context.operations.start({
       id: requestId,
       kind: 'sync',

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
+import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import { type SecretMetadata, undeleteCommand } from '../../src/ports/vault.ts';
 import { readProvenBefore, readProvenVersion } from '../../src/secrets/metadata.ts';
@@ -33,15 +34,16 @@ export const undo = defineCommand({
       isAskedLater: true,
     }),
     reason: reasonArgument(),
+    regenerate: regenerateArgument(),
   }),
   positional: ['target'],
-  async handler(context, { target, version, overlap, reason }) {
+  async handler(context, { target, version, overlap, reason, regenerate }) {
     const { secrets, vault, call } = context;
     const secret = secrets.find(target, 'set');
     const { paths, target: reader } = secret;
     if (overlap === true || (paths.length === 0 && reader.turns !== undefined)) {
       if (version !== undefined) throw withoutVersions(secret.name);
-      return switchLogins(context, { secret, mode: 'needed', reason, isUndo: true });
+      return switchLogins(context, { secret, mode: 'needed', reason, regenerate, isUndo: true });
     }
     if (reader.turns !== undefined && version === undefined) throw whichOfBoth(secret.name);
     const path = singlePath(secret, vault.mount);
@@ -52,7 +54,7 @@ export const undo = defineCommand({
     const restores = findVersion(secret.name, `${vault.mount}/${path}`, metadata, version);
     const state = await planSet(
       { ...context, approved: async () => [], assertApproved: async () => undefined },
-      { target: secret.name, properties, mode: 'needed', reason, path },
+      { target: secret.name, properties, mode: 'needed', reason, regenerate, path },
     );
     return byHand(context, state, { restores, command: restoreCommand(state, restores) });
   },

@@ -13,6 +13,7 @@ export const errorCodes = [
   'not-permitted',
   'not-rotatable',
   'location-unknown',
+  'would-regenerate',
   'path-unclear',
   'limit-reached',
   'value-leaks',

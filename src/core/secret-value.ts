@@ -46,6 +46,17 @@ export class SecretValue {
     return this.#value.includes(character);
   }
 
+  /**
+   * What Go's padded decoder makes of the value; undefined if it rejects it. Threat: this reveals the value's format,
+   * so use it only to refuse a value that would be corrupted.
+   */
+  decodesAs(encoding: 'base64' | 'base64url'): 'text' | 'bytes' | undefined {
+    const text = this.#value.replace(/[\r\n]/g, '');
+    const pattern = encoding === 'base64' ? /^[A-Za-z0-9+/]*={0,2}$/ : /^[\w-]*={0,2}$/;
+    if (text.length % 4 !== 0 || !pattern.test(text)) return undefined;
+    return /[^\P{Cc}\t\r\n]|\uFFFD/u.test(Buffer.from(text, encoding).toString()) ? 'bytes' : 'text';
+  }
+
   isShorterThan(characters: number): boolean {
     return this.#value.length < characters;
   }

@@ -34,6 +34,7 @@ import {
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
 import { findChoices, findNamedSecret, parseCommand, resolveArguments } from './parse.ts';
+import { regenerateButton } from './regenerate.ts';
 
 /** The command's context, without what belongs to the request. */
 export interface DispatchOptions
@@ -229,7 +230,11 @@ function nextActions(
     const mayUse = meant !== undefined && permissions.allows(actor, meant.may, {});
     return label !== undefined && mayUse ? [{ label, command: line }] : [];
   });
-  const actions = [...(isTransient(error) && error.isUnsure !== true ? [again] : []), ...named];
+  const actions = [
+    ...(isTransient(error) && error.isUnsure !== true ? [again] : []),
+    ...named,
+    ...regenerateButton({ command, given }, error),
+  ];
   return actions.length === 0 ? undefined : actions;
 }
 

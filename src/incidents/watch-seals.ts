@@ -6,7 +6,13 @@ import { type Actor, formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
-import { type Cluster, type ExternalSecret, notLiveReason, type Store } from '../ports/cluster.ts';
+import {
+  type Cluster,
+  describeGenerated,
+  type ExternalSecret,
+  notLiveReason,
+  type Store,
+} from '../ports/cluster.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { isoTime } from './incident.ts';
@@ -511,10 +517,12 @@ function storeName({ kind, namespace, name }: Store): string {
 }
 
 function reasonNotToSync(
-  { store, namespace, unsyncable }: ExternalSecret,
+  { store, namespace, unsyncable, generated }: ExternalSecret,
   failedStores: readonly Store[],
 ): string | undefined {
   if (unsyncable !== undefined) return unsyncable;
+  if (generated !== undefined)
+    return `skipped, because a sync would also replace its generated values (${describeGenerated(generated)}). External Secrets will retry on its own`;
   const failed = failedStores.find(
     (each) =>
       each.kind === store.kind &&

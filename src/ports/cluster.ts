@@ -109,9 +109,10 @@ export interface Cluster extends Databases {
 
   /**
    * Annotates an ExternalSecret with `force-sync: <mark>`. Safe to repeat with the same mark.
-   * Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   * Throws would-regenerate if the sync would lose a generated value that isn't named in `regenerates`. Also throws
+   * policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
-  forceSync(name: ObjectName, mark: string, call: Call): Promise<SyncTicket>;
+  forceSync(target: SyncTarget, mark: string, call: Call): Promise<SyncTicket>;
   /**
    * Waits until the status answers the ticket, or until the call's signal ends the wait (state 'late').
    */
@@ -172,6 +173,12 @@ export interface ExternalSecret extends ObjectName {
   readonly staticRoles?: readonly StaticRole[];
   /** For whom each of its reads makes another user, by a generator; absent if there are none. */
   readonly dynamicRoles?: readonly DynamicRole[];
+  /** The values that every sync replaces. Absent if there are none, or if it has never synced. */
+  readonly generated?: readonly GeneratedValue[];
+  /** The names that its template passes through `b64dec`. */
+  readonly decodedInTemplate?: readonly string[];
+  /** It applies a decoding strategy to the password of a static role. */
+  readonly decodesPassword?: true;
   /** Absent if it has no two logins that take turns. */
   readonly turns?: LoginsInTurn;
   readonly targetSecret: ResourceName;
@@ -197,6 +204,29 @@ export interface ExternalSecret extends ObjectName {
   /** Why Ready=True does not prove that the new value is in the Secret; empty if it does. */
   readonly unprovable: readonly string[];
 }
+
+/** A part of an ExternalSecret that produces a different value on every sync. */
+export interface GeneratedValue {
+  /**
+   * dynamic-role: a generator of Vault database credentials; the previous ones stay valid until their lease ends.
+   * hidden-template: a template that the bot can't read, and that may call a random function.
+   */
+  readonly by: 'generator' | 'dynamic-role' | 'template' | 'hidden-template';
+  /** A generator as `Kind/name`, or a template function. */
+  readonly name: string;
+}
+
+/** `generator Password/database, template function uuidv4` */
+export function describeGenerated(values: readonly GeneratedValue[]): string {
+  const labels = values.slice(0, 5).map(({ by, name }) => {
+    if (by === 'hidden-template') return 'possibly: Chatelaine can’t read its templateFrom';
+    return by === 'template' ? `template function \`${name}\`` : `generator \`${name}\``;
+  });
+  return [...labels, ...(values.length > labels.length ? ['and others'] : [])].join(', ');
+}
+
+/** A `decodingStrategy` other than None. */
+export type Decoding = 'Auto' | 'Base64' | 'Base64URL' | 'unknown';
 
 /** The key of a path's custom_metadata that says which of two logins is in use. */
 export const activeLogin = 'active';
@@ -238,6 +268,7 @@ export interface SecretRead {
   readonly secretKey?: string;
   /** A pinned version: it ignores new ones. */
   readonly version?: string;
+  readonly decoding?: Decoding;
 }
 
 export interface ReadyCondition {
@@ -326,6 +357,11 @@ export interface Workload extends WorkloadName {
 export const secretUses = ['env', 'volume', 'subPath', 'image pull', 'substituteFrom', 'valuesFrom'] as const;
 
 export type SecretUse = (typeof secretUses)[number];
+
+export interface SyncTarget extends ObjectName {
+  /** The generated values that the user agreed to replace. */
+  readonly regenerates?: readonly string[] | undefined;
+}
 
 export interface SyncTicket {
   readonly name: ObjectName;

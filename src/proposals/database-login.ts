@@ -9,6 +9,7 @@ import {
   type VaultPath,
 } from '../core/names.ts';
 import type { Database, ExternalSecret } from '../ports/cluster.ts';
+import { assertEditKeepsValues } from '../secrets/regeneration.ts';
 import { propertyTemplate } from './manifests/build.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { type ProposalContext, requireGitOps } from './proposal.ts';
@@ -75,6 +76,8 @@ export async function planLogin(
       if (!isFault(error, 'manifest-missing', 'manifest-not-editable')) throw error;
       throw byHand(error, login, reader, context.cluster.externalSecret(target));
     });
+  if (adopted.files.some((each) => each.path === adopted.object.path))
+    assertEditKeepsValues(context.cluster.externalSecret(target), `adopting ${formatObjectName(target)}`);
   const { secret } = adopted.object;
   return {
     files: [...new Map([...files, ...adopted.files].map((each) => [each.path, each])).values()],

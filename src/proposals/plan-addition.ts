@@ -16,6 +16,7 @@ import { type ApprovedProperties, commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { existingProperties } from '../secrets/write.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
+import { sourcesThatArrive } from './decoded-values.ts';
 import type { Plan, ProposalFacts } from './manifests/manifests.ts';
 import { isStoredInVault, type NewSecretRequest, parseTarget } from './plan-new.ts';
 import {
@@ -44,11 +45,13 @@ export async function planAddition(
 ): Promise<ProposeState> {
   const gitops = requireGitOps(context.gitops);
   const { vault, call, actor, permissions } = context;
-  const { sources, reason, category } = request;
+  const { reason, category } = request;
   const target = parseTarget(request.target);
-  const properties = propertyNames(sources);
+  const properties = propertyNames(request.sources);
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
+  const readers = context.cluster.readersOf(path);
+  const sources = sourcesThatArrive(request.sources, { readers, path, doing: `adding to ${request.target}` });
   const userProvided = userProvidedNames(sources);
   // The requester will be asked for these values.
   if (userProvided.length > 0) permissions.require(actor, 'set', { namespace: target.namespace, path });
@@ -76,7 +79,6 @@ export async function planAddition(
   }
   const login = await loginOfNew(context, request.database, { target, path, properties });
   const all = login === undefined ? plan : await planLogin(context, base.snapshot, login, plan);
-  const readers = context.cluster.readersOf(path);
   const wholePathReaders = readers.filter((reader) =>
     reader.reads.some((read) => readsWholePath(read, path)),
   );

@@ -4,6 +4,7 @@ import { type Secret, singlePath } from '../permissions/visible-secrets.ts';
 import { activeLogin, type ExternalSecret } from '../ports/cluster.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { readersForDatabases } from '../secrets/databases.ts';
+import { assertEditKeepsValues } from '../secrets/regeneration.ts';
 import { existingProperties } from '../secrets/write.ts';
 import { findCluster, type Login, loginRefused, planLogin } from './database-login.ts';
 import type { ProposalFacts, UserInTurn, UsersInTurn } from './manifests/manifests.ts';
@@ -96,6 +97,7 @@ export async function planUsersInTurn(
   const target = { namespace: reader.namespace, name: reader.name };
   const path = paths[0] ?? VaultPath.parse(formatObjectName(target));
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
+  assertEditKeepsValues(reader, `adding a second login to ${name}`);
   const users = await findUsers(context, name, { role, path });
   const { commit, snapshot } = await readBase(context, gitops, target);
   const plan = await gitops.manifests.takeTurns(snapshot, { target, path, role: role.name, users });

@@ -10,6 +10,7 @@ import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { ExternalSecret, Workload } from '../ports/cluster.ts';
 import type { Surface } from '../ports/surface.ts';
 import { undeleteCommand, type Vault } from '../ports/vault.ts';
+import { assertEditKeepsValues } from '../secrets/regeneration.ts';
 import { destroyCommand } from './card.ts';
 import { type Category, kindByCategory, type Plan, type RepositorySnapshot } from './manifests/manifests.ts';
 import { mentions } from './manifests/references.ts';
@@ -57,6 +58,8 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     namespace: target.namespace,
     path: ownPath,
   });
+  if (ownPath !== undefined && request.properties.length > 0)
+    assertEditKeepsValues(cluster.externalSecret(target), `removing keys from ${request.target}`);
   const base = await readBase(context, gitops, target);
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)

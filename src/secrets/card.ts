@@ -151,7 +151,7 @@ function readerText(reader: ReaderProgress, version: string): string {
     case 'working':
       return `${name} waiting for External Secrets`;
     case 'live':
-      return `${name} Ready with ${version}`;
+      return `${name} Ready with ${version}${reader.regenerates === undefined ? '' : ' and new generated values'}`;
     case 'unprovable':
       return `${name} Ready, but ${version} can't be proven${why}`;
     case 'late':

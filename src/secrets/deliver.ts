@@ -105,6 +105,8 @@ export const ReaderProgress = z.strictObject({
   state: z.enum(['waiting', 'working', 'live', 'unprovable', 'failed', 'late', 'gone', 'skipped']),
   why: z.string().optional(),
   tookMs: z.number().optional(),
+  /** The generated values that the user agreed to replace. */
+  regenerates: z.array(z.string()).optional(),
 });
 
 export type ReaderProgress = z.infer<typeof ReaderProgress>;
@@ -272,8 +274,13 @@ async function syncOne(
   reader: ReaderProgress,
   { call, limit, update }: SyncOptions,
 ): Promise<void> {
-  const { namespace, name } = reader;
-  const base = { namespace, name };
+  const { namespace, name, regenerates } = reader;
+  const base = { namespace, name, ...(regenerates && { regenerates }) };
+  // The permission may have been revoked since the user confirmed.
+  const confirmed =
+    regenerates && context.permissions.allows(context.actor, 'rotate', { namespace })
+      ? regenerates
+      : undefined;
   const started = context.clock.monotonic();
   const took = (): number => Math.round(context.clock.monotonic() - started);
   try {
@@ -281,7 +288,7 @@ async function syncOne(
       retryWhileUnavailable(
         context.clock,
         call,
-        () => context.cluster.forceSync(base, context.id, call),
+        () => context.cluster.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
         markedByOthers,
       ),
     );
@@ -291,7 +298,7 @@ async function syncOne(
   } catch (error) {
     if (context.call.signal.aborted) throw context.call.signal.reason as Error;
     if (isFault(error, 'lease-lost', 'frozen') || !isFault(error)) throw error;
-    const skipped = isFault(error, 'policy-not-enforced');
+    const skipped = isFault(error, 'policy-not-enforced', 'would-regenerate');
     context.log.info(
       { operation: context.id, name: formatObjectName(base), code: error.code },
       'reader not synced',

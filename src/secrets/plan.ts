@@ -26,6 +26,7 @@ import {
 } from './databases.ts';
 import { type ConsumerProgress, leftAlone, mayRestart, type ReaderProgress } from './deliver.ts';
 import { readProvenVersion, readVersionRecords } from './metadata.ts';
+import { assertEditKeepsValues, confirmRegeneration } from './regeneration.ts';
 import type { VersionState } from './write.ts';
 
 /** `rotate`, `rotating`, `rotated`, and the flags for `/secret new` to propose a property that nothing reads yet. */
@@ -50,6 +51,7 @@ export interface VersionRequest {
   readonly approved?: readonly PropertyName[];
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
   readonly words: VersionPlanWords;
 }
 
@@ -104,6 +106,10 @@ export async function planVersion(context: VersionContext, request: VersionReque
     before: metadata.currentVersion,
     write: { state: 'waiting' as const },
     ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, {
+      ...request,
+      doing: `${words.doing} ${target}`,
+    }),
     lastProvenVersion: readProvenVersion(metadata.custom),
   };
   return { state, properties, existing, custom: metadata.custom, databases };
@@ -202,6 +208,7 @@ export async function assertCanAdd(
   });
   assertOurs({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
   assertTaken(refusal, [{ reader, final: reader.final }]);
+  assertEditKeepsValues(reader, `adding to ${refusal.target}`);
 }
 
 /** A PushSecret marks what it writes, and writes it again at its next interval. */
@@ -462,7 +469,7 @@ function mayTake(
   path: VaultPath,
   properties: readonly PropertyName[],
 ): boolean {
-  if (keys === undefined || reader.isPlain !== true) return true;
+  if (keys === undefined || reader.isPlain !== true || reader.generated !== undefined) return true;
   return readsOf(reader, path, properties).some(({ how, secretKey }) => {
     if (how === 'data') return secretKey === undefined || keys.includes(secretKey);
     return how === 'find' || properties.some((property) => keys.includes(property));

@@ -19,6 +19,7 @@ import {
   syncAction,
 } from './card.ts';
 import { assertAllFollow, assertNoneFails, DatabaseUserProgress } from './databases.ts';
+import { assertPasswordArrives } from './decoding.ts';
 import {
   ConsumerProgress,
   isUpToDate,
@@ -41,6 +42,7 @@ import {
   type RestartMode,
   type RestartRules,
 } from './plan.ts';
+import { confirmRegeneration } from './regeneration.ts';
 
 export const RotateRoleState = z.strictObject({
   /** `home/paperless` */
@@ -74,12 +76,13 @@ export interface RoleRotationRequest {
   readonly role: StaticRole;
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
 }
 
 /** Finds everything that a new password will touch, or throws the reason for refusing. Changes nothing. */
 export async function planRoleRotation(
   context: PlanContext,
-  { secret, role, mode, reason }: RoleRotationRequest,
+  { secret, role, mode, reason, regenerate }: RoleRotationRequest,
 ): Promise<RotateRoleState> {
   const { permissions, actor, vault, cluster, call } = context;
   const target = secret.name;
@@ -91,8 +94,11 @@ export async function planRoleRotation(
   const delivery = turn !== undefined ? { ...planned, readers: [], consumers: [] } : planned;
   assertAllFollow({ doing: 'rotating', target }, delivery, mode !== 'none');
   if (turn === undefined) assertNoneFails(target, cluster.readersOfRole(role));
+  const doing = `rotating ${target}`;
+  assertPasswordArrives(cluster.readersOfRole(role), doing);
   return {
     ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
     target,
     role,
     user,

@@ -27,6 +27,7 @@ import {
   touchedNames,
 } from './deliver.ts';
 import type { PlanContext, RestartMode } from './plan.ts';
+import { confirmRegeneration } from './regeneration.ts';
 import { planDeliveryTo } from './rotate-role.ts';
 
 export const RotateUserState = z.strictObject({
@@ -49,12 +50,13 @@ export interface UserRotationRequest {
   readonly secret: Secret;
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
 }
 
 /** Finds who restarts with the new user, or throws the reason for refusing. Changes nothing. */
 export async function planUserRotation(
   context: PlanContext,
-  { secret, mode, reason }: UserRotationRequest,
+  { secret, mode, reason, regenerate }: UserRotationRequest,
 ): Promise<RotateUserState> {
   const { name, target, dynamicRoles } = secret;
   context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
@@ -68,8 +70,11 @@ export async function planUserRotation(
     });
   }
   const lives = await Promise.all(dynamicRoles.map((role) => longestLife(context, role)));
+  const delivery = await planDeliveryTo(context, [target], { mode });
+  const regeneration = { doing: `rotating the user of ${name}`, regenerate, newCredentialsFor: name };
   return {
-    ...(await planDeliveryTo(context, [target], { mode })),
+    ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, regeneration),
     target: name,
     longestMs: lives.includes(undefined) ? undefined : Math.max(...lives.map((each) => each ?? 0)),
     roles: [...dynamicRoles],

@@ -19,6 +19,7 @@ import {
   isSetInDatabase,
   locksOut,
 } from './databases.ts';
+import { decodingsOf, recipeThatArrives } from './decoding.ts';
 import { prepareDelivery, provenMs, restartConsumers } from './deliver.ts';
 import {
   type Alphabet,
@@ -130,6 +131,7 @@ export interface RotationRequest {
   readonly recipeOptions: { kind?: ValueKind; length?: number; alphabet?: Alphabet };
   readonly mode: RestartMode;
   readonly reason?: string;
+  readonly regenerate?: boolean | undefined;
   /** For properties whose location isn't known yet. */
   readonly location?: Location;
 }
@@ -147,9 +149,17 @@ export async function planRotation(context: VersionContext, request: RotationReq
   const ours = properties.filter((name) => !isCarried(name, { locations, databases }));
   assertRotatable({ target: secret.name, properties: ours, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
+  const readers = context.cluster.readersOf(path);
+  const arrival = {
+    doing: `rotating ${secret.name}`,
+    isLengthChosen: request.recipeOptions.length !== undefined,
+  };
   const state: RotateState = {
     ...plan.state,
-    properties: properties.map((name) => ({ name, recipe: recipeFor(request, custom, name) })),
+    properties: properties.map((name) => ({
+      name,
+      recipe: recipeThatArrives(recipeFor(request, custom, name), decodingsOf(readers, path, name), arrival),
+    })),
     location,
   };
   checkPermission({ ...context, state });

@@ -17,6 +17,7 @@ import { type Secret, secretsVisibleTo, singlePath } from '../permissions/visibl
 import type { SecretMetadata, SecretValues } from '../ports/vault.ts';
 import { versionCard } from './card.ts';
 import { assertNoQuotes, noteSeenSecrets } from './databases.ts';
+import { assertValueArrives, decodingsOf, decodingWarnings } from './decoding.ts';
 import { prepareDelivery, provenMs, restartConsumers, takeRolloutTickets } from './deliver.ts';
 import { readLocations, readVersionRecords } from './metadata.ts';
 import { type PlanContext, planVersion, type RestartMode, type VersionContext } from './plan.ts';
@@ -65,6 +66,7 @@ export interface SetOptions {
   readonly properties: readonly PropertyName[];
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
   /** The path that the person was shown: no other path may be written. */
   readonly path?: VaultPath;
   /** What the person has entered. */
@@ -116,14 +118,20 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     words: planWords,
   });
   if (options.values !== undefined) assertNoQuotes(secret.name, databases, options.values);
+  const readers = context.cluster.readersOf(path);
+  for (const [key, value] of options.values ?? [])
+    assertValueArrives(value, decodingsOf(readers, path, key), `setting ${secret.name}`);
   return {
     ...state,
     properties: properties.map((name) => ({ name })),
-    warnings: warningsFor(
-      custom,
-      secret.name,
-      properties.filter((each) => existing.includes(each)),
-    ),
+    warnings: [
+      ...warningsFor(
+        custom,
+        secret.name,
+        properties.filter((each) => existing.includes(each)),
+      ),
+      ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key))),
+    ],
   };
 }
 
@@ -190,6 +198,7 @@ export const SetRequest = z.strictObject({
   properties: z.array(PropertyName),
   mode: z.enum(['needed', 'all', 'none']),
   reason: z.string().optional(),
+  regenerate: z.literal(true).optional(),
   path: VaultPath,
 });
 

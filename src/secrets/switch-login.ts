@@ -15,6 +15,7 @@ import {
   restartedWords,
   syncAction,
 } from './card.ts';
+import { assertPasswordArrives } from './decoding.ts';
 import { prepareDelivery, provenMs, restartConsumers, runsEverywhere, syncReaders } from './deliver.ts';
 import {
   assertIdle,
@@ -25,6 +26,7 @@ import {
   requireLoginTurn,
 } from './login-turns.ts';
 import type { PlanContext, RestartMode } from './plan.ts';
+import { confirmRegeneration } from './regeneration.ts';
 import {
   planRoleDelivery,
   RotateRoleState,
@@ -53,13 +55,14 @@ export interface SwitchRequest {
   readonly secret: Secret;
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
   readonly isUndo: boolean;
 }
 
 /** Finds everything that a switch to the other login will touch, or throws the reason for refusing. Changes nothing. */
 export async function planSwitch(
   context: PlanContext,
-  { secret, mode, reason, isUndo }: SwitchRequest,
+  { secret, mode, reason, regenerate, isUndo }: SwitchRequest,
 ): Promise<SwitchLoginState> {
   const { vault, call } = context;
   const target = secret.name;
@@ -81,8 +84,11 @@ export async function planSwitch(
       next: 'Change that first, then ask again.',
     });
   }
+  const doing = `switching the login of ${target}`;
+  if (!isUndo) assertPasswordArrives(context.cluster.readersOfRole(next.role), doing);
   return {
     ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
     target,
     role: next.role,
     user,

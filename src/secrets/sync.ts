@@ -42,6 +42,7 @@ import {
   type RestartMode,
   type RestartRules,
 } from './plan.ts';
+import { confirmRegeneration } from './regeneration.ts';
 import { recordProven } from './write.ts';
 
 /** The newest value of a path or of a database's role, and what is known of its delivery. */
@@ -197,7 +198,11 @@ export const SyncState = z.strictObject({
 export type SyncState = z.infer<typeof SyncState>;
 
 /** Finds what has to read a secret again, and what has to restart for its newest version. Changes nothing. */
-export async function planSync(context: PlanContext, secret: Secret, mode: RestartMode): Promise<SyncState> {
+export async function planSync(
+  context: PlanContext,
+  secret: Secret,
+  { mode, regenerate }: { readonly mode: RestartMode; readonly regenerate?: boolean | undefined },
+): Promise<SyncState> {
   const { vault, permissions, actor, call, settings, clock } = context;
   const versions = await Promise.all(
     secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
@@ -217,7 +222,7 @@ export async function planSync(context: PlanContext, secret: Secret, mode: Resta
   const versionFor = (consumer: Consumer, answer: 'no' | 'unknown'): Newest | undefined =>
     [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
   const isMeant = (each: Consumer): boolean => {
-    if (getsNewUser(each) || versionFor(each, 'no') !== undefined) return true;
+    if (getsNewValues(each) || versionFor(each, 'no') !== undefined) return true;
     // Flux may reconcile once too often, and upgrades no release where nothing has changed.
     if (each.workload.kind === 'Kustomization' && versionFor(each, 'unknown') !== undefined) return true;
     return mode === 'all' && each.workload.kind !== 'HelmRelease' && !isRestartedByHand(each);
@@ -234,6 +239,8 @@ export async function planSync(context: PlanContext, secret: Secret, mode: Resta
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
+    // Reusing an earlier mark wouldn't restart the workload, and it has to load the regenerated values.
+    if (regenerate === true && getsNewValues(found)) return undefined;
     const lacked = versionFor(found, 'no') ?? versionFor(found, 'unknown');
     if (lacked !== undefined) return lacked.mark;
     // Whoever has it already is only restarted again under a new mark, which has to go on telling what it has.
@@ -251,7 +258,11 @@ export async function planSync(context: PlanContext, secret: Secret, mode: Resta
   const restartable = unknown.filter((each) => !isRestartedByHand(each));
   return {
     target: secret.name,
-    readers: planReaders(secret.readers, policyStatusOf('ExternalSecret'), allowed),
+    readers: confirmRegeneration(
+      context,
+      planReaders(secret.readers, policyStatusOf('ExternalSecret'), allowed),
+      { doing: `syncing ${secret.name}`, regenerate, newCredentialsFor: secret.name },
+    ),
     databaseUsers: await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' }),
     consumers: planned.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
     versions: versions.filter(({ isProven }) => !isProven).map(({ path, version }) => ({ path, version })),
@@ -265,9 +276,9 @@ export async function planSync(context: PlanContext, secret: Secret, mode: Resta
   };
 }
 
-/** Each sync makes another one. Without a restart the app would go on with one that ends. */
-function getsNewUser({ reader, workload }: Consumer): boolean {
-  return reader.dynamicRoles !== undefined && keepsPreviousValue(workload);
+/** Every sync replaces dynamic credentials and generated values. Without a restart, the pods would keep the old ones. */
+function getsNewValues({ reader, workload }: Consumer): boolean {
+  return (reader.dynamicRoles ?? reader.generated) !== undefined && keepsPreviousValue(workload);
 }
 
 /** Undefined if every app was seen to have it. */

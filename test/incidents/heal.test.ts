@@ -121,6 +121,17 @@ describe('after an unseal', () => {
     expect(world.messages).toHaveLength(1);
   });
 
+  test('an ExternalSecret with a generator is skipped, and the message says why', async () => {
+    await start();
+    world.startReplica('first');
+    await sealAll(['media/plain']);
+    const generated = [{ by: 'generator', name: 'Password/database' }] as const;
+    cluster.add(externalSecret('media/forum', ['media/forum#key'], { ready: failed(), generated }));
+    unsealAll();
+    await saying('a sync would also replace its generated values');
+    expect(cluster.marks).toEqual(['media/plain']);
+  });
+
   test('the card shows the progress, and 16 are synced at a time', async () => {
     await start();
     world.startReplica('first');

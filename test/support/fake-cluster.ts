@@ -26,6 +26,7 @@ import type {
   StoreName,
   SyncFailure,
   SyncOutcome,
+  SyncTarget,
   SyncTicket,
   ValueChange,
   Workload,
@@ -103,6 +104,8 @@ export class FakeCluster implements Cluster {
   readonly workloads: { readonly workload: Workload; readonly secret: string }[] = [];
   readonly marks: string[] = [];
   readonly restarted: string[] = [];
+  /** The generated values that syncs were allowed to replace. */
+  readonly regenerated: string[] = [];
   /** By the workload, as its pod template has it. */
   readonly restartMarks = new Map<string, string>();
   readonly looked: string[] = [];
@@ -206,8 +209,9 @@ export class FakeCluster implements Cluster {
     return this.guarded;
   }
 
-  async forceSync(name: ObjectName, mark: string): Promise<SyncTicket> {
+  async forceSync({ regenerates, ...name }: SyncTarget, mark: string): Promise<SyncTicket> {
     this.#failing('forceSync');
+    this.regenerated.push(...(regenerates ?? []));
     this.marks.push(formatObjectName(name));
     const secret = this.external.get(formatObjectName(name))?.targetSecret;
     for (const { workload, secret: used } of this.workloads) {

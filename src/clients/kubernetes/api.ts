@@ -283,7 +283,7 @@ const maxAttempts = 3;
  */
 export async function annotateOnce(
   api: KubernetesApi,
-  change: Omit<Annotation, 'resourceVersion'>,
+  { check, ...change }: CheckedAnnotation,
   known: KnownState | undefined,
   call: Call,
 ): Promise<Annotated> {
@@ -291,7 +291,7 @@ export async function annotateOnce(
   let previous: KnownState | undefined;
   for (let attempt = 1; ; attempt += 1) {
     if (state === undefined || state.mark === change.mark) {
-      const object = parse(change, await api.get(change.where, change.doing, call));
+      const object = await readChecked(api, { check, ...change }, call);
       state = stateOf(change, object);
       if (state.mark === change.mark) return object;
     }
@@ -305,6 +305,18 @@ export async function annotateOnce(
       state = undefined;
     }
   }
+}
+
+interface CheckedAnnotation extends Omit<Annotation, 'resourceVersion'> {
+  /** Called with each version of the object that is read before it is annotated. Throws to leave it alone. */
+  readonly check?: ((object: unknown) => void) | undefined;
+}
+
+async function readChecked(api: KubernetesApi, change: CheckedAnnotation, call: Call): Promise<Annotated> {
+  const answer = await api.get(change.where, change.doing, call);
+  const object = parse(change, answer);
+  if (stateOf(change, object).mark !== change.mark) change.check?.(answer);
+  return object;
 }
 
 function parse({ where, doing }: Pick<Annotation, 'where' | 'doing'>, answer: unknown): Annotated {

@@ -7,7 +7,14 @@ import {
   ResourceName,
   type VaultPath,
 } from '../../core/names.ts';
-import type { ClusterHealth, ExternalSecret, SecretOwner, Store, WorkloadKind } from '../../ports/cluster.ts';
+import type {
+  ClusterHealth,
+  ExternalSecret,
+  GeneratedValue,
+  SecretOwner,
+  Store,
+  WorkloadKind,
+} from '../../ports/cluster.ts';
 import { credentialsPath, type StaticRole } from '../../ports/vault.ts';
 import { readExternalSecret, type SecretSummary, type StoreRef } from './external-secret.ts';
 import { AppliedFromGit, type ReviewedRepository, readGitSource, readTracked } from './flux-objects.ts';
@@ -418,8 +425,25 @@ export class SecretIndex {
   view(summary: SecretSummary): SecretView | undefined {
     const layoutOf: LayoutLookup = (store, namespace) =>
       layoutInOwnVault(this.#stores.get(storeKey(store, namespace)), this.#identity);
-    const generated = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
-    return viewSecret(summary, layoutOf, { mount: this.#identity.mount, generated });
+    const logins = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
+    const view = viewSecret(summary, layoutOf, { mount: this.#identity.mount, generated: logins });
+    const generated = this.generatedValues(summary);
+    return view === undefined || generated.length === 0
+      ? view
+      : { ...view, secret: { ...view.secret, generated } };
+  }
+
+  /** The values that the next sync replaces. An ExternalSecret that has never synced has none to lose. */
+  generatedValues(summary: SecretSummary): readonly GeneratedValue[] {
+    if (summary.generated === undefined || !summary.syncedResourceVersion) return [];
+    const known = this.#generatorsOf(summary).flatMap((each) => each ?? []);
+    const kinds = new Map(known.map(({ name, login }) => [`VaultDynamicSecret/${name}`, login?.kind]));
+    return summary.generated.flatMap((each) => {
+      const kind = kinds.get(each.name);
+      // Reading a static role changes nothing.
+      if (kind === 'static') return [];
+      return kind === 'dynamic' ? { ...each, by: 'dynamic-role' as const } : each;
+    });
   }
 
   find(name: ObjectName): ExternalSecret | undefined {

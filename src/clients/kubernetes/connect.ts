@@ -283,7 +283,7 @@ function createCluster(context: DeliveryContext): Omit<Cluster, 'namespaces' | k
     stores: () => secrets().stores(),
     failures: (call) => listFailures(context, call),
     policyStatus: (kind, call) => guard.check(kind, call),
-    forceSync: (name, mark, call) => forceSync(context, name, mark, call),
+    forceSync: (target, mark, call) => forceSync(context, target, mark, call),
     awaitSync: (ticket, call) => awaitSync(context, ticket, call),
     revalidateStore: (store, mark, call) => revalidateStore(context, store, mark, call),
     restart: (workload, mark, call) => restart(context, workload, mark, call),

@@ -4,12 +4,15 @@ import { ChatelaineError, isFault } from '../../core/errors.ts';
 import { formatObjectName, type ObjectName } from '../../core/names.ts';
 import { plural } from '../../core/text.ts';
 import {
+  describeGenerated,
+  type GeneratedValue,
   isFluxKind,
   type RolloutOutcome,
   type RolloutTicket,
   type Store,
   type StoreName,
   type SyncOutcome,
+  type SyncTarget,
   type SyncTicket,
   type WorkloadKind,
   type WorkloadName,
@@ -42,16 +45,32 @@ export interface DeliveryContext {
   readonly fallbackPollMs: number;
 }
 
+/**
+ * The annotation is conditional on the version of the object that was checked for generated values, so a generator
+ * that is added in the meantime can't slip through.
+ */
 export async function forceSync(
   { api, cache, guard }: DeliveryContext,
-  name: ObjectName,
+  { regenerates = [], ...name }: SyncTarget,
   mark: string,
   call: Call,
 ): Promise<SyncTicket> {
   const doing = `asking External Secrets to sync ${formatObjectName(name)}`;
   await guard.require('ExternalSecret', doing, call);
-  const change = { where: whereOf(name), what: 'sync', mark, doing } as const;
-  const { metadata, status } = await annotateOnce(api, change, cache.secrets.summary(name), call);
+  const lostBySync = (secret: SecretSummary): readonly GeneratedValue[] =>
+    cache.secrets
+      .generatedValues(secret)
+      .filter((each) => each.by !== 'dynamic-role' && !regenerates.includes(each.name));
+  const check = (object: unknown): void => {
+    const secret = parseSecret(object);
+    if (secret === undefined) throw unexpectedAnswer({ verb: 'get', where: whereOf(name), doing });
+    const lost = lostBySync(secret);
+    if (lost.length > 0) throw syncWouldRegenerate(doing, lost);
+  };
+  const cached = cache.secrets.summary(name);
+  const known = cached !== undefined && lostBySync(cached).length === 0 ? cached : undefined;
+  const change = { where: whereOf(name), what: 'sync', mark, doing, check } as const;
+  const { metadata, status } = await annotateOnce(api, change, known, call);
   return {
     name,
     uid: metadata.uid,
@@ -59,6 +78,16 @@ export async function forceSync(
     expected: syncedResourceVersion(metadata),
     before: status?.syncedResourceVersion ?? '',
   };
+}
+
+function syncWouldRegenerate(doing: string, values: readonly GeneratedValue[]): ChatelaineError {
+  return new ChatelaineError({
+    code: 'would-regenerate',
+    doing,
+    wrong: `a sync would also replace its generated values (${describeGenerated(values)})`,
+    state: 'It was not synced.',
+    next: 'To replace them, sync it with `--regenerate`.',
+  });
 }
 
 function whereOf({ namespace, name }: ObjectName) {

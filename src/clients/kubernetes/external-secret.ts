@@ -2,7 +2,14 @@ import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { Namespace, type ObjectName, PropertyName, ResourceName, VaultPath } from '../../core/names.ts';
 import { oneLine, templateActions } from '../../core/text.ts';
-import { activeLogin, type ExternalSecret, type ReadyCondition } from '../../ports/cluster.ts';
+import {
+  activeLogin,
+  type Decoding,
+  type ExternalSecret,
+  type GeneratedValue,
+  type ReadyCondition,
+} from '../../ports/cluster.ts';
+import { generatedValuesOf } from './generated-values.ts';
 
 /** What is cached of an ExternalSecret: everything that doesn't depend on its stores. */
 export interface SecretSummary {
@@ -15,6 +22,10 @@ export interface SecretSummary {
   readonly references: readonly Reference[];
   /** The VaultDynamicSecrets of its namespace that it takes values from. Absent if there are none. */
   readonly generators?: readonly string[];
+  /** The values that every sync replaces. Absent if there are none. */
+  readonly generated?: readonly GeneratedValue[];
+  /** The names that its template passes through `b64dec`. Absent if there are none. */
+  readonly decodedInTemplate?: readonly string[];
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
@@ -58,6 +69,7 @@ export type Reference =
       readonly property?: string;
       readonly secretKey?: string;
       readonly version?: string;
+      readonly decoding?: Decoding;
       /** It reads custom_metadata instead of values. */
       readonly isMetadata?: true;
     }
@@ -112,6 +124,7 @@ const Remote = z.object({
   property: boundedText().optional(),
   version: boundedText().optional(),
   metadataPolicy: boundedText().optional(),
+  decodingStrategy: boundedText().optional(),
 });
 
 const SourceRef = z.object({ storeRef: Ref.optional(), generatorRef: Ref.optional() }).optional();
@@ -216,6 +229,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     store: defaultStore(spec, references),
     references,
     ...generatorsOf(spec),
+    ...valueTransformsOf(spec),
     ...choiceOf(spec),
     ...targetFields(metadata, spec),
     refreshPolicy: spec.refreshPolicy,
@@ -270,6 +284,20 @@ function generatorsOf({ dataFrom }: ReadingSpec): Pick<SecretSummary, 'generator
     return kind === 'VaultDynamicSecret' && name !== undefined ? name : [];
   });
   return names.length === 0 ? {} : { generators: names.slice(0, maxGenerators) };
+}
+
+function valueTransformsOf(spec: Manifest['spec']): Pick<SecretSummary, 'generated' | 'decodedInTemplate'> {
+  const generated = generatedValuesOf(spec);
+  const decoded = Object.values(spec.target.template?.data ?? {})
+    .flatMap(templateActions)
+    .filter((action) => /\bb64dec\b/.test(action))
+    .flatMap(namesInAction)
+    .filter(({ length }) => length <= maxNameLength);
+  const decodedInTemplate = [...new Set(decoded)].slice(0, maxReferences).map((name) => intern(copyOf(name)));
+  return {
+    ...(generated.length === 0 ? {} : { generated }),
+    ...(decodedInTemplate.length === 0 ? {} : { decodedInTemplate }),
+  };
 }
 
 /**
@@ -349,9 +377,17 @@ export function intern(text: string): string {
   return text;
 }
 
-function remoteFields({ key, property, version }: z.infer<typeof Remote>) {
+const decodings: readonly Decoding[] = ['Auto', 'Base64', 'Base64URL'];
+
+function decodingOf(strategy = ''): { readonly decoding?: Decoding } {
+  if (strategy === '' || strategy === 'None') return {};
+  return { decoding: decodings.find((each) => each === strategy) ?? 'unknown' };
+}
+
+function remoteFields({ key, property, version, decodingStrategy }: z.infer<typeof Remote>) {
   return {
     key,
+    ...decodingOf(decodingStrategy),
     ...(property === undefined || property === '' ? {} : { property: intern(property) }),
     ...(version === undefined || version === '' ? {} : { version }),
   };

@@ -79,10 +79,29 @@ export function viewSecret(
   if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
   const turns = findTurns(summary, layoutOf, mount);
   return {
-    secret: { ...toExternalSecret(summary, reads, mount), ...rolesOf(logins), ...(turns && { turns }) },
+    secret: {
+      ...toExternalSecret(summary, reads, mount),
+      ...rolesOf(logins),
+      ...(turns && { turns }),
+      ...passwordDecoding(summary, layoutOf),
+    },
     finds,
     unsupportedPaths,
   };
+}
+
+function passwordDecoding(
+  { name, references }: SecretSummary,
+  layoutOf: LayoutLookup,
+): Pick<ExternalSecret, 'decodesPassword'> {
+  const isDecoded = references.some(
+    (each) =>
+      each.how !== 'find' &&
+      each.decoding !== undefined &&
+      (each.how === 'extract' || each.property === 'password') &&
+      staticLogin(each, layoutOf(each.store, name.namespace)).length > 0,
+  );
+  return isDecoded ? { decodesPassword: true } : {};
 }
 
 /** A store would end a dynamic role's user as soon as it is read: it revokes its token. */
@@ -298,7 +317,8 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   const { how } = reference;
   if (how === 'find') return { path, how };
   const version = reference.version === undefined ? {} : { version: reference.version };
-  if (how === 'extract') return { path, how, ...version };
+  const decoding = reference.decoding === undefined ? {} : { decoding: reference.decoding };
+  if (how === 'extract') return { path, how, ...version, ...decoding };
   // A property may be an expression that selects a part of a value. If it is no plain name, the whole secret counts as
   // read.
   const property = reference.property === undefined ? undefined : parseProperty(reference.property);
@@ -308,6 +328,7 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
     property,
     secretKey: reference.secretKey,
     ...version,
+    ...decoding,
   };
 }
 
@@ -334,6 +355,7 @@ function toExternalSecret(
     targetSecret: summary.targetSecret,
     ...templateFields(summary),
     ...(summary.isPlain ? { isPlain: true } : {}),
+    ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
     refreshPolicy: summary.refreshPolicy,
     refreshInterval: summary.refreshInterval,
     ready: summary.ready,

@@ -1,0 +1,25 @@
+/** The `--regenerate` flag, with which a user confirms that a sync may replace generated values. */
+import { z } from 'zod';
+import type { Action } from '../core/card.ts';
+import type { ChatelaineError } from '../core/errors.ts';
+import type { DispatchRequest } from './command.ts';
+import { typedCommand } from './help.ts';
+
+export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
+  return z.boolean().optional().meta({
+    title: 'Regenerate',
+    description:
+      'also replace the values that External Secrets generates on every sync; the old ones are lost',
+    isAskedLater: true,
+  });
+}
+
+/** A button that repeats the command with the flag, if the error asked for it. */
+export function regenerateButton(
+  { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
+  error: ChatelaineError,
+): readonly Action[] {
+  if (error.code !== 'would-regenerate' || error.argument !== 'regenerate') return [];
+  const confirmed = typedCommand(command, { ...given, regenerate: true }).slice(1);
+  return [{ label: 'Replace the generated values too', command: confirmed, style: 'danger' }];
+}

@@ -1,0 +1,24 @@
+/** Adapts the values of a proposal to the decoding strategies of the ExternalSecrets that will read them. */
+import type { VaultPath } from '../core/names.ts';
+import type { ExternalSecret } from '../ports/cluster.ts';
+import { assertKeyPairArrives, decodingsOf, recipeThatArrives } from '../secrets/decoding.ts';
+import { createRecipe } from '../secrets/generate.ts';
+import { propertyNames, type ValueSource } from '../secrets/sources.ts';
+
+/** Throws not-rotatable if a generated value can't arrive intact. Entered values are checked when they are entered. */
+export function sourcesThatArrive(
+  sources: readonly ValueSource[],
+  {
+    readers,
+    path,
+    doing,
+  }: { readonly readers: readonly ExternalSecret[]; readonly path: VaultPath; readonly doing: string },
+): readonly ValueSource[] {
+  return sources.map((source) => {
+    const decodings = propertyNames([source]).flatMap((key) => decodingsOf(readers, path, key));
+    if (source.by === 'pair') assertKeyPairArrives(source.recipe.kind, decodings, doing);
+    if (source.by !== 'recipe') return source;
+    const isLengthChosen = source.recipe.length !== createRecipe({ kind: source.recipe.kind }).length;
+    return { ...source, recipe: recipeThatArrives(source.recipe, decodings, { doing, isLengthChosen }) };
+  });
+}

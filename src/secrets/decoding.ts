@@ -1,0 +1,141 @@
+/** Makes sure that a new value reaches the Secret intact when an ExternalSecret decodes what it reads. */
+import { ChatelaineError } from '../core/errors.ts';
+import { formatObjectName, type PropertyName, type VaultPath } from '../core/names.ts';
+import type { SecretValue } from '../core/secret-value.ts';
+import type { Decoding, ExternalSecret, SecretRead } from '../ports/cluster.ts';
+import type { KeyPairKind, Recipe } from './generate.ts';
+
+/** One way in which an ExternalSecret decodes a key. */
+export interface KeyDecoding {
+  readonly reader: ExternalSecret;
+  readonly key: PropertyName;
+  readonly decoding: Decoding | 'None';
+}
+
+/** How each reader decodes a key. `find` and reads of a whole secret get JSON, in which a value is never decoded. */
+export function decodingsOf(
+  readers: readonly ExternalSecret[],
+  path: VaultPath,
+  key: PropertyName,
+): readonly KeyDecoding[] {
+  return readers.flatMap((reader) =>
+    reader.reads
+      .filter((read) => read.path === path && read.version === undefined && readsKey(read, key))
+      .map((read) => {
+        const inTemplate = reader.decodedInTemplate?.includes(read.secretKey ?? key) === true;
+        return { reader, key, decoding: combine(read.decoding, inTemplate) };
+      }),
+  );
+}
+
+function readsKey({ how, property }: SecretRead, key: PropertyName): boolean {
+  return how === 'extract' || (how === 'data' && property === key);
+}
+
+function combine(strategy: Decoding | undefined, inTemplate: boolean): KeyDecoding['decoding'] {
+  if (!inTemplate) return strategy ?? 'None';
+  return strategy === undefined ? 'Base64' : 'unknown';
+}
+
+/**
+ * Returns a recipe whose values arrive intact, or throws not-rotatable.
+ *
+ * `Auto` decodes whatever is valid base64, as 32 letters and digits are. Go's decoders reject any length that isn't a
+ * multiple of four, so a password gets one more character unless the user chose its length.
+ */
+export function recipeThatArrives(
+  recipe: Recipe,
+  decodings: readonly KeyDecoding[],
+  { doing, isLengthChosen }: { readonly doing: string; readonly isLengthChosen: boolean },
+): Recipe {
+  // The reader expects random bytes in base64, which is what this kind generates.
+  const isBinary = recipe.kind === 'base64' && decodings.some(({ decoding }) => decoding === 'Base64');
+  const harmless = ['None', 'Auto', ...(isBinary ? ['Base64'] : [])];
+  const strict = decodings.find(({ decoding }) => !harmless.includes(decoding));
+  if (strict !== undefined) {
+    const bytes = strict.decoding === 'Base64' ? 'For random bytes, use `--kind base64`. ' : '';
+    throw notIntact(
+      doing,
+      strict,
+      `${bytes}For text, encode a value yourself and enter it with \`/secret set\`.`,
+    );
+  }
+  const auto = decodings.find(({ decoding }) => decoding === 'Auto');
+  if (auto === undefined || isBinary || recipe.length % 4 !== 0) return recipe;
+  if (recipe.kind === 'password' && !isLengthChosen) return { ...recipe, length: recipe.length + 1 };
+  throw notIntact(doing, auto, `Choose a length that isn't a multiple of 4, or ${stopDecoding}.`);
+}
+
+const stopDecoding = 'set `decodingStrategy: None` in Git';
+
+/** A WireGuard key is base64, and so is the 32-character password of an htpasswd pair. */
+const pairsThatLookEncoded: readonly KeyPairKind[] = ['wireguard', 'htpasswd'];
+
+/** Throws not-rotatable if a reader would decode half of a key pair. */
+export function assertKeyPairArrives(
+  kind: KeyPairKind,
+  decodings: readonly KeyDecoding[],
+  doing: string,
+): void {
+  const found = decodings.find(
+    ({ decoding }) => decoding !== 'None' && (decoding !== 'Auto' || pairsThatLookEncoded.includes(kind)),
+  );
+  if (found !== undefined) throw notIntact(doing, found, `To store this key pair, ${stopDecoding}.`);
+}
+
+/** Throws not-rotatable if a reader would fail on a value that a person entered, or turn it into something else. */
+export function assertValueArrives(
+  value: SecretValue,
+  decodings: readonly KeyDecoding[],
+  doing: string,
+): void {
+  const [standard, urlSafe] = [value.decodesAs('base64'), value.decodesAs('base64url')];
+  const automatic = standard ?? urlSafe;
+  const isEncoded = decodings.some(({ decoding }) => decoding === 'Base64' || decoding === 'Base64URL');
+  const arrives: Record<KeyDecoding['decoding'], boolean> = {
+    None: true,
+    Base64: standard !== undefined,
+    Base64URL: urlSafe !== undefined,
+    // A token that merely looks like base64 decodes to noise. Text that decodes to text was encoded on purpose.
+    Auto: automatic !== 'bytes' || isEncoded,
+    unknown: false,
+  };
+  const found = decodings.find(({ decoding }) => !arrives[decoding]);
+  if (found !== undefined)
+    throw notIntact(doing, found, `Enter the value base64-encoded, or ${stopDecoding}.`);
+}
+
+/** Tells the person who is about to enter a value that it will be decoded. */
+export function decodingWarnings(decodings: readonly KeyDecoding[]): readonly string[] {
+  const warnings = decodings.flatMap(({ key, decoding }) => {
+    if (decoding === 'None') return [];
+    return decoding === 'Auto'
+      ? `External Secrets decodes ${key} if it looks like base64. If it does, enter it base64-encoded.`
+      : `External Secrets decodes ${key}, so enter it base64-encoded.`;
+  });
+  return [...new Set(warnings)];
+}
+
+/** Throws not-rotatable if a reader decodes a password that Vault generates, since the bot can't choose its format. */
+export function assertPasswordArrives(readers: readonly ExternalSecret[], doing: string): void {
+  const reader = readers.find(({ decodesPassword }) => decodesPassword === true);
+  if (reader === undefined) return;
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing,
+    wrong: `${formatObjectName(reader)} decodes the password as base64, so the new password might not arrive intact`,
+    state: 'Nothing was changed.',
+    next: `To rotate this password, ${stopDecoding}.`,
+  });
+}
+
+function notIntact(doing: string, { reader, key, decoding }: KeyDecoding, next: string): ChatelaineError {
+  const how = decoding === 'unknown' ? 'in a way that Chatelaine can’t predict' : `(${decoding})`;
+  return new ChatelaineError({
+    code: 'not-rotatable',
+    doing,
+    wrong: `${formatObjectName(reader)} decodes ${key} ${how}, so the new value would not arrive intact`,
+    state: 'Nothing was changed.',
+    next: decoding === 'unknown' ? `To change this key, ${stopDecoding}.` : next,
+  });
+}

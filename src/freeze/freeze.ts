@@ -350,6 +350,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
   vault: [
     'metadata',
     'properties',
+    'versionKeys',
     'list',
     'staticRole',
     'dynamicRole',

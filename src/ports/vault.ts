@@ -21,6 +21,9 @@ export interface Vault {
   /** The current version's properties, sorted. Safe to repeat. Throws vault-missing, vault-deleted. */
   properties(path: VaultPath, call: Call): Promise<readonly PropertyName[]>;
 
+  /** Every key of one version, including nested keys. Safe to repeat. Throws vault-missing, vault-deleted. */
+  versionKeys(path: VaultPath, version: number, call: Call): Promise<readonly KeyPath[]>;
+
   /** Names directly below a prefix (`''` for the root); folders end in `/`. Safe to repeat. */
   list(prefix: VaultPath | '', call: Call): Promise<readonly string[]>;
 
@@ -135,6 +138,9 @@ export interface StaticRoleStatus {
 export function credentialsPath({ mount, name }: StaticRole): string {
   return `${mount}/static-creds/${name}`;
 }
+
+/** The names that lead to one value, as Vault has them: `['token']` or `['smtp', 'password']`. */
+export type KeyPath = readonly string[];
 
 export type SecretValues = ReadonlyMap<PropertyName, SecretValue>;
 

@@ -215,16 +215,19 @@ export async function softDelete(
   const where = `${context.vault.mount}/${path}`;
   const call = context.within(deleteTimeoutMs);
   try {
-    const reason = await reasonToKeep(context, gitops, path, call);
-    if (reason !== undefined)
-      return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
+    const reason = reasonInCluster(context, path) ?? (await reasonInGit(context, gitops, path, call));
+    if (reason !== undefined) return keptProgress(where, reason);
     const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
       context.vault.metadata(path, call),
     );
     const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
-    await retryWhileUnavailable(context.clock, call, () =>
-      context.vault.deleteVersions(path, versions, call),
-    );
+    const lateReason = await retryWhileUnavailable(context.clock, call, async () => {
+      // A reader can appear while the repository is searched or Vault is unavailable.
+      const inUse = reasonInCluster(context, path);
+      if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
+      return inUse;
+    });
+    if (lateReason !== undefined) return keptProgress(where, lateReason);
     const until = await scheduleReminder(context, gitops, { path, version: currentVersion }, call);
     const words = `Vault deleted ${where} (v${currentVersion}); a person can restore it until ${until}`;
     return { state: 'done', words };
@@ -236,15 +239,22 @@ export async function softDelete(
   }
 }
 
-async function reasonToKeep(
+function keptProgress(where: string, reason: string): StepProgress {
+  return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
+}
+
+function reasonInCluster({ cluster }: StepContext<ApplyState>, path: VaultPath): string | undefined {
+  if (!cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
+  const readers = cluster.possibleReadersOf(path);
+  return readers.length > 0 ? `${readers.map(formatObjectName).join(', ')} names it` : undefined;
+}
+
+async function reasonInGit(
   context: StepContext<ApplyState>,
   { manifests }: GitOps,
   path: VaultPath,
   call: Call,
 ): Promise<string | undefined> {
-  if (!context.cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
-  const readers = context.cluster.possibleReadersOf(path);
-  if (readers.length > 0) return `${readers.map(formatObjectName).join(', ')} names it`;
   const host = requireGitHost(context);
   const { files, unreadable, isComplete } = await retryWhileUnavailable(context.clock, call, async () => {
     const head = await host.head(host.base, call);

@@ -26,9 +26,10 @@ import { pathsOf, type Secrets, secretsVisibleTo } from '../permissions/visible-
 import type { ExternalSecret } from '../ports/cluster.ts';
 import { credentialsPath, type SecretMetadata, type StaticRole } from '../ports/vault.ts';
 import { findProblem } from './card.ts';
+import { deleteLeakedVersions } from './delete-leaked-versions.ts';
 import { isTurnProven, readLoginTurn } from './login-turns.ts';
 import { type Location, readLocations, readProvenVersion } from './metadata.ts';
-import type { PlanContext } from './plan.ts';
+import { type PlanContext, propertiesNamedByReaders } from './plan.ts';
 import { findReplaceable, planRotation, RotateState, rotate } from './rotate.ts';
 import { planRoleRotation, RotateRoleState, rotateRole, touchedByRole } from './rotate-role.ts';
 import { planSwitch, SwitchLoginState, switchLogin, touchedBySwitch } from './switch-login.ts';
@@ -292,15 +293,39 @@ async function planPath(
           return { what: `${name} of ${target}`, next };
         }),
     );
+    if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, existing }));
     if (properties.length === 0 || (since !== undefined && isReplaced(metadata, { since, isLeak })))
       return { left };
-    // Throws what stands against it.
-    await planOne(context, { ...request, path, target, properties });
+    const refusal = await whyRefused(context, { ...request, path, target, properties });
+    if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
     return { left, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
     if (isFault(error, 'vault-missing')) return { left: [] };
     return { left: [{ what: target, next: reasonOf(context, target, error) }] };
   }
+}
+
+/** Leaked values that can't be rotated because the newest version no longer has their keys. */
+function droppedKeys(
+  { cluster, vault }: Pick<RequestContext, 'cluster' | 'vault'>,
+  { path, target }: PlannedPath,
+  { metadata, existing }: { readonly metadata: SecretMetadata; readonly existing: readonly PropertyName[] },
+): readonly LeftToPeople[] {
+  const where = `${vault.mount}/${path}`;
+  const inUse = cluster.readersOf(path).flatMap((reader) => {
+    // A reader that has never synced is waiting for a first value, so it has no leaked one.
+    if (reader.refreshTime === undefined) return [];
+    const name = formatObjectName(reader);
+    return [...new Set(propertiesNamedByReaders([reader], path, existing))]
+      .filter((key) => !existing.includes(key))
+      .map((key) => ({
+        what: `${key} of ${name}`,
+        next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: \`/secret set ${name} ${key}\`.`,
+      }));
+  });
+  if (inUse.length > 0 || existing.length > 0 || metadata.currentVersion === 0) return inUse;
+  const next = `The newest version of ${where} has no key that Chatelaine can rotate. Replace its values and delete its old versions in Vault.`;
+  return [{ what: target, next }];
 }
 
 /** What `rotate` says to it: the answer depends on what sets the password. */
@@ -528,13 +553,16 @@ async function rotateNext(
     await context.save({ current: await planOne(planning, { ...rotation, isLeak, reason, location }) });
   }
   const one = await carryOut(context, rotate, contextOfCurrent(context, RotateState, index), [rotation.path]);
-  const { readers, write, before } = one;
+  const { readers, write } = one;
   const problem = findProblem(one, 'value');
   if (problem !== undefined) return unproven(problem);
-  if (write.state !== 'written') return { state: 'unproven', why: 'the new value may be somebody else’s' };
-  const result: Result = isLeak
-    ? await retireOldVersions(context, { path: rotation.path, before, isRead: readers.length > 0 })
-    : { state: 'rotated' };
+  if (write.state !== 'written' || write.version === undefined)
+    return { state: 'unproven', why: 'the new value may be somebody else’s' };
+  const { path, properties: rotated } = rotation;
+  const why = isLeak
+    ? await deleteLeakedVersions(context, { path, rotated, written: write.version, verified: readers })
+    : undefined;
+  const result: Result = why === undefined ? { state: 'rotated' } : { state: 'unproven', why };
   return { ...result, version: write.version, at: isoTime(clock.now()) };
 }
 
@@ -558,45 +586,6 @@ function contextOfCurrent<State extends RotateState | RotateRoleState | SwitchLo
     save: (change) => context.save({ current: { ...currentState(), ...change } }),
     show: (change) => context.show({ current: { ...currentState(), ...change } }),
   };
-}
-
-/** Deletes what nothing needs any more. A person with the right can bring it back. */
-async function retireOldVersions(
-  { vault, cluster, call }: StepContext<RotateManyState>,
-  { path, before, isRead }: { readonly path: VaultPath; readonly before: number; readonly isRead: boolean },
-): Promise<Result> {
-  if (!isRead)
-    return { state: 'unproven', why: 'nothing in this cluster reads it, so the old value was not deleted' };
-  const pins = cluster
-    .readersOf(path)
-    .flatMap((reader) =>
-      reader.reads.flatMap((read) =>
-        read.path === path && read.version !== undefined ? [{ reader, version: Number(read.version) }] : [],
-      ),
-    );
-  const known = new Set(cluster.readersOf(path).map(formatObjectName));
-  const other = cluster
-    .possibleReadersOf(path)
-    .map(formatObjectName)
-    .find((name) => !known.has(name));
-  if (other !== undefined)
-    return {
-      state: 'unproven',
-      why: `${other} may read it through another store, so the old value was not deleted`,
-    };
-  const { versions } = await vault.metadata(path, call);
-  const old = versions
-    .filter(({ version, state }) => version <= before && state === 'live')
-    .map(({ version }) => version);
-  const unneeded = old.filter((version) => !pins.some((each) => each.version === version));
-  if (unneeded.length > 0) await vault.deleteVersions(path, unneeded, call);
-  const pin = pins.find(({ version }) => old.includes(version));
-  return pin === undefined
-    ? { state: 'rotated' }
-    : {
-        state: 'unproven',
-        why: `${formatObjectName(pin.reader)} pins v${pin.version}, so that one was not deleted`,
-      };
 }
 
 /** What its policy has rotated at night, with the rights of whoever said so. */
@@ -737,7 +726,7 @@ function rotateManyCard(state: RotateManyState, { phase, fault }: OperationStatu
   const next = rotations.find((each) => each.state === 'waiting');
   const steps = rotations.map((each): Step => {
     const isCurrent = phase === 'working' && current !== undefined && each === next;
-    const text = `${describe(each)}${each.why === undefined ? '' : `: ${each.why}`}`;
+    const text = each.why === undefined ? describe(each) : formatWords(`${describe(each)}: ${each.why}`);
     return { text, state: isCurrent ? 'working' : stepStates[each.state] };
   });
   const done = rotations.filter((each) => each.state === 'rotated');

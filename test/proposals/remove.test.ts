@@ -96,6 +96,17 @@ describe('removing a secret', () => {
       'home/elsewhere names it',
     ],
     [
+      'a reader appears after the repository was searched',
+      ({ vault, cluster }: ProposingHouse) => {
+        const metadata = vault.metadata.bind(vault);
+        vault.metadata = (path) => {
+          cluster.add(externalSecret('home/late', ['media/plex']));
+          return metadata(path);
+        };
+      },
+      'home/late names it',
+    ],
+    [
       'a file that may refer to it can’t be read',
       (house: ProposingHouse) =>
         house.gitHost.put('kubernetes/chart.yaml', 'key: {{ .Values.folder }}/plex\n'),

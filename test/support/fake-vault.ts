@@ -1,6 +1,7 @@
 import { AccessLogins } from '../../playground/vault/access.ts';
 import { customAfter } from '../../playground/vault/answer-kv.ts';
 import { type KvEntry, KvRefusal, KvStore, type KvVersion } from '../../playground/vault/kv-store.ts';
+import { keyPaths } from '../../src/clients/vault/read.ts';
 import { versionState } from '../../src/clients/vault/version-state.ts';
 import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
 import { PropertyName, type RoleName, VaultMount, type VaultPath } from '../../src/core/names.ts';
@@ -152,6 +153,13 @@ export class FakeVault implements Vault {
     return Object.keys(versions.get(current)?.data ?? {})
       .toSorted()
       .map((name) => PropertyName.parse(name));
+  }
+
+  async versionKeys(path: VaultPath, version: number) {
+    this.#at('versionKeys', path);
+    const found = this.store.read(path, version);
+    if (found === undefined || found.deleted === true) throw fault('vault-deleted');
+    return keyPaths(found.data);
   }
 
   async list() {

@@ -7,6 +7,7 @@ import type {
   AccessTerms,
   DynamicRole,
   DynamicRoleStatus,
+  KeyPath,
   SecretMetadata,
   SecretVersion,
   StaticRole,
@@ -126,6 +127,30 @@ export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promis
   return Object.keys(parseAnswer(attempt, Subkeys, answer).data.subkeys)
     .flatMap((name) => PropertyName.safeParse(name).data ?? [])
     .toSorted();
+}
+
+/** Throws vault-missing, vault-deleted. Safe to repeat. */
+export async function getVersionKeys(
+  kv: Kv,
+  path: VaultPath,
+  version: number,
+  call: Call,
+): Promise<readonly KeyPath[]> {
+  const attempt = describeAttempt(kv, 'subkeys', path, {
+    doing: `listing the keys in v${version} of ${kv.mount}/${path}`,
+  });
+  const url = `${apiPath(kv.mount, 'subkeys', path)}?version=${version}`;
+  const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
+  if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
+  return keyPaths(parseAnswer(attempt, Subkeys, answer).data.subkeys);
+}
+
+/** Flattens nested objects into the paths of their values. */
+export function keyPaths(data: object): readonly KeyPath[] {
+  return Object.entries(data).flatMap(([name, value]: [string, unknown]) => {
+    const nested = typeof value === 'object' && value !== null ? keyPaths(value) : [];
+    return nested.length === 0 ? [[name]] : nested.map((rest) => [name, ...rest]);
+  });
 }
 
 /** A 404 from KV v2 names the version that was deleted, or nothing if there never was one. */

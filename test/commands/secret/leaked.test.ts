@@ -174,9 +174,119 @@ describe('secret leaked', () => {
     const found = externalSecret('media/found', ['media/found']);
     house.cluster.add({ ...found, reads: [{ how: 'find', path: 'media/found' as VaultPath }] });
     const text = shownText(await house.ask('secret leaked media/pinned media/found --confirm'));
-    expect(text).toContain('media/pinned pins v6, so that one was not deleted');
+    expect(text).toContain(
+      'Kept v6 of kv/media/pinned, which is still readable: media/pinned pins that version',
+    );
     expect(text).toContain('media/found: It reads what a search finds');
     expect(versionsOf(house, 'media/pinned')[5]).toBe('live');
+  });
+
+  describe('when the newest version lacks a key', () => {
+    function withDroppedKey(): House {
+      const house = openHouse();
+      const custom = { 'chatelaine-locations': 'api-key=vault-only' };
+      house.vault.put('apps/web', { 'api-key': canary, 'enc-key': canary }, custom, 1);
+      house.vault.overwrite('apps/web', { 'api-key': canary });
+      house.cluster.add(externalSecret('apps/web', ['apps/web#api-key']));
+      return house;
+    }
+
+    test('keeps the only copy of a key that is in use, and names its reader', async () => {
+      const house = withDroppedKey();
+      house.cluster.add(externalSecret('apps/archive', ['apps/web#enc-key']));
+      expect(shownText(await house.ask('secret leaked apps'))).toContain(
+        'enc-key of apps/archive: The newest version of kv/apps/web lacks this key',
+      );
+      const card = await house.ask('secret leaked apps --confirm');
+      expect(card.state).not.toBe('success');
+      expect(shownText(card)).toContain(
+        'Kept v1 of kv/apps/web, which is still readable: apps/archive reads enc-key, which the newest version lacks',
+      );
+      expect(versionsOf(house, 'apps/web')).toEqual(['live', 'deleted', 'live']);
+    });
+
+    test('deletes the old version if nothing reads that key', async () => {
+      const house = withDroppedKey();
+      expect((await house.ask('secret leaked apps --confirm')).state).toBe('success');
+      expect(versionsOf(house, 'apps/web')).toEqual(['deleted', 'deleted', 'live']);
+    });
+
+    test('sees a reader that appears while the keys are being listed', async () => {
+      const house = withDroppedKey();
+      const versionKeys = house.vault.versionKeys.bind(house.vault);
+      house.vault.versionKeys = (path, version) => {
+        house.cluster.add(externalSecret('apps/archive', ['apps/web#enc-key']));
+        return versionKeys(path, version);
+      };
+      expect((await house.ask('secret leaked apps --confirm')).state).not.toBe('success');
+      expect(versionsOf(house, 'apps/web')[0]).toBe('live');
+    });
+
+    test('deletes nothing if Vault refuses to list the keys', async () => {
+      const house = withDroppedKey();
+      house.vault.fails.set('versionKeys', fault('vault-denied'));
+      expect(shownText(await house.ask('secret leaked apps --confirm'))).toContain('Kept v1, v2 of');
+      expect(versionsOf(house, 'apps/web')).not.toContain('deleted');
+    });
+
+    test('reports a path whose newest version has no keys', async () => {
+      const house = withDroppedKey();
+      house.cluster.add(externalSecret('apps/web', ['apps/web']));
+      house.vault.overwrite('apps/web', {});
+      const card = await house.ask('secret leaked apps media/jellyfin --confirm');
+      expect(card.state).toBe('warning');
+      expect(shownText(card)).toContain('kv/apps/web has no key that Chatelaine can rotate');
+    });
+  });
+
+  test('is not green while a key with an unsupported name keeps its leaked value', async () => {
+    const house = openHouse();
+    house.vault.overwrite('media/jellyfin', { 'api-key': canary, 'admin password': canary });
+    house.vault.properties = async () => ['api-key' as PropertyName];
+    const card = await house.ask('secret leaked media/jellyfin --confirm');
+    expect(card.state).not.toBe('success');
+    expect(shownText(card)).toContain('They still have their leaked values');
+  });
+
+  test('deletes old versions that have not expired yet', async () => {
+    const house = openHouse();
+    house.vault.store.config.deleteVersionAfter = 90 * 86_400_000;
+    house.vault.put(
+      'media/jellyfin',
+      { 'api-key': canary },
+      { 'chatelaine-locations': 'api-key=vault-only' },
+      1,
+    );
+    expect((await house.ask('secret leaked media/jellyfin --confirm')).state).toBe('success');
+    expect(house.vault.store.read('media/jellyfin', 1)?.deleted).toBe(true);
+  });
+
+  test('skips a refused path, reports the reason, and rotates the others', async () => {
+    const house = openHouse();
+    const custom = { 'chatelaine-locations': 'token=vault-only,license=external', 'managed-by': 'terraform' };
+    house.vault.put('media/sonarr', { token: canary, license: canary }, custom);
+    const card = await house.ask('secret leaked media/sonarr media/jellyfin --confirm');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toMatch(/media\/sonarr: .terraform. writes kv\/media\/sonarr/);
+    expect(shownText(card)).toContain('license of media/sonarr: Get a new one');
+    expect(versionsOf(house, 'media/sonarr')).toEqual(Array(7).fill('live'));
+    expect(versionsOf(house, 'media/jellyfin')).toContain('deleted');
+  });
+
+  test('skips a path that is refused only when its turn comes', async () => {
+    const house = openHouse();
+    for (const path of ['apps/a', 'apps/b', 'apps/c']) {
+      house.vault.put(path, { token: canary }, { 'chatelaine-locations': 'token=vault-only' }, 1);
+      house.cluster.add(externalSecret(path, [`${path}#token`]));
+    }
+    house.vault.store.onChange(({ path, what }) => {
+      if (path === 'apps/a' && what === 'written')
+        Object.assign(house.vault.secrets.get('apps/b')!.custom, { 'managed-by': 'terraform' });
+    });
+    const card = await house.ask('secret leaked apps --confirm');
+    expect(shownText(card)).toMatch(/apps\/b: .terraform. writes kv\/apps\/b/);
+    expect(versionsOf(house, 'apps/b')).toEqual(['live']);
+    expect(versionsOf(house, 'apps/c')).toEqual(['deleted', 'live']);
   });
 
   describe('with a password that Vault itself sets in a database', () => {

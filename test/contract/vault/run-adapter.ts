@@ -106,6 +106,24 @@ export function runAdapterContract(name: string, getServer: () => ContractServer
       expect(await states()).toEqual(['live', 'deleted']);
     });
 
+    test('lists the nested keys of an old version', async () => {
+      const nested = VaultPath.parse('nested/secret');
+      for (const [cas, data] of [
+        { smtp: { user: 'a', hosts: ['b'] }, token: 'c' },
+        { token: 'd' },
+      ].entries()) {
+        await fetch(`${getServer().address}/v1/kv/data/${nested}`, {
+          method: 'POST',
+          headers: { 'x-vault-token': getServer().rootToken },
+          body: JSON.stringify({ options: { cas }, data }),
+        });
+      }
+      const keys = await vault.versionKeys(nested, 1, call);
+      expect(keys.map((key) => key.join(' ')).toSorted()).toEqual(['smtp hosts', 'smtp user', 'token']);
+      await vault.deleteVersions(nested, [1], call);
+      await expect(vault.versionKeys(nested, 1, call)).rejects.toMatchObject({ code: 'vault-deleted' });
+    });
+
     test('tells missing, deleted and refused apart', async () => {
       const missing = [
         () => vault.metadata(never, call),

@@ -1,0 +1,106 @@
+/* Deletes the leaked versions of a rotated secret that nothing needs, and explains any that it keeps. */
+
+import pLimit from 'p-limit';
+import { isFault, isTransient } from '../core/errors.ts';
+import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
+import { oneLine, plural } from '../core/text.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import type { KeyPath } from '../ports/vault.ts';
+import {
+  decideRetention,
+  type KeepReason,
+  type Retention,
+  type RetentionFacts,
+} from './version-retention.ts';
+
+type Context = Pick<RequestContext, 'vault' | 'cluster' | 'call'>;
+
+/**
+ * Soft-deletes the versions, so a Vault admin can restore them. Returns why a leaked value is still readable,
+ * or undefined if no old version is left. Safe to repeat.
+ */
+export async function deleteLeakedVersions(
+  context: Context,
+  rotation: Pick<RetentionFacts, 'path' | 'written' | 'rotated' | 'verified'>,
+): Promise<string | undefined> {
+  const { vault, cluster, call } = context;
+  const { path, written } = rotation;
+  const keys = await listKeysByVersion(context, path);
+  // Listing keys takes one request per version, so everything that can change is read afterwards.
+  const metadata = await vault.metadata(path, call);
+  const readers = cluster.readersOf(path);
+  const known = new Set(readers.map(formatObjectName));
+  const otherReaders = cluster.possibleReadersOf(path).filter((each) => !known.has(formatObjectName(each)));
+  const isClusterVisible = cluster.health().ready;
+  const facts = { ...rotation, keys, metadata, readers, otherReaders, isClusterVisible };
+  const { deletable, kept } = decideRetention(facts);
+  if (deletable.length > 0) await vault.deleteVersions(path, deletable, call);
+  const where = `${vault.mount}/${path}`;
+  if (kept.length > 0) return describeKept(where, kept);
+  const hasUnsupportedKey = keys.get(written)?.some(([name]) => !PropertyName.safeParse(name).success);
+  return hasUnsupportedKey === true
+    ? `${where} has keys with names that Chatelaine doesn’t support. They still have their leaked values. Replace them in Vault.`
+    : undefined;
+}
+
+const maxConcurrentRequests = 8;
+
+async function listKeysByVersion(
+  { vault, call }: Context,
+  path: VaultPath,
+): Promise<ReadonlyMap<number, readonly KeyPath[]>> {
+  const { versions } = await vault.metadata(path, call);
+  const keys = new Map<number, readonly KeyPath[]>();
+  const live = versions.filter(({ state }) => state === 'live');
+  await pLimit(maxConcurrentRequests).map(live, async ({ version }) => {
+    try {
+      keys.set(version, await vault.versionKeys(path, version, call));
+    } catch (error) {
+      const mustStop: boolean = isTransient(error) || isFault(error, 'lease-lost', 'stopping');
+      if (mustStop || !isFault(error)) throw error;
+    }
+  });
+  return keys;
+}
+
+/** The text is stored in the journal, which must hold hundreds of paths. */
+const maxReasons = 3;
+
+const maxVersionsNamed = 5;
+
+function describeKept(where: string, kept: Retention['kept']): string {
+  const groups = [...Map.groupBy(kept, ({ reason }) => describeReason(reason))];
+  const named = groups.slice(0, maxReasons).map(([reason, group]) => {
+    const names = group.slice(-maxVersionsNamed).map(({ version }) => `v${version}`);
+    const more = group.length - names.length;
+    const versions = `${names.join(', ')}${more > 0 ? ` and ${more} older` : ''}`;
+    return `Kept ${versions} of ${where}, which ${plural(group.length, 'is', 'are')} still readable: ${reason}`;
+  });
+  const others = groups.slice(maxReasons).flatMap(([, group]) => group).length;
+  return [...named, ...(others > 0 ? [`Kept ${others} more for other reasons.`] : [])].join(' ');
+}
+
+const reasonsWithoutReader = {
+  'cluster-not-visible': 'Chatelaine can’t see the cluster, so it can’t tell what reads the secret.',
+  'no-readers': 'nothing in this cluster reads the secret, so something outside it may.',
+  superseded: 'someone changed or deleted the secret after the rotation. Check its history.',
+  'keys-unknown': 'Vault didn’t list the keys, so Chatelaine can’t tell whether they are in use.',
+} as const;
+
+function describeReason(reason: KeepReason): string {
+  if (!('reader' in reason)) return reasonsWithoutReader[reason.code];
+  switch (reason.code) {
+    case 'other-store':
+      return `${reason.reader} may read it through another store.`;
+    case 'pinned':
+      return `${reason.reader} pins that version. Remove \`remoteRef.version\` in Git.`;
+    case 'pin-unknown':
+      return `${reason.reader} has a \`remoteRef.version\` that is not a version number.`;
+    case 'not-synced':
+      return `${reason.reader} may still have values from it. Run \`/secret sync ${reason.reader}\`.`;
+    case 'key-in-use':
+      return `${reason.reader} reads \`${reason.key}\`, which the newest version lacks. Restore or replace that key.`;
+    case 'key-maybe-in-use':
+      return `${reason.reader} may use data from \`${oneLine(reason.key, 64).replaceAll('`', '')}\` that the newest version lacks. If nothing needs it, delete the old version in Vault.`;
+  }
+}

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { readPlain } from '../clients/sops/compare-documents.ts';
 import type { Read, ReadMap } from '../clients/sops/read-sops.ts';
 import { type AgeKey, runSops } from '../servers/sops.ts';
@@ -23,7 +23,8 @@ export async function decryptMany(
     request.on('data', (chunk: Buffer) => chunks.push(chunk));
     request.on('end', () => {
       const isRead = request.method === 'GET';
-      if (!isRead) sent.set(request.url ?? '', Buffer.concat(chunks).toString());
+      // sops 3.11 includes the folder in the path and sops 3.13 doesn't, so only the file name is compared.
+      if (!isRead) sent.set(basename(request.url ?? ''), Buffer.concat(chunks).toString());
       response.writeHead(isRead ? 404 : 204).end();
     });
   });
@@ -45,7 +46,7 @@ export async function decryptMany(
   server.closeAllConnections();
   server.close();
   const clear = names.flatMap((name) => {
-    const text = sent.get(`/v1/kv/sent/many/${name}`);
+    const text = sent.get(name);
     return text === undefined ? [] : [asSent(readPlain(text))];
   });
   return { clear, refusal };

@@ -215,8 +215,10 @@ describe('Gitea', () => {
     expect(await pull(opened)).toMatchObject({ state: 'closed', merged: false, merge_commit_sha: null });
     expect((await forge.bot.call('DELETE', `${at}/branches/closed`)).status).toBe(204);
     expect((await forge.bot.call('GET', `${at}/branches/closed`)).status).toBe(404);
-    // Not 404, as one would think: look before deleting.
-    expect((await forge.bot.call('DELETE', `${at}/branches/closed`)).status).toBe(500);
+    // Deleting it again is never a 404. Gitea 1.24 fails, so the bot has to check for the branch first.
+    const { version } = await forge.bot.need('GET', 'version');
+    const again = await forge.bot.call('DELETE', `${at}/branches/closed`);
+    expect(again.status).toBe(String(version).startsWith('1.24.') ? 500 : 204);
   });
 
   test('merges onto a base that has moved, unless both changed the same lines', async () => {

@@ -38,10 +38,13 @@ beforeAll(async () => {
     SOPS_DISABLE_VERSION_CHECK: '1',
   });
   // The chart's objects are there already; Helm has to know of them.
+  const isHelm3 = (await type('helm version --short')).startsWith('v3.');
   const install = [
     'upgrade',
     '--install',
     '--take-ownership',
+    // Helm 4 uses server-side apply, which refuses to change fields that Flux owns.
+    ...(isHelm3 ? [] : ['--force-conflicts']),
     'chatelaine',
     chart,
     '--namespace',

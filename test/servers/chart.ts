@@ -17,7 +17,9 @@ export interface Release {
 
 /** What Helm would install, as one text. Throws what Helm says of values that it refuses. */
 export async function renderChart({ name, namespace, values }: Release, folder = chart): Promise<string> {
-  return runHelm(['template', name, folder, '--namespace', namespace], values);
+  const text = await runHelm(['template', name, folder, '--namespace', namespace], values);
+  // Helm 4 keeps the blank lines at the end of each document, and Helm 3 drops them.
+  return text.replace(/\s+(?=\n---\n|\n$)/g, '');
 }
 
 /** Runs helm with the values at its standard input, and answers what it printed. */

@@ -5,6 +5,7 @@ import { parse, parseAllDocuments } from 'yaml';
 import { type Api, openApi } from '../servers/api.ts';
 import { chart, type Release, renderChart, runHelm, sampleValues } from '../servers/chart.ts';
 import { type ControlPlane, startControlPlane } from '../servers/control-plane.ts';
+import { crdFile } from '../servers/crds.ts';
 import { filesOf } from '../servers/locate.ts';
 import {
   applyCrds,
@@ -123,10 +124,9 @@ beforeAll(async () => {
   processes = await openProcesses();
   plane = await startControlPlane(processes);
   admin = openApi({ url: plane.url, ca: plane.ca, token: plane.adminToken });
-  const kinds = ['httproutes', 'helmreleases', 'prometheusrules', 'servicemonitors'];
-  const crds = kinds.map((name) => join(filesOf('helm'), `${name}.yaml`));
-  const sources = ['ocirepositories', 'gitrepositories', 'kustomizations'];
-  crds.push(...sources.map((name) => join(filesOf('flux'), `${name}.yaml`)));
+  const ofChart = ['httproutes', 'prometheusrules', 'servicemonitors'] as const;
+  const ofSamples = ['helmreleases', 'ocirepositories', 'gitrepositories'] as const;
+  const crds = [...[...ofChart, ...ofSamples].map(crdFile), join(filesOf('flux'), 'kustomizations.yaml')];
   for (const crd of crds) await applyCrds(admin, crd);
 });
 afterAll(async () => {

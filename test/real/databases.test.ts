@@ -34,7 +34,6 @@ import { examineAsBot } from './examine-as-bot.ts';
 import {
   type BotFiles,
   forceSync,
-  isQuick,
   policyInForce,
   readSecretAsAdmin,
   vaultAsBot,
@@ -252,8 +251,8 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       { begin: () => operator().stop(), end: () => operator().start() },
     ];
 
-    /** Twenty in all; twelve are enough to meet each trouble. */
-    const rotations = Number(process.env['DATABASE_ROTATIONS'] ?? (isQuick ? 12 : 20)) / 2;
+    /** Twenty in all. It takes at least twelve to meet every fault. */
+    const rotations = Number(process.env['DATABASE_ROTATIONS'] ?? 20) / 2;
 
     test.each([
       ['CloudNativePG', `home/${managed}-db db-password`, `${managed}-db`, managed],

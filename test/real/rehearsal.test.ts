@@ -7,10 +7,11 @@ import { converse } from '../../playground/text-client.ts';
 import { makeBareRepository } from '../servers/bare-repository.ts';
 import { renderChart } from '../servers/chart.ts';
 import { type ClusterWith, startCluster } from '../servers/cluster.ts';
+import { crdFile } from '../servers/crds.ts';
 import { applyFolder, type FluxFolder, isReady } from '../servers/flux-folder.ts';
 import { type ForgeRepository, withToken } from '../servers/gitea.ts';
 import { startKubelet } from '../servers/kubelet.ts';
-import { filesOf, whyNot } from '../servers/locate.ts';
+import { whyNot } from '../servers/locate.ts';
 import { applyCrds, applyManifests, parseManifests } from '../servers/manifests.ts';
 import { makeAgeKey } from '../servers/sops.ts';
 import { until } from '../servers/until.ts';
@@ -20,7 +21,7 @@ import { askIn, numberIn } from './follow-cards.ts';
 import { personOn } from './gitea-person.ts';
 import { startPod } from './start-pod.ts';
 import { readInstallPage, type Stranger, sitDown } from './stranger.ts';
-import { isQuick, vaultCall } from './support.ts';
+import { vaultCall } from './support.ts';
 
 /*
  * The rehearsal: somebody who has never seen Chatelaine installs it by docs/install.md, and nothing else, into a cluster that
@@ -49,7 +50,7 @@ async function startHomelab(vault: 'dev' | 'hashicorp', kind: ClusterRepository)
   const { adminApi, gitea, folder } = cluster;
   onTestFinished(startKubelet(adminApi, ['media', namespace]));
   await forgetChatelaine(cluster);
-  await applyCrds(adminApi, join(filesOf('helm'), 'helmreleases.yaml'));
+  await applyCrds(adminApi, crdFile('helmreleases'));
   const key = await makeAgeKey();
   await adminApi.need('POST', '/api/v1/namespaces/flux-system/secrets', {
     metadata: { name: 'sops-age' },
@@ -144,8 +145,7 @@ describe.each([
   ['a folder for each namespace', 'hashicorp'],
   ['a base for several clusters', 'dev'],
 ] as const)('where the repository has %s, and Vault is %s', (kind, vault) => {
-  test('the page leads to a bot that rotates and proposes', async ({ skip }) => {
-    skip(isQuick && kind !== 'a base for several clusters', 'a quick run installs once');
+  test('the page leads to a bot that rotates and proposes', async () => {
     const building = buildBundle();
     const [homelab, slack] = await Promise.all([
       startHomelab(vault, clusterRepositories[kind]),

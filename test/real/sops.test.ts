@@ -15,7 +15,6 @@ import { byValue, readPlain } from '../clients/sops/compare-documents.ts';
 import { makeKey, makeRule } from '../clients/sops/make-rule.ts';
 import { decrypt, encrypt, runSops } from '../servers/sops.ts';
 import { decryptMany, toBeSent } from './decrypt-many.ts';
-import { isQuick } from './support.ts';
 
 const surroundings = { random: randomBytes, clock: systemClock };
 const [key, other] = await Promise.all([makeKey(), makeKey()]);
@@ -29,7 +28,7 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-const documents = isQuick ? 180 : 1020;
+const documents = 1020;
 
 describe('the sops program', () => {
   test(`decrypts ${documents} random documents, by rules of all kinds, to what they were`, async () => {

@@ -100,6 +100,3 @@ export async function writeBotFiles({ folder, ca, tokenOf }: RealCluster): Promi
   await writeFile(files.ca, ca);
   return files;
 }
-
-/** Whether tests that repeat themselves with variations do so less often. `.ci/run` sets it, unless it has `--all`. */
-export const isQuick = process.env['QUICK'] === '1';

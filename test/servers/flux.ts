@@ -3,6 +3,7 @@ import { fetch } from 'undici';
 import { freePort } from '../../playground/configuration.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
+import { crdFile } from './crds.ts';
 import { type FluxSource, startFluxSource } from './flux-source.ts';
 import { filesOf, programPath } from './locate.ts';
 import { applyCrds, applyManifests } from './manifests.ts';
@@ -10,7 +11,8 @@ import type { Processes } from './processes.ts';
 import { until } from './until.ts';
 
 const namespace = 'flux-system';
-const kinds = ['kustomizations', 'gitrepositories', 'ocirepositories', 'buckets', 'externalartifacts'];
+/** kustomize-controller watches every kind of source, and doesn't start if one is missing. */
+const sources = ['gitrepositories', 'ocirepositories', 'buckets', 'externalartifacts'] as const;
 
 /** Flux's kustomize-controller, and in the place of its source-controller a small stand-in. */
 export interface Flux {
@@ -20,7 +22,7 @@ export interface Flux {
 
 /** Starts kustomize-controller with the CRDs that it needs; answers when it is ready. */
 export async function startFlux(processes: Processes, plane: ControlPlane, api: Api): Promise<Flux> {
-  const files = kinds.map((kind) => join(filesOf('flux'), `${kind}.yaml`));
+  const files = [join(filesOf('flux'), 'kustomizations.yaml'), ...sources.map(crdFile)];
   await Promise.all([
     applyManifests(api, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }]),
     ...files.map((file) => applyCrds(api, file)),

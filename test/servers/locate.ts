@@ -58,9 +58,19 @@ export function noteUse(what: string): void {
 
 /** The folder with a target's files, such as its CRDs: the one that the environment names, else the cache's. */
 export function filesOf(name: string): string {
+  return namedFiles(name) ?? cacheFolder(targetNamed(name));
+}
+
+/** The folder in a target's `…_FILES` variable, if the variable is set. */
+export function namedFiles(name: string): string | undefined {
+  const { filesVariable } = targetNamed(name);
+  return (filesVariable && process.env[filesVariable]) || undefined;
+}
+
+function targetNamed(name: string): Target {
   const target = targets.find((each) => each.name === name);
   if (!target) throw new Error(`no target is called ${name}`);
-  return (target.filesVariable && process.env[target.filesVariable]) || cacheFolder(target);
+  return target;
 }
 
 /**
@@ -68,8 +78,7 @@ export function filesOf(name: string): string {
  * merely isn't built yet is no reason to skip: starting it fails, and says what to do.
  */
 export async function whyNot(name: string): Promise<string | false> {
-  const target = targets.find((each) => each.name === name);
-  if (!target) throw new Error(`no target is called ${name}`);
+  const target = targetNamed(name);
   const found = await Promise.all(target.programs.map((program) => find(target, program)));
   if (!target.cgo || found.every((each) => each !== undefined) || (await hasCompiler())) return false;
   return `${name} ${target.version} is not built: it has C in it, and there is no C compiler`;

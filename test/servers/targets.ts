@@ -51,13 +51,6 @@ const sourceController: Module = {
   sum: 'h1:nG534/bI6nVpyHra7ONAk6xDB3xPsVT+EOLHZHXPrrc=',
 };
 
-/** Only its CRDs are used. */
-const prometheusOperator: Module = {
-  path: 'github.com/prometheus-operator/prometheus-operator',
-  version: 'v0.86.1',
-  sum: 'h1:pHUuiRErcFb3nFDox7RxoxpEN0FyT24GtYOkr2GBu04=',
-};
-
 const kubernetes: Module = {
   path: 'k8s.io/kubernetes',
   version: 'v1.34.4',
@@ -90,7 +83,7 @@ export const targets: readonly Target[] = [
         version: '3.6.4',
         package: 'go.etcd.io/etcd/server/v3',
         variable: 'CHATELAINE_TEST_ETCD',
-        says: { args: ['--version'], version: /etcd Version: 3\.[56]\./ },
+        says: { args: ['--version'], version: /etcd Version: 3\.[4-6]\./ },
       },
     ],
     files: [],
@@ -151,7 +144,7 @@ export const targets: readonly Target[] = [
         name: 'vault',
         package: 'github.com/hashicorp/vault',
         variable: 'CHATELAINE_TEST_VAULT',
-        says: { args: ['version'], version: /Vault v1\.19\./ },
+        says: { args: ['version'], version: /Vault v(1\.19|2\.0)\./ },
       },
     ],
     files: [],
@@ -174,7 +167,7 @@ export const targets: readonly Target[] = [
         name: 'gitea',
         package: 'code.gitea.io/gitea',
         variable: 'CHATELAINE_TEST_GITEA',
-        says: { args: ['--version'], version: /version 1\.24\./ },
+        says: { args: ['--version'], version: /version 1\.2[45]\./ },
       },
     ],
     files: ['templates', 'options', 'public'].map((name) => ({ from: name, to: name })),
@@ -278,7 +271,7 @@ export const targets: readonly Target[] = [
         name: 'sops',
         package: 'github.com/getsops/sops/v3/cmd/sops',
         variable: 'CHATELAINE_TEST_SOPS',
-        says: { args: ['--disable-version-check', '--version'], version: /sops 3\.11\./ },
+        says: { args: ['--disable-version-check', '--version'], version: /sops 3\.1[1-3]\./ },
       },
     ],
     files: [],
@@ -326,35 +319,10 @@ export const targets: readonly Target[] = [
         name: 'helm',
         package: 'helm.sh/helm/v3/cmd/helm',
         variable: 'CHATELAINE_TEST_HELM',
-        says: { args: ['version', '--short'], version: /^v3\.22\./ },
+        says: { args: ['version', '--short'], version: /^v(3\.22|4\.2)\./ },
       },
     ],
-    // What the chart and its samples make, and no server here brings along.
-    files: [
-      {
-        from: 'config/crd/standard/gateway.networking.k8s.io_httproutes.yaml',
-        to: 'httproutes.yaml',
-        of: {
-          path: 'sigs.k8s.io/gateway-api',
-          version: 'v1.4.1',
-          sum: 'h1:NPxFutNkKNa8UfLd2CMlEuhIPMQgDQ6DXNKG9sHbJU8=',
-        },
-      },
-      {
-        from: 'config/crd/bases/helm.toolkit.fluxcd.io_helmreleases.yaml',
-        to: 'helmreleases.yaml',
-        of: {
-          path: 'github.com/fluxcd/helm-controller',
-          version: 'v1.4.5',
-          sum: 'h1:Dsh5Cc4TEzddoWB4dqgyEQo920aHKfNMZvb3dZwTgr0=',
-        },
-      },
-      ...['prometheusrules', 'servicemonitors'].map((kind) => ({
-        from: `example/prometheus-operator-crd/monitoring.coreos.com_${kind}.yaml`,
-        to: `${kind}.yaml`,
-        of: prometheusOperator,
-      })),
-    ],
+    files: [],
     filesVariable: 'CHATELAINE_TEST_HELM_FILES',
     minutes: 3,
   },

@@ -1,7 +1,7 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { Configuration } from '../src/config/schema.ts';
-import { rights } from '../src/permissions/permissions.ts';
+import { renamedRights, rights } from '../src/permissions/permissions.ts';
 
 /** The part of JSON Schema that the configuration's schema comes out as. */
 interface Schema {
@@ -64,7 +64,11 @@ function describeType(schema: Schema): string {
   if (schema.anyOf !== undefined) {
     return schema.anyOf.map(({ required = [] }) => `\`${required.join(', ')}\``).join(' or ');
   }
-  if (schema.enum !== undefined) return schema.enum.map((each) => `\`${each}\``).join(', ');
+  if (schema.enum !== undefined)
+    return schema.enum
+      .filter((each) => !Object.hasOwn(renamedRights, each))
+      .map((each) => `\`${each}\``)
+      .join(', ');
   if (schema.items !== undefined) return `list of ${describeType(schema.items)}`;
   if (schema.additionalProperties) return `any names, each a ${describeType(schema.additionalProperties)}`;
   if (schema.type === 'integer') return `${schema.minimum} to ${schema.maximum}`;

@@ -11,7 +11,7 @@ import {
   VaultMount,
 } from '../core/names.ts';
 import { isTimeZone } from '../core/text.ts';
-import { rights } from '../permissions/permissions.ts';
+import { type Right, renamedRights, rights } from '../permissions/permissions.ts';
 import { maxVersionRecords } from '../secrets/metadata.ts';
 import { weekdays } from '../secrets/overdue.ts';
 
@@ -404,11 +404,24 @@ const Kubernetes = z
   .prefault({})
   .meta({ description: 'which cluster, and how it is reached' });
 
+const oldRights = Object.keys(renamedRights) as (keyof typeof renamedRights)[];
+
+/** Accepts old names too, but doesn't suggest them. */
+const GrantedRight = z
+  .enum([...rights, ...oldRights], {
+    error: `Invalid option: expected one of ${rights.map((name) => `"${name}"`).join('|')}`,
+  })
+  .transform((name): Right => (isOldRight(name) ? renamedRights[name] : name));
+
+function isOldRight(name: string): name is keyof typeof renamedRights {
+  return Object.hasOwn(renamedRights, name);
+}
+
 const Grant = z.strictObject({
   to: z.array(z.string().min(1)).min(1).meta({
     description: 'groups of this file, Slack user ids, `*` (all full members), `terminal` or `agent`',
   }),
-  may: z.array(z.enum(rights)).min(1).meta({ description: 'the rights that it gives' }),
+  may: z.array(GrantedRight).min(1).meta({ description: 'the rights that it gives' }),
   namespaces: z.array(pattern).default([]).meta({ description: 'patterns; `*` is anything' }),
   paths: z.array(pattern).optional().meta({
     description:
@@ -552,7 +565,7 @@ export const Configuration = z.strictObject({
       }),
       terminalKeys: secretSource.optional().meta({
         description:
-          'the same for commands in a terminal: what these sign counts only for the actor `terminal`. Without them no terminal can run a command.',
+          'the same for commands in a terminal: what these sign counts only for the actor `terminal`. Without them a terminal can only run read-only commands.',
       }),
       agentKeys: secretSource.optional().meta({
         description:

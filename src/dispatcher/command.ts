@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import type { Answer, Card, Text } from '../core/card.ts';
+import type { ChatelaineError, ErrorCode } from '../core/errors.ts';
 import { type Actor, PropertyName, type RoleName, tidyName } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
@@ -13,6 +14,7 @@ import type { GitOps } from '../proposals/proposal.ts';
 import type { Recovery } from '../recovery/readiness.ts';
 import type { RotationSurvey } from '../secrets/overdue.ts';
 import type { ValueRequests } from '../secrets/value-request.ts';
+import { findRenamedFlag } from './old-spellings.ts';
 
 export interface CommandContext extends RequestContext {
   /** Absent if the configuration names no Git host. */
@@ -25,6 +27,8 @@ export interface CommandContext extends RequestContext {
   readonly peopleInVault: Readonly<Record<string, RoleName>>;
   readonly inspectors: readonly Inspector[];
   readonly recovery: Recovery;
+  /** Set in a terminal without a signing key. Every access to a stored record throws this error. */
+  readonly noSigningKey?: ChatelaineError | undefined;
 }
 
 interface CommandDefinition<Args extends z.ZodObject>
@@ -151,6 +155,7 @@ export function parseWords(
 
 class WordReader {
   readonly faults: string[] = [];
+  readonly #commandName: string;
   readonly #fields: readonly FormField[];
   readonly #words: readonly string[];
   readonly #keywordFlags: readonly string[];
@@ -161,6 +166,7 @@ class WordReader {
 
   constructor(command: Command, wasQuoted: (left: readonly string[]) => boolean) {
     this.#wasQuoted = wasQuoted;
+    this.#commandName = command.name;
     this.#fields = fieldsOf(command);
     this.#words = command.positional;
     this.#keywordFlags = command.keywordFlags ?? [];
@@ -184,7 +190,8 @@ class WordReader {
   #flag(text: string, left: string[]): void {
     const at = text.indexOf('=');
     const name = at < 0 ? text : text.slice(0, at);
-    const yes = this.#fields.find((each) => each.flag === name);
+    const renamed = findRenamedFlag(this.#commandName, name);
+    const yes = this.#fields.find((each) => each.flag === (renamed?.name ?? name));
     const no = this.#fields.find((each) => each.kind === 'flag' && `no-${each.flag}` === name);
     const field = yes ?? no;
     if (field === undefined || field.isPositional) {
@@ -210,7 +217,8 @@ class WordReader {
   ): void {
     const value = inline ?? left.shift();
     if (value === undefined) this.faults.push(`--${name} needs a value`);
-    else this.#set(field, field.isFreeText ? this.#freeText(value, left) : value);
+    else if (field.isFreeText) this.#set(field, this.#freeText(value, left));
+    else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
   }
 
   /**
@@ -563,9 +571,11 @@ export type ParseResult =
       /** Problems by field. */
       readonly problems: Readonly<Record<string, string>>;
       readonly card: Card;
+      /** Default: bad-argument. */
+      readonly code?: ErrorCode;
     }
   /** Help, or an error that a form can't fix. */
-  | { readonly kind: 'answer'; readonly card: Card };
+  | { readonly kind: 'answer'; readonly card: Card; readonly code?: ErrorCode };
 
 export interface DispatchRequest {
   readonly command: Command;

@@ -22,6 +22,7 @@ import {
   refusalForPastedKeys,
 } from './command.ts';
 import { helpFor, helpOverview, usageOf } from './help.ts';
+import { currentCommandName } from './old-spellings.ts';
 
 export interface ParseOptions {
   readonly commands: readonly Command[];
@@ -71,6 +72,7 @@ function unknownCommand(commands: readonly Command[], words: readonly string[]):
   const help = siblings.length === 0 ? 'secret help' : `${family} help`;
   return {
     kind: 'answer',
+    code: 'unknown-command',
     card: {
       state: 'failure',
       isQuiet: true,
@@ -104,7 +106,8 @@ function commandNamed(
   const word = lowerCase(typed);
   return commands.find(
     ({ name, aliases = [] }) =>
-      name === `${family} ${word}` || (name.startsWith(`${family} `) && aliases.includes(word)),
+      name === currentCommandName(`${family} ${word}`) ||
+      (name.startsWith(`${family} `) && aliases.includes(word)),
   );
 }
 
@@ -220,6 +223,7 @@ function lookUpTarget(
       why: `${error.wrong}.`,
       problems: { [field.key]: error.wrong },
       card,
+      code: error.code,
     };
   }
 }

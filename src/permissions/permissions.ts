@@ -254,3 +254,6 @@ export const rights = [
   'remove',
   'lease',
 ] as const;
+
+/** Names from earlier releases that a configuration may still use. */
+export const renamedRights = { attest: 'confirm' } as const satisfies Readonly<Record<string, Right>>;

@@ -17,6 +17,7 @@ import {
 } from '../dispatcher/command.ts';
 import { notBegun, refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';
 import { typedCommand } from '../dispatcher/help.ts';
+import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
 import type { KeptRequest, ReplyTarget } from '../ports/surface.ts';
 import {
   buildForm,
@@ -652,7 +653,7 @@ export async function answerAction(
     const opensForm = action.action_id.startsWith(formActionPrefix);
     const interaction = { ...interactionFromAction(payload, deliveryId), receipt, opensForm };
     if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
-    else await answerLine(context, interaction, [], action.value);
+    else await answerLine(context, interaction, [], currentButtonCommand(action.text?.text, action.value));
   }
 }
 

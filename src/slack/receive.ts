@@ -315,7 +315,15 @@ export const BlockActions = z.object({
   container: z.object({ thread_ts: Timestamp.optional() }).optional(),
   trigger_id: TriggerId,
   response_url: ResponseUrl.optional(),
-  actions: z.array(z.object({ action_id: z.string(), value: z.string().max(2_000).optional() })).min(1),
+  actions: z
+    .array(
+      z.object({
+        action_id: z.string(),
+        value: z.string().max(2_000).optional(),
+        text: z.object({ text: z.string() }).optional(),
+      }),
+    )
+    .min(1),
   view: FormView.optional(),
 });
 

@@ -346,6 +346,8 @@ export interface Workload extends WorkloadName {
   readonly restartMark?: string;
   /** When its last rollout completed, or Flux last applied it, ISO 8601; of pods only Deployments report it. */
   readonly rolledOutAt?: string;
+  /** When the object was created, ISO 8601. Only for kinds that run pods but don't report their rollouts. */
+  readonly createdAt?: string;
   /** An init container of its pods sets a password in PostgreSQL at every start. */
   readonly setsPassword?: true;
 }

@@ -56,6 +56,8 @@ export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
   readonly isOurs: boolean;
   /** What a workload is marked with that was restarted for it. */
   readonly mark?: string | undefined;
+  /** Whether the path has never had another version. */
+  readonly isFirst?: boolean;
   /** Whether it was seen to run everywhere. */
   readonly isProven: boolean;
 }
@@ -78,6 +80,7 @@ export function newestVersion(
     version,
     writtenAt: versions.find((each) => each.version === version)?.createdTime ?? updatedTime,
     isOurs: record !== undefined,
+    isFirst: version === 1,
     mark: record?.operation,
     isProven: readProvenVersion(custom) === version,
     seenBefore: record === undefined ? new Map() : readSeenSecrets(custom, version),
@@ -129,6 +132,15 @@ function hasVersion(consumer: Consumer, newest: Newest): 'yes' | 'no' | 'unknown
   return isOurs && isLeftToUs ? 'no' : startedWith(consumer, newest);
 }
 
+/**
+ * StatefulSets and DaemonSets don't report when their pods started, so their creation time is the only evidence. It counts
+ * only for a path's first version: a recreated workload can adopt older pods, which may hold an earlier one.
+ */
+function isCreatedAfterOnlyVersion({ workload, reader }: Consumer, { isFirst, writtenAt }: Newest): boolean {
+  const createdAfterMs = Date.parse(workload.createdAt ?? '') - Date.parse(writtenAt);
+  return isFirst === true && createdAfterMs > parseDuration(reader.refreshInterval);
+}
+
 /** Of a workload that was restarted again with the value that it had: its mark without the time of that. */
 function firstMark({ restartMark }: Consumer['workload']): string | undefined {
   return restartMark?.split('~', 1)[0];
@@ -140,6 +152,7 @@ function isRestartedByHand({ workload }: Consumer): boolean {
 }
 
 function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
+  if (isCreatedAfterOnlyVersion({ workload, reader }, newest)) return 'yes';
   const { writtenAt, isOurs, isInSecret } = newest;
   // Not a number if nobody knows when it started.
   const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);

@@ -30,6 +30,7 @@ export interface WorkloadSummary {
   readonly replicas: number;
   readonly mark?: string;
   readonly rolledOutAt?: string;
+  readonly createdAt?: string;
   readonly setsPassword?: true;
   /** What it takes as a database's own password. */
   readonly ownPasswords?: readonly OwnPassword[];
@@ -136,6 +137,7 @@ const Manifest = z.object({
     uid: z.string(),
     resourceVersion: z.string(),
     generation: Count,
+    creationTimestamp: z.iso.datetime().optional().catch(undefined),
     annotations: StringMap,
   }),
   spec: z.object({
@@ -207,10 +209,16 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     mark,
     rolledOutAt: manifest.status.conditions.find(({ reason }) => reason === 'NewReplicaSetAvailable')
       ?.lastUpdateTime,
+    ...creationOf(kind, manifest),
     ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) ? { setsPassword: true } : {}),
     ...ownPasswordsOf(kind, pod),
     rollout,
   };
+}
+
+/** Only kept for the kinds that don't report their rollouts. */
+function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSummary, 'createdAt'> {
+  return kind === 'StatefulSet' || kind === 'DaemonSet' ? { createdAt: metadata.creationTimestamp } : {};
 }
 
 function summariseFluxUser(kind: FluxKind, object: unknown): WorkloadSummary {
@@ -532,6 +540,7 @@ export class WorkloadIndex {
       ready: rollout.ready,
       restartMark: markOf(summary),
       rolledOutAt: lastRollout(summary, this.#clock.now()),
+      createdAt: summary.createdAt,
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
     };
   }

@@ -11,7 +11,8 @@ import type { Clock } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { fillSecretPath } from './core/names.ts';
-import { type RecordStore, type Signer, type SigningKeys, signers } from './engine/records.ts';
+import { RecordStore, type Signer, type SigningKeys, signers } from './engine/records.ts';
+import type { Leases } from './ports/cluster.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
 import { deletedPathRecords, type GitOps, proposalRecords } from './proposals/proposal.ts';
 
@@ -190,6 +191,38 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
   assertNotShared(keys, 'agent', 'bot');
   assertNotShared(keys, 'agent', 'terminal');
   return keys;
+}
+
+/**
+ * The error with which a terminal refuses writes if it has no signing key: none is configured, or its file or variable is
+ * missing or empty. Undefined if it has one, even an invalid one.
+ */
+export function findMissingTerminalKey({
+  configuration,
+  secret,
+}: LoadedConfiguration): ChatelaineError | undefined {
+  const source = configuration.signing.terminalKeys;
+  if (source !== undefined && readLines(secret(source)).length > 0) return undefined;
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'reading signing.terminalKeys',
+    wrong: 'this terminal has no signing key',
+    state: 'Only read-only commands work without one. Nothing was changed.',
+    next: 'Set `signing.terminalKeys` to a key that the bot also has. Generate one with `openssl rand -hex 32`.',
+  });
+}
+
+/**
+ * The record store of a process without keys. Every access throws `refusal`: a store that rejected each signature instead
+ * would return empty lists, which look like "there are none".
+ */
+export function keylessRecordStore(
+  refusal: ChatelaineError,
+  options: Pick<StartOptions, 'clock' | 'log'>,
+): RecordStore {
+  const refuse = (): Promise<never> => Promise.reject(refusal);
+  const leases: Leases = { create: refuse, replace: refuse, get: refuse, list: refuse, remove: refuse };
+  return new RecordStore({ ...options, leases, keys: { bot: [], terminal: [], agent: [] } });
 }
 
 /** In the section `signing` of the configuration. */

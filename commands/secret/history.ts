@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { type Inline, mentionPeople, type Text } from '../../src/core/card.ts';
+import type { ResultEntry } from '../../src/core/result.ts';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
 import { readProvenVersion, readVersionRecords, type VersionRecord } from '../../src/secrets/metadata.ts';
@@ -34,9 +35,33 @@ export const history = defineCommand({
         ]),
         actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
       },
+      facts: () => ({
+        secret: secret.name,
+        paths: all.map(({ path, metadata }) => ({ mount: vault.mount, path, ...historyFacts(metadata) })),
+      }),
     };
   },
 });
+
+function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Partial<ResultEntry<'paths'>> {
+  const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
+  return {
+    version: currentVersion,
+    verifiedVersion: readProvenVersion(custom),
+    versions: versions
+      .toSorted((a, b) => b.version - a.version)
+      .map(({ version, createdTime, state }) => {
+        const { actor, operation } = records.get(version) ?? {};
+        return {
+          version,
+          createdAt: createdTime,
+          state,
+          actor: actor === '?' ? undefined : actor,
+          requestId: operation,
+        };
+      }),
+  };
+}
 
 /** Newest first. No table, because cells can't have mentions and local times. */
 function linesOf({ versions, custom }: SecretMetadata): readonly Text[] {

@@ -1,10 +1,13 @@
 import { z } from 'zod';
-import { type Card, lazyRows, mentionPeople, type Text } from '../../src/core/card.ts';
+import { type Card, lazyRows, mentionPeople, type Table, type Text } from '../../src/core/card.ts';
 import { formatObjectName, Namespace } from '../../src/core/names.ts';
+import type { ResultFacts } from '../../src/core/result.ts';
 import { count, describeDuration, plural } from '../../src/core/text.ts';
-import { defineCommand } from '../../src/dispatcher/command.ts';
-import { freezeLines } from '../../src/freeze/freeze.ts';
+import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
+import { reportFreezes, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { describeOutage } from '../../src/incidents/seal-incidents.ts';
+import { pathsOf } from '../../src/permissions/visible-secrets.ts';
 import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
 import { type OverdueRotation, overdueName, type RotationReport } from '../../src/secrets/overdue.ts';
@@ -27,12 +30,13 @@ export const list = defineCommand({
     failing: z.boolean().optional().meta({ title: 'Failing', description: 'only those that are not Ready' }),
   }),
   positional: ['namespace'],
-  async handler(
-    { secrets, vault, cluster, freezes, clock, rotations, gitops, call },
-    { namespace, failing, overdue },
-  ) {
+  async handler(context, { namespace, failing, overdue }) {
+    const { secrets, vault, cluster, clock, rotations, gitops, call } = context;
     const all = secrets.all(namespace);
-    if (overdue === true) return { card: overdueCard(await rotations.overdue(all, call), clock.now()) };
+    if (overdue === true) {
+      const report = await rotations.overdue(all, call);
+      return { card: overdueCard(report, clock.now()), facts: () => overdueFacts(report, context) };
+    }
     const notReady = all.filter(({ ready }) => ready.status !== 'True');
     const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
     const waiting = notReady.filter((each) => awaiting.has(formatObjectName(each)));
@@ -41,8 +45,11 @@ export const list = defineCommand({
     const outage = describeOutage(await vault.replicas(call));
     const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
     const summary = summaryOf(all, { notReady: failures.length, waiting: waiting.length }, namespace);
+    const { lines: frozen, freezes } = await reportFreezes(context);
+    // A failing secret may only be waiting for the value of a merged pull request.
+    const proposals = context.noSigningKey !== undefined && gitops !== undefined && notReady.length > 0;
     const notes = [
-      ...(await freezeLines(freezes, clock.now())),
+      ...(proposals ? uncheckedLines(['freezes', 'proposals']) : frozen),
       ...(all.length === 0 ? ['There is none, or no grant shows it to you.'] : []),
       ...staleCacheLines(cluster),
     ];
@@ -59,7 +66,15 @@ export const list = defineCommand({
         .slice(0, 1)
         .map((name) => ({ label: `Why ${name} fails`, command: `secret status ${name}` })),
     };
-    return { card: outage === undefined ? card : withOutage(card, outage, summary) };
+    return {
+      card: outage === undefined ? card : withOutage(card, outage, summary),
+      jsonParts: () => (shown.length === 0 ? {} : { table: tableWithPaths(shown, waiting, vault.mount) }),
+      facts: () => ({
+        unchecked: uncheckedSources(cluster, { freezes: freezes === undefined, proposals }),
+        externalSecrets: shown.map(externalSecretFacts),
+        freezes,
+      }),
+    };
   },
 });
 
@@ -109,6 +124,36 @@ function overdueCard({ overdue, checked, unreadable, why }: RotationReport, now:
       ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
     ],
     details: [`Looked at ${count(checked, 'path')}.`],
+  };
+}
+
+function overdueFacts(
+  { overdue, unreadable }: RotationReport,
+  { cluster, noSigningKey }: CommandContext,
+): ResultFacts {
+  return {
+    unchecked: uncheckedSources(cluster, {
+      vault: unreadable > 0,
+      'role-policies': unreadable > 0 && noSigningKey !== undefined,
+    }),
+    overdue: overdue.map(({ path, property, days, last, due }) => ({
+      path,
+      key: property,
+      everyDays: days,
+      lastRotatedAt: last,
+      dueAt: due,
+    })),
+  };
+}
+
+function tableWithPaths(
+  shown: readonly ExternalSecret[],
+  waiting: readonly ExternalSecret[],
+  mount: string,
+): Table {
+  return {
+    columns: ['Secret', 'State', `Path in ${mount}`],
+    rows: shown.map((each) => [...rowOf(each, waiting), pathsOf(each).join(', ') || 'by search']),
   };
 }
 

@@ -2,9 +2,13 @@ import { z } from 'zod';
 import { type Action, type Card, type Field, mentionPeople, type Text } from '../../src/core/card.ts';
 import { isFault } from '../../src/core/errors.ts';
 import { formatObjectName, type PropertyName, type VaultPath } from '../../src/core/names.ts';
+import type { ResultEntry, ResultFacts } from '../../src/core/result.ts';
 import { describeDuration, nameOrCount, plural } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
+import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
+import { type SignedSource, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { findSecretOrCertificate, type Secret } from '../../src/permissions/visible-secrets.ts';
+import type { Certificate } from '../../src/ports/certificates.ts';
 import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
 import {
   credentialsPath,
@@ -28,7 +32,7 @@ import {
   readRotationPolicies,
   readVersionRecords,
 } from '../../src/secrets/metadata.ts';
-import { propertiesNamedByReaders } from '../../src/secrets/plan.ts';
+import { keepsPreviousValue, propertiesNamedByReaders } from '../../src/secrets/plan.ts';
 import { describeEnd, longestLife } from '../../src/secrets/rotate-user.ts';
 import {
   hasRead,
@@ -57,7 +61,13 @@ export const status = defineCommand({
     const found = await findSecretOrCertificate(context, target, 'read', () =>
       context.secrets.find(target, 'read'),
     );
-    if ('certificate' in found) return { card: await showCertificate(context, found.certificate) };
+    if ('certificate' in found) {
+      const { certificate } = found;
+      return {
+        card: await showCertificate(context, certificate),
+        facts: () => certificateFacts(certificate),
+      };
+    }
     const { secret } = found;
     // Without an answer, each role says why.
     const turn = await readLoginTurn(context, secret.target).catch((error: unknown) => {
@@ -72,9 +82,99 @@ export const status = defineCommand({
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    return { card: isWaiting ? awaitingValueCard(secret, paths) : cardOf(context, secret, paths) };
+    const card = isWaiting ? awaitingValueCard(secret, paths) : cardOf(context, secret, paths);
+    return {
+      card: { ...card, lines: [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))] },
+      jsonParts: () => jsonPartsOf(secret, paths, context.clock.now()),
+      facts: () => ({ upToDate: card.state === 'success', ...statusFacts(context, secret, paths) }),
+    };
   },
 });
+
+/** The records that would matter for this secret, if they can't be verified. */
+function unsignedSources({ noSigningKey, gitops }: CommandContext, secret: Secret): readonly SignedSource[] {
+  if (noSigningKey === undefined) return [];
+  return [
+    ...(gitops !== undefined && secret.target.ready.status !== 'True' ? (['proposals'] as const) : []),
+    ...(secret.staticRoles.length > 0 ? (['role-policies'] as const) : []),
+  ];
+}
+
+function certificateFacts(certificate: Certificate): ResultFacts {
+  const { revision, ready, notAfter } = certificate;
+  return {
+    certificate: { name: formatObjectName(certificate), revision, ready: ready.status === 'True', notAfter },
+  };
+}
+
+function statusFacts(context: CommandContext, secret: Secret, paths: readonly PathStatus[]): ResultFacts {
+  const newest = paths.flatMap((each) => each.newest ?? []);
+  const { outdated, unknown } = coverageOf(context, secret, newest);
+  const isKnown = paths.every(({ known }) => known);
+  // Without the newest version there is nothing to compare with.
+  const canCompare = isKnown && paths.every(({ missing }) => missing.length === 0);
+  const externalSecrets = secret.readers.map((reader): ResultEntry<'externalSecrets'> => {
+    const isStale = newest.some((version) => !hasRead(reader, version));
+    const isVerified = canCompare && reader.ready.status === 'True';
+    return {
+      ...externalSecretFacts(reader),
+      state: isStale ? 'stale' : isVerified ? 'verified' : 'unverifiable',
+    };
+  });
+  const unverified = new Set(
+    externalSecrets.filter(({ state }) => state !== 'verified').map(({ name }) => name),
+  );
+  const consumers = Map.groupBy(context.secrets.consumersOf(secret.readers), ({ workload }) =>
+    formatWorkload(workload),
+  );
+  const workloads = [...consumers].flatMap(([id, uses]) =>
+    uses.slice(0, 1).map(({ workload }): ResultEntry<'workloads'> => {
+      const named = { kind: workload.kind, name: formatObjectName(workload) };
+      if (outdated.includes(id)) return { ...named, state: 'stale' };
+      if (unknown.includes(id) || uses.some(({ reader }) => unverified.has(formatObjectName(reader))))
+        return { ...named, state: 'unverifiable' };
+      return {
+        ...named,
+        state: uses.some((each) => keepsPreviousValue(each.workload)) ? 'verified' : 'no-restart-needed',
+      };
+    }),
+  );
+  return {
+    unchecked: [
+      ...uncheckedSources(context.cluster, { vault: !isKnown }),
+      ...unsignedSources(context, secret),
+    ],
+    secret: secret.name,
+    paths: paths.flatMap(({ facts }) => ('path' in facts ? [facts] : [])),
+    roles: paths.flatMap(({ facts }) => ('path' in facts ? [] : [facts])),
+    externalSecrets,
+    workloads,
+  };
+}
+
+function jsonPartsOf(
+  { target, readers }: Secret,
+  paths: readonly PathStatus[],
+  now: number,
+): Pick<Card, 'fields' | 'table'> {
+  return {
+    fields: [
+      ...paths.flatMap(({ fields }) => fields),
+      ...paths.map(({ where, line }) => ({ label: where, value: line })),
+      ...(target.store.name === ''
+        ? []
+        : [{ label: 'Store', value: `${target.store.kind} ${target.store.name}` }]),
+    ],
+    table: {
+      columns: ['ExternalSecret', 'State', 'Last sync'],
+      rows: readers.map((reader) => [
+        formatObjectName(reader),
+        readyState(reader),
+        lastSync(reader, now) ?? 'never',
+      ]),
+    },
+  };
+}
 
 /** External Secrets reports an error, but it is none: nobody has entered or written the first value yet. */
 function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]): Card {
@@ -101,6 +201,7 @@ interface PathStatus {
   /** What the ExternalSecret reads there, and Vault doesn't have. */
   readonly missing: readonly PropertyName[];
   readonly known: boolean;
+  readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
 }
 
 /** If Vault can't be reached, the card says so, and still shows the cluster's side. */
@@ -114,6 +215,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
     ]);
     const locations = readLocations(metadata.custom);
     const proven = readProvenVersion(metadata.custom);
+    const missing = missingProperties(secret, path, properties);
     return {
       where,
       line: versionLine(where, metadata, clock.now()),
@@ -132,16 +234,31 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
         ...(proven === undefined ? [] : [`The last version seen to run everywhere was v${proven}.`]),
       ],
       newest: newestVersion(path, metadata),
-      missing: missingProperties(secret, path, properties),
+      missing,
       known: true,
+      facts: {
+        mount: vault.mount,
+        path,
+        version: metadata.currentVersion,
+        verifiedVersion: proven,
+        keys: properties,
+        missingKeys: missing,
+      },
     };
   } catch (error) {
-    const nothing = { where, fields: [], details: [] };
-    if (isFault(error, 'vault-missing')) {
-      const missing = missingProperties(secret, path, []);
-      return { ...nothing, line: `Vault has nothing at ${where} yet.`, missing, known: true };
-    }
     if (!isFault(error)) throw error;
+    const facts = { mount: vault.mount, path, errorCode: error.code };
+    const nothing = { where, fields: [], details: [], facts };
+    if (error.code === 'vault-missing') {
+      const missing = missingProperties(secret, path, []);
+      return {
+        ...nothing,
+        line: `Vault has nothing at ${where} yet.`,
+        missing,
+        known: true,
+        facts: { ...facts, missingKeys: missing },
+      };
+    }
     return {
       ...nothing,
       line: `${where} can’t be looked at: ${error.wrong}.`,
@@ -153,10 +270,11 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
 
 /** A password that Vault itself sets has no versions. */
 async function readRole(
-  { vault, call, clock, rotations }: CommandContext,
+  { vault, call, clock, rotations, noSigningKey }: CommandContext,
   role: StaticRole,
   turn: LoginTurn | undefined,
 ): Promise<PathStatus> {
+  const named = { mount: role.mount, name: role.name, type: 'static' } as const;
   const nothing = {
     where: credentialsPath(role),
     fields: [],
@@ -166,20 +284,22 @@ async function readRole(
   try {
     const read = await vault.staticRole(role, call);
     const { user, lastRotation } = read;
-    const due = await rotations.policyOf(role, read, call);
+    const due = noSigningKey === undefined ? await rotations.policyOf(role, read, call) : undefined;
+    const found = { ...nothing, known: true, facts: { ...named, user } };
     const fields = due === undefined ? [] : [dueField(due, clock.now())];
     const age = clock.now() - Date.parse(lastRotation);
     const when = Number.isNaN(age) ? 'at an unknown time' : `${describeDuration(age)} ago`;
     const line = `Vault last set the password of ${user} ${when}.`;
     if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role))
-      return { ...nothing, line: `${line} Its turn comes with the next rotation.`, fields, known: true };
-    return { ...nothing, line, fields, newest: newestPassword(role, lastRotation, turn), known: true };
+      return { ...found, line: `${line} Its turn comes with the next rotation.`, fields };
+    return { ...found, line, fields, newest: newestPassword(role, lastRotation, turn) };
   } catch (error) {
     if (!isFault(error)) throw error;
     return {
       ...nothing,
       line: `Vault’s role ${role.name} can’t be looked at: ${error.wrong}.`,
       known: false,
+      facts: { ...named, errorCode: error.code },
     };
   }
 }
@@ -196,6 +316,7 @@ async function readUser(context: CommandContext, { target }: Secret, role: Dynam
     fields: [],
     details: [`Vault’s role: ${role.mount}/${role.name}`],
     newest: newestUser(target),
+    facts: { mount: role.mount, name: role.name, type: 'dynamic' },
     missing: [],
     known: true,
   };
@@ -378,10 +499,14 @@ function cardOf(context: CommandContext, secret: Secret, paths: readonly PathSta
 }
 
 function readerLine(reader: ExternalSecret, now: number): string {
-  const last =
-    reader.refreshTime === undefined
-      ? 'never synced'
-      : `synced ${describeDuration(now - Date.parse(reader.refreshTime))} ago`;
-  const state = reader.ready.status === 'True' ? 'Ready' : reader.ready.reason;
-  return `${formatObjectName(reader)}: ${state}, ${last}`;
+  const last = lastSync(reader, now);
+  return `${formatObjectName(reader)}: ${readyState(reader)}, ${last === undefined ? 'never synced' : `synced ${last}`}`;
+}
+
+function readyState({ ready }: ExternalSecret): string {
+  return ready.status === 'True' ? 'Ready' : ready.reason;
+}
+
+function lastSync({ refreshTime }: ExternalSecret, now: number): string | undefined {
+  return refreshTime === undefined ? undefined : `${describeDuration(now - Date.parse(refreshTime))} ago`;
 }

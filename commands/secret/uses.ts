@@ -1,8 +1,10 @@
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import { formatObjectName, type PropertyName } from '../../src/core/names.ts';
+import type { ResultFacts } from '../../src/core/result.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
 import { defineCommand, secretProperties, secretTarget } from '../../src/dispatcher/command.ts';
+import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
@@ -48,7 +50,16 @@ export const uses = defineCommand({
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
     const lastSeen = staleCacheLines(context.cluster);
-    return { card: cardOf(secret, { properties, planned, databaseUsers, atStart, consumers, lastSeen }) };
+    const usage = { properties, planned, databaseUsers, atStart, consumers, lastSeen };
+    const { mount } = context.vault;
+    return {
+      card: cardOf(secret, usage),
+      facts: () => ({
+        unchecked: uncheckedSources(context.cluster),
+        paths: changes.map(({ path, properties: keys }) => ({ mount, path, keys })),
+        ...usageFacts(secret, usage),
+      }),
+    };
   },
 });
 
@@ -67,13 +78,41 @@ interface Usage {
   readonly lastSeen: readonly string[];
 }
 
+function readersInUse(
+  { readers }: Pick<Secret, 'readers'>,
+  { properties, planned }: Pick<Usage, 'properties' | 'planned'>,
+): readonly ExternalSecret[] {
+  return readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
+}
+
+function usageFacts(secret: Secret, usage: Usage): ResultFacts {
+  return {
+    secret: secret.name,
+    roles: [
+      ...secret.staticRoles.map(({ mount, name }) => ({ mount, name, type: 'static' as const })),
+      ...secret.dynamicRoles.map(({ mount, name }) => ({ mount, name, type: 'dynamic' as const })),
+    ],
+    externalSecrets: readersInUse(secret, usage).map(externalSecretFacts),
+    workloads: usage.consumers.map((each) => ({
+      kind: each.kind,
+      name: formatObjectName(each),
+      restartedBy: each.by,
+    })),
+    databaseUsers: usage.databaseUsers.map((each) => ({
+      kind: each.kind,
+      name: formatObjectName(each),
+      user: each.user,
+    })),
+  };
+}
+
 function cardOf(
   secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
   { properties, planned, databaseUsers, atStart, consumers, lastSeen }: Usage,
 ): Card {
   const { restarted, reconciled } = byWhatIsDone(consumers.filter(({ by }) => by !== 'nobody'));
   const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
-  const readers = secret.readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
+  const readers = readersInUse(secret, { properties, planned });
   return {
     state: 'info',
     title: titleOf(subject, readers, consumers),

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { Card, Text } from '../../src/core/card.ts';
+import type { Answer, Card, Text } from '../../src/core/card.ts';
 import { count, plural } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { areas, type Finding, inspectAll } from '../../src/ports/inspector.ts';
@@ -19,9 +19,16 @@ export const doctor = defineCommand({
   }),
   positional: [],
   async handler({ inspectors, call }, { all = false }) {
-    return { card: doctorCard(await inspectAll(inspectors, call), all) };
+    return doctorAnswer(await inspectAll(inspectors, call), all);
   },
 });
+
+export function doctorAnswer(found: readonly Finding[], all: boolean): Answer {
+  return {
+    card: doctorCard(found, all),
+    facts: () => ({ findings: found.map(({ area, state, what }) => ({ area, state, message: what })) }),
+  };
+}
 
 const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const;
 

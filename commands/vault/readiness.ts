@@ -32,7 +32,10 @@ export const readiness = defineCommand({
       confirmations,
       shareHolders,
     });
-    return { card: cardOf(steps, recovery.docsUrl) };
+    return {
+      card: cardOf(steps, recovery.docsUrl),
+      facts: () => ({ unchecked: typeof confirmations === 'string' ? ['confirmations'] : [] }),
+    };
   },
 });
 

@@ -1,8 +1,10 @@
 import { z } from 'zod';
 import type { Card, Inline, Text } from '../../src/core/card.ts';
+import type { ResultFacts } from '../../src/core/result.ts';
 import { count, describeDuration } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { freezeLines } from '../../src/freeze/freeze.ts';
+import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
+import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
 import { instructions, nextRefreshes } from '../../src/incidents/seal-card.ts';
 import {
   describeImpact,
@@ -23,14 +25,15 @@ export const status = defineCommand({
   writes: false,
   args: z.object({}),
   positional: [],
-  async handler({ vault, cluster, freezes, clock, call }) {
-    const [replicas, raft, frozen] = await Promise.all([
+  async handler(context) {
+    const { vault, cluster, permissions, actor, clock, call } = context;
+    const [replicas, raft, { lines: frozen, freezes }] = await Promise.all([
       vault.replicas(call),
       vault.raft(call),
-      freezeLines(freezes, clock.now()),
+      reportFreezes(context),
     ]);
     const { ready } = cluster.health();
-    const card = cardOf({
+    const seen = {
       replicas,
       raft,
       session: vault.session(),
@@ -38,8 +41,18 @@ export const status = defineCommand({
       secrets: ready ? cluster.externalSecrets() : [],
       lastSeen: staleCacheLines(cluster),
       now: clock.now(),
-    });
-    return { card: { ...card, lines: [...frozen, ...(card.lines ?? [])] } };
+    };
+    const card = cardOf(seen);
+    const isVisible = ({ namespace }: Store): boolean => permissions.allows(actor, 'read', { namespace });
+    return {
+      card: { ...card, lines: [...frozen, ...(card.lines ?? [])] },
+      jsonParts: () => jsonPartsOf(seen),
+      facts: () => ({
+        unchecked: uncheckedSources(cluster, { freezes: freezes === undefined }),
+        vault: vaultFacts(seen, seen.stores.filter(isVisible)),
+        freezes,
+      }),
+    };
   },
 });
 
@@ -83,6 +96,56 @@ function cardOf(seen: Status): Card {
       ...dueLines(secrets, now),
       `Versions: ${[...new Set(replicas.flatMap(({ version }) => version ?? []))].join(', ') || 'not known'}`,
     ],
+  };
+}
+
+function jsonPartsOf({
+  replicas,
+  raft,
+  session,
+  stores,
+  secrets,
+  now,
+}: Status): Pick<Card, 'fields' | 'table'> {
+  const due = dueLines(secrets, now).flatMap((line, index) => [index === 0 ? [] : '; ', line].flat());
+  return {
+    table: {
+      columns: ['Replica', 'State', 'Raft', 'Version'],
+      rows: replicas.map((replica) => [...rowOf(replica, raft), replica.version ?? '']),
+    },
+    fields: [
+      { label: 'Login', value: describeSession(session) },
+      { label: 'Raft', value: describeRaft(raft) },
+      {
+        label: 'Stores',
+        value: stores.map((store) => describeStore(store, secrets)).join('; ') || 'none seen',
+      },
+      ...(due.length === 0 ? [] : [{ label: 'Due next', value: due }]),
+    ],
+  };
+}
+
+function vaultFacts(seen: Status, visibleStores: readonly Store[]): ResultFacts['vault'] {
+  const { replicas, raft, session } = seen;
+  const available = describeOutage(replicas) === undefined;
+  return {
+    available,
+    healthy: available && isHealthy(seen),
+    login: session.state,
+    failureTolerance: raft.state === 'known' ? raft.mayLose : undefined,
+    nodes: replicas.map(({ name, state, version, unseal }) => ({
+      name,
+      state,
+      version,
+      raftRole: peerOf(name, raft)?.role,
+      unsealProgress: unseal?.given,
+      unsealThreshold: unseal?.needed,
+    })),
+    stores: visibleStores.map((store) => ({
+      kind: store.kind,
+      name: storeName(store),
+      ready: !isBroken(store),
+    })),
   };
 }
 
@@ -174,14 +237,18 @@ function describeSession({ state, method, role, expires, why }: VaultSession): T
   return expires === undefined ? `as ${as}` : [`as ${as}, token until `, { time: expires }];
 }
 
-function describeStore({ kind, name, namespace, ready }: Store, secrets: readonly ExternalSecret[]): string {
-  const where = namespace === undefined ? name : `${namespace}/${name}`;
+function storeName({ namespace, name }: Store): string {
+  return namespace === undefined ? name : `${namespace}/${name}`;
+}
+
+function describeStore(described: Store, secrets: readonly ExternalSecret[]): string {
+  const { kind, name, namespace, ready } = described;
   const readers = secrets.filter(
     ({ store, namespace: of }) =>
       store.kind === kind && store.name === name && (namespace === undefined || of === namespace),
   );
   const state = ready.status === 'True' ? 'Ready' : `not Ready: ${ready.reason}`;
-  return `${kind} ${where} ${state}, ${count(readers.length, 'ExternalSecret')} read through it`;
+  return `${kind} ${storeName(described)} ${state}, ${count(readers.length, 'ExternalSecret')} read through it`;
 }
 
 function dueLines(secrets: readonly ExternalSecret[], now: number): readonly Text[] {

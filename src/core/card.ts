@@ -1,5 +1,6 @@
 import { ChatelaineError, isSlip } from './errors.ts';
 import type { Actor } from './names.ts';
+import type { ResultFacts } from './result.ts';
 
 /**
  * What a person is shown, independent of the surface: Slack renders it as Block Kit, a terminal as text.
@@ -213,4 +214,10 @@ export interface Answer {
   readonly refusal?: ChatelaineError;
   /** The last card of an operation. It was already shown where the operation was requested. */
   readonly operationCard?: Card;
+  /** The operation that the card previews. The dispatcher derives `facts` from it. */
+  readonly planned?: { readonly kind: string; readonly state: unknown };
+  /** For the `result` of JSON output. Not part of the card, because cards are stored, and computed only on demand. */
+  readonly facts?: () => ResultFacts;
+  /** Replaces these parts of the card in JSON output, which keeps the fields and columns of earlier releases. */
+  readonly jsonParts?: () => Pick<Card, 'fields' | 'table'>;
 }

@@ -13,6 +13,7 @@ import {
 import { ChatelaineError, describeUnknown, type ErrorCode, isFault, isTransient } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
 import { type Actor, formatObjectName, PropertyName } from '../core/names.ts';
+import { errorFacts, type ResultFacts } from '../core/result.ts';
 import { quote } from '../core/text.ts';
 import { isFromTerminal, type RecordStore } from '../engine/records.ts';
 import { type Freezes, findBlockingFreeze, frozenError } from '../freeze/freeze.ts';
@@ -33,8 +34,10 @@ import {
 } from './command.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
+import { type OperationSnapshot, operationFacts } from './operation-facts.ts';
 import { findChoices, findNamedSecret, parseCommand, resolveArguments } from './parse.ts';
 import { regenerateButton } from './regenerate.ts';
+import { visibleFacts } from './visible-facts.ts';
 
 /** The command's context, without what belongs to the request. */
 export interface DispatchOptions
@@ -138,7 +141,7 @@ function onlyIfAllowed(
     return reading;
   } catch (error) {
     if (!isFault(error, 'not-permitted')) throw error;
-    return { kind: 'answer', card: faultCard(error) };
+    return { kind: 'answer', card: faultCard(error), code: error.code };
   }
 }
 
@@ -164,9 +167,11 @@ async function runCommand(
   const fields = { requestId, actor: actor.id, command: command.name };
   log.info(fields, 'command started');
   const deadline = withDeadline(request.signal, timeoutMs, `running /${command.name}`);
+  let ended: OperationSnapshot | undefined;
   try {
     assertPersonAsks(request);
     options.permissions.require(actor, command.may, {});
+    assertCanSign(options, command);
     const args = argsOf(command, request);
     await assertNotFrozen(options, secrets, command, args);
     const { replyTo } = request;
@@ -181,7 +186,11 @@ async function runCommand(
             // The command may have gone on planning after another replica took over the request.
             deadline.signal.throwIfAborted();
             if ((await request.mayBegin?.()) === false) throw notBegun(command);
-            return shared.operations.start(operation);
+            const onFinalState = (final: Omit<OperationSnapshot, 'kind'>): void => {
+              ended = { kind: operation.kind, ...final };
+            };
+            const observed = { ...operation, onFinalState };
+            return shared.operations.start(observed);
           },
         },
         actor,
@@ -193,16 +202,32 @@ async function runCommand(
       args,
     );
     reportAnswer(options, { ...fields, ms: elapsedMs(clock, started) }, answer);
-    return answer.card === undefined ? answer : { ...answer, card: { requestId, ...answer.card } };
+    const completed = withFacts(answer, ended, secrets);
+    return answer.card === undefined ? completed : { ...completed, card: { requestId, ...answer.card } };
   } catch (error) {
     const reported = isFault(error) ? error : internalError(`running /${command.name}`);
     reportFailure(options, { ...fields, ms: elapsedMs(clock, started) }, error);
     const refusal = isFault(error) && error.isUnsure !== true ? error : undefined;
     const card = refusedCard(request, reported, requestId);
-    return { card: { ...card, actions: card.actions ?? nextActions(options, request, reported) }, refusal };
+    const actions = card.actions ?? nextActions(options, request, reported);
+    return { card: { ...card, actions }, refusal, facts: () => errorFacts(reported) };
   } finally {
     deadline.clear();
   }
+}
+
+/** Adds the facts of the command's operation to its own, and hides what the caller can't see. */
+function withFacts(answer: Answer, ended: OperationSnapshot | undefined, secrets: Secrets): Answer {
+  const operation = ended ?? answer.planned;
+  if (answer.facts === undefined && operation === undefined) return answer;
+  const facts = (): ResultFacts =>
+    visibleFacts({ ...(operation && operationFacts(operation)), ...answer.facts?.() }, secrets);
+  return { ...answer, facts };
+}
+
+/** Without a signing key, a write could neither check for a freeze nor save its journal. */
+function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, command: Command): void {
+  if (noSigningKey !== undefined && !isReadOnly(command)) throw noSigningKey;
 }
 
 /** The commands that people are told to go on with, by their names on a button. */

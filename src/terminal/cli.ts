@@ -12,10 +12,12 @@ import {
 } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
+import type { CommandResult } from '../core/result.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Command, Dispatcher } from '../dispatcher/command.ts';
 import { parseCommand } from '../dispatcher/parse.ts';
 import type { OperationSurface } from '../ports/surface.ts';
+import { type Report, reportAnswer, reportUsage } from './result.ts';
 
 export interface CliContext {
   readonly dispatcher: Dispatcher;
@@ -34,7 +36,7 @@ export async function runCli(context: CliContext, words: readonly string[]): Pro
   const actor = localActor('terminal');
   const reading = dispatcher.parse(words, actor, () => true);
   if (reading.kind !== 'ready') {
-    print(context, reading.card);
+    print(context, reportUsage(reading.card, reading.code));
     return reading.card.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
   const { command, given } = reading;
@@ -65,19 +67,29 @@ function safeUserName(): string {
 
 export function print(
   { output, style, write }: Pick<CliContext, 'output' | 'style' | 'write'>,
-  card: Card,
+  card: Card | Report,
 ): void {
   write(output === 'json' ? `${JSON.stringify(card, undefined, 2)}\n` : renderCard(card, style));
 }
 
+const exitCodeByOutcome: Readonly<Record<CommandResult['outcome'], number>> = {
+  done: exitCodes.done,
+  answered: exitCodes.done,
+  waiting: exitCodes.done,
+  partial: exitCodes.partial,
+  'not-started': exitCodes.failed,
+  'in-progress': exitCodes.failed,
+  failed: exitCodes.failed,
+  invalid: exitCodes.usage,
+};
+
 /** An operation has already shown its card. With JSON output, only the last card is printed. */
-function finish(context: CliContext, { writes }: Command, { card, operationCard }: Answer): number {
-  const last = card ?? operationCard;
-  if (last === undefined) return exitCodes.failed;
-  if (card !== undefined || context.output === 'json') print(context, last);
-  // A command that should change something but only answers with a question hasn't done it.
-  if (last.state === 'failure' || (writes && last.state === 'info')) return exitCodes.failed;
-  return last.state === 'warning' && operationCard !== undefined ? exitCodes.partial : exitCodes.done;
+function finish(context: CliContext, command: Command, answer: Answer): number {
+  const report = reportAnswer(command, answer);
+  if (context.output === 'json') print(context, { ...report, ...answer.jsonParts?.() });
+  else if (answer.card !== undefined) print(context, report);
+  // A query also fails if its answer is an outage, such as a sealed Vault.
+  return report.state === 'failure' ? exitCodes.failed : exitCodeByOutcome[report.result.outcome];
 }
 
 export type CliReading =
@@ -137,7 +149,7 @@ function splitFlag(word: string): readonly [string, string | undefined] {
 export function answerWithoutConfiguration(
   commands: readonly Command[],
   words: readonly string[],
-): Card | undefined {
+): Report | undefined {
   if (words.length === 0) return undefined;
   const find = (): never => {
     throw new ChatelaineError({
@@ -152,8 +164,8 @@ export function answerWithoutConfiguration(
   const reading = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
   if (reading.kind !== 'answer') return undefined;
   const isOverview = words.length === 1 && /^(?:--)?help$/.test(words[0] ?? '');
-  if (!isOverview) return reading.card;
-  return { ...reading.card, fields: [...(reading.card.fields ?? []), ...ownCommands] };
+  if (!isOverview) return reportUsage(reading.card, reading.code);
+  return reportUsage({ ...reading.card, fields: [...(reading.card.fields ?? []), ...ownCommands] });
 }
 
 /** What there is in a terminal alone. */

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { Clock } from '../core/call.ts';
-import { type Answer, type Card, faultCard, internalError, plainText } from '../core/card.ts';
+import { type Card, faultCard, internalError, plainText } from '../core/card.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
+import type { CommandResult } from '../core/result.ts';
 import { count, quote } from '../core/text.ts';
 import {
   type Command,
@@ -14,6 +15,7 @@ import {
 import { describeField } from '../dispatcher/help.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import { localActor, renderCard, sanitise } from './cli.ts';
+import { type Report, reportAnswer, reportError, reportInProgress, reportUsage } from './result.ts';
 
 /*
  * The commands as tools of the Model Context Protocol, for coding agents. Each line of input or output is one message of
@@ -200,8 +202,8 @@ class Session {
     if (command === undefined) return refuse('invalidParams', `there is no tool ${quote(call.name)}`);
     if (this.#tools.isRunning(id))
       return refuse('invalidRequest', 'a request with this id is not answered yet');
-    const card = await this.#tools.run(id, command, call.arguments);
-    return card && { result: this.#complete(resultOf(card)) };
+    const report = await this.#tools.run(id, command, call.arguments);
+    return report && { result: this.#complete(toolResult(report)) };
   }
 
   #complete(result: object): object {
@@ -281,7 +283,7 @@ function isOurs(key: string): boolean {
 /** An agent reads all of it, and clients refuse what is very long. */
 const maxLines = 300;
 
-function resultOf(card: Card): object {
+function toolResult({ result, ...card }: Report): object {
   const [title = '', ...lines] = renderCard(card, { colours: false, width: 200 }).trimEnd().split('\n');
   const left = lines.length - maxLines;
   const shown = left > 0 ? [...lines.slice(0, maxLines), `  … and ${count(left, 'more line')}`] : lines;
@@ -291,9 +293,22 @@ function resultOf(card: Card): object {
       state: card.state,
       title: sanitise(plainText(card.title)),
       lines: shown.map((line) => line.trim()),
+      result: forAgent(result),
     },
     isError: card.state === 'failure',
   };
+}
+
+/** Bounds the lists and sanitises the text, as for the lines. */
+function forAgent(result: CommandResult): object {
+  let truncated: true | undefined;
+  const json = JSON.stringify(result, (_key, value: unknown) => {
+    if (typeof value === 'string') return sanitise(value);
+    if (!Array.isArray(value) || value.length <= maxLines) return value;
+    truncated = true;
+    return value.slice(0, maxLines) as unknown;
+  });
+  return { ...(JSON.parse(json) as object), truncated };
 }
 
 const maxCalls = 8;
@@ -330,16 +345,19 @@ class Tools {
   }
 
   /** Undefined if the call was cancelled. */
-  async run(id: Id, command: Command, given: RawArguments): Promise<Card | undefined> {
-    const refusal = this.#calls.size >= maxCalls ? tooManyCalls() : refuseUnknown(command, given);
-    if (refusal !== undefined) return refusal;
+  async run(id: Id, command: Command, given: RawArguments): Promise<Report | undefined> {
+    if (this.#calls.size >= maxCalls) return reportError(tooManyCalls(), 'limit-reached');
+    const refusal = refuseUnknown(command, given);
+    if (refusal !== undefined) return reportUsage(refusal);
     const call = new AbortController();
     this.#calls.set(id, call);
-    const explain = (error: unknown): Card =>
-      faultCard(isFault(error) ? error : internalError(`running /${command.name}`));
-    const card = await this.#dispatch(command, given, call.signal).catch(explain);
+    const explain = (error: unknown): Report => {
+      const fault = isFault(error) ? error : internalError(`running /${command.name}`);
+      return reportError(faultCard(fault), fault.code);
+    };
+    const report = await this.#dispatch(command, given, call.signal).catch(explain);
     this.#calls.delete(id);
-    return call.signal.aborted ? undefined : card;
+    return call.signal.aborted ? undefined : report;
   }
 
   /** Tries again with the next call if it fails. */
@@ -363,11 +381,11 @@ class Tools {
     };
   }
 
-  async #dispatch(command: Command, given: RawArguments, signal: AbortSignal): Promise<Card> {
+  async #dispatch(command: Command, given: RawArguments, signal: AbortSignal): Promise<Report> {
     const { dispatcher } = await this.#connect();
     const actor = localActor('agent');
     const reading = dispatcher.parseFields(command, given, actor);
-    if (reading.kind !== 'ready') return reading.card;
+    if (reading.kind !== 'ready') return reportUsage(reading.card, reading.code);
     signal.throwIfAborted();
     const deliveryId = randomUUID();
     const replyTo = { surface: 'terminal', call: deliveryId };
@@ -383,19 +401,10 @@ class Tools {
       () => false,
     );
     const current = this.#cards.get(deliveryId);
-    return isLate && current !== undefined ? stillWorking(current) : lastCard(await answer);
+    return isLate && current !== undefined
+      ? reportInProgress(command, stillWorking(current))
+      : reportAnswer(command, await answer);
   }
-}
-
-function lastCard({ card, operationCard }: Answer): Card {
-  return (
-    card ??
-    operationCard ?? {
-      state: 'warning',
-      title: 'A replica of the bot has taken this over',
-      lines: ['It goes on by itself. See /secret status for how far it came.'],
-    }
-  );
 }
 
 function stillWorking(card: Card): Card {

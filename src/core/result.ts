@@ -1,0 +1,221 @@
+import { z } from 'zod';
+import { type ChatelaineError, errorCodes } from './errors.ts';
+
+/*
+ * The `result` object of `--output json` and of MCP tools. docs/json-output.md is generated from this schema.
+ * Scripts depend on it: add fields and enum values freely, but raise `resultVersion` to remove or redefine one.
+ */
+
+export const resultVersion = 1;
+
+const text = (description: string): z.ZodString => z.string().describe(description);
+
+const integer = (description: string): z.ZodInt => z.int().describe(description);
+
+const flag = (description: string): z.ZodBoolean => z.boolean().describe(description);
+
+function texts(description: string): z.ZodReadonly<z.ZodArray<z.ZodString>> {
+  return z.array(z.string()).readonly().describe(description);
+}
+
+function listOf<Shape extends z.ZodRawShape>(
+  description: string,
+  shape: Shape,
+): z.ZodReadonly<z.ZodArray<z.ZodObject<Shape, z.core.$strict>>> {
+  return z.array(z.strictObject(shape)).readonly().describe(description);
+}
+
+const delivery = {
+  state: z
+    .enum(['verified', 'pending', 'stale', 'unverifiable', 'no-restart-needed'])
+    .optional()
+    .describe('Whether it has the newest value. See [States](#states)'),
+  cause: z
+    .enum(['failed', 'timed-out', 'gone', 'skipped', 'interrupted'])
+    .optional()
+    .describe('Why the operation could not verify it'),
+};
+
+const write = z
+  .enum(['written', 'not-written', 'uncertain'])
+  .optional()
+  .describe('Whether this command changed the value. `uncertain`: the response from Vault was lost');
+
+const paths = listOf('Paths in the KV engine', {
+  mount: text('KV mount'),
+  path: text('Path under the mount'),
+  write,
+  version: integer('Version that was written or, for a query, the current version').optional(),
+  previousVersion: integer('Current version before the write (0 for a new path)').optional(),
+  restoredVersion: integer('Version that `undo` restores').optional(),
+  verifiedVersion: integer('Last version that was verified everywhere').optional(),
+  keys: texts('Keys that the command writes or, for a query, the keys it covers').optional(),
+  missingKeys: texts('Keys that the ExternalSecret reads but Vault does not have').optional(),
+  errorCode: z.enum(errorCodes).optional().describe('Why the path could not be read'),
+  versions: listOf('Version history, newest first', {
+    version: integer('Version number'),
+    createdAt: text('When it was written'),
+    state: text('`live`, `deleted` or `destroyed`'),
+    actor: text('Slack user ID, `terminal` or `agent`. Absent if the author is unknown').optional(),
+    requestId: text('Request that wrote it').optional(),
+  }).optional(),
+});
+
+const roles = listOf('Roles in the Vault database engine', {
+  mount: text('Database engine mount'),
+  name: text('Role name'),
+  type: z.enum(['static', 'dynamic']).describe('Role type'),
+  write,
+  user: text('Database user').optional(),
+  previousUser: text('User that workloads logged in as before the switch').optional(),
+  errorCode: z.enum(errorCodes).optional().describe('Why the role could not be read'),
+});
+
+const externalSecrets = listOf('ExternalSecrets that you can see', {
+  name: text('`namespace/name`'),
+  ...delivery,
+  ready: flag('Whether its Ready condition is true').optional(),
+  reason: text('Reason of its Ready condition').optional(),
+  lastSyncAt: text('When it last synced').optional(),
+  paths: texts('Paths that it names, without the mount').optional(),
+});
+
+const workloads = listOf('Workloads that use those ExternalSecrets', {
+  kind: text('Kubernetes kind'),
+  name: text('`namespace/name`'),
+  ...delivery,
+  restartedBy: z
+    .enum(['bot', 'reloader', 'flux', 'nobody'])
+    .optional()
+    .describe('What restarts it for a new value'),
+});
+
+const databaseUsers = listOf('Database users whose password an operator sets', {
+  kind: text('Kind of the operator’s resource'),
+  name: text('`namespace/name` of that resource'),
+  user: text('Database user'),
+  ...delivery,
+});
+
+const batch = z
+  .strictObject({
+    scopes: texts('Scopes as requested'),
+    isLeak: flag('Whether old versions are to be deleted'),
+    manualCount: integer('Number of items that need manual action, and are not in `items`'),
+    items: listOf('One item per path or role', {
+      secret: text('`namespace/name` of the ExternalSecret'),
+      path: text('KV path without the mount, or a role’s credentials path'),
+      keys: texts('Keys to rotate').optional(),
+      state: z
+        .enum(['not-started', 'interrupted', 'verified', 'unverified', 'failed'])
+        .describe('An `interrupted`, `unverified` or `failed` item may have a new value in Vault'),
+      version: integer('New version').optional(),
+    }),
+  })
+  .describe('A bulk rotation or `secret leaked`, or its preview');
+
+const certificate = z
+  .strictObject({
+    name: text('`namespace/name`'),
+    revision: integer('Newest known revision'),
+    ready: flag('Whether its Ready condition is true').optional(),
+    notAfter: text('When it expires').optional(),
+    renewal: z
+      .enum(['not-started', 'pending', 'renewed', 'failed', 'timed-out', 'gone'])
+      .optional()
+      .describe('State of the requested renewal'),
+  })
+  .describe('A cert-manager Certificate');
+
+const vault = z
+  .strictObject({
+    available: flag('Whether Vault serves secrets'),
+    healthy: flag('Whether every node, store and Raft peer is healthy, and the bot is logged in'),
+    login: z.enum(['logged-in', 'logged-out', 'failing']).describe('State of the bot’s login'),
+    failureTolerance: integer('How many more Raft voters can fail. Absent if unknown').optional(),
+    nodes: listOf('Vault nodes', {
+      name: text('Name in the configuration'),
+      state: z.enum(['active', 'standby', 'sealed', 'uninitialised', 'unreachable']).describe('Node state'),
+      version: text('Server version').optional(),
+      raftRole: z.enum(['leader', 'voter', 'non-voter']).optional().describe('Absent if unknown'),
+      unsealProgress: integer('Unseal keys entered so far').optional(),
+      unsealThreshold: integer('Unseal keys required').optional(),
+    }),
+    stores: listOf('Secret stores that you can see', {
+      kind: text('`SecretStore` or `ClusterSecretStore`'),
+      name: text('Name, with its namespace if it has one'),
+      ready: flag('Whether its Ready condition is true'),
+    }),
+  })
+  .describe('The state of Vault');
+
+export const CommandResult = z.strictObject({
+  version: z.literal(resultVersion).describe('Version of this format'),
+  command: text('Command name, such as `secret rotate`. Absent if no command was run').optional(),
+  outcome: z
+    .enum(['done', 'answered', 'waiting', 'partial', 'not-started', 'in-progress', 'failed', 'invalid'])
+    .describe('See [Outcomes](#outcomes)'),
+  error: z
+    .strictObject({
+      code: text('See [Error codes](#error-codes)'),
+      mayHaveChanged: flag('False only if it is certain that nothing was changed'),
+      candidates: texts('Names that you may have meant').optional(),
+    })
+    .optional()
+    .describe('The error that refused or stopped the command'),
+  unchecked: z
+    .array(z.enum(['cluster', 'vault', 'freezes', 'proposals', 'role-policies', 'confirmations']))
+    .readonly()
+    .optional()
+    .describe('Sources that could not be read or verified, so the answer may be incomplete'),
+  operation: text('Kind of operation, such as `rotate`, `rotate-role` or `sync`').optional(),
+  secret: text('`namespace/name` of the ExternalSecret that the command was given').optional(),
+  upToDate: flag('`secret status`: whether the newest version is verified everywhere').optional(),
+  paths: paths.optional(),
+  roles: roles.optional(),
+  externalSecrets: externalSecrets.optional(),
+  workloads: workloads.optional(),
+  databaseUsers: databaseUsers.optional(),
+  hidden: z
+    .strictObject({
+      externalSecrets: integer('Number of ExternalSecrets'),
+      workloads: integer('Number of workloads'),
+      databaseUsers: integer('Number of database users'),
+    })
+    .optional()
+    .describe('Entries that you can’t see. They still count towards `outcome` and `upToDate`'),
+  batch: batch.optional(),
+  certificate: certificate.optional(),
+  overdue: listOf('Overdue rotations, longest first', {
+    path: text('KV path without the mount, or a role’s credentials path'),
+    key: text('Absent if the policy covers the whole path').optional(),
+    everyDays: integer('Rotation interval'),
+    lastRotatedAt: text('When it was last rotated'),
+    dueAt: text('When it was due'),
+  }).optional(),
+  freezes: listOf('Active freezes. Absent if they could not be checked', {
+    scope: text('What is frozen'),
+    since: text('When the freeze started'),
+    actor: text('Slack user ID, `terminal` or `agent`'),
+  }).optional(),
+  vault: vault.optional(),
+  findings: listOf('Every check of the doctor', {
+    area: text('Part of the installation, such as `Vault`'),
+    state: z.enum(['ok', 'warning', 'error', 'unknown']).describe('Result of the check'),
+    message: text('Description for people. Its wording may change'),
+  }).optional(),
+  truncated: flag('MCP only: at least one list was cut to 300 entries').optional(),
+});
+
+export type CommandResult = z.infer<typeof CommandResult>;
+
+/** The part of a result that a command or an operation supplies. */
+export type ResultFacts = Omit<CommandResult, 'version' | 'command' | 'outcome' | 'truncated'>;
+
+/** One element of a list in the result. */
+export type ResultEntry<List extends keyof ResultFacts> =
+  NonNullable<ResultFacts[List]> extends readonly (infer Entry)[] ? Entry : never;
+
+export function errorFacts({ code, isUnsure = false, candidates }: ChatelaineError): ResultFacts {
+  return { error: { code, mayHaveChanged: isUnsure, candidates } };
+}

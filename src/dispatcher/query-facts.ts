@@ -1,0 +1,28 @@
+import { formatObjectName } from '../core/names.ts';
+import type { ResultEntry } from '../core/result.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { Cluster, ExternalSecret } from '../ports/cluster.ts';
+
+/* The facts that several read-only commands put in their results. */
+
+export function externalSecretFacts(secret: ExternalSecret): ResultEntry<'externalSecrets'> {
+  return {
+    name: formatObjectName(secret),
+    ready: secret.ready.status === 'True',
+    reason: secret.ready.reason,
+    lastSyncAt: secret.refreshTime,
+    paths: pathsOf(secret),
+  };
+}
+
+type Source = ResultEntry<'unchecked'>;
+
+/** The sources that are marked true, and the cluster if its cache may be out of date. */
+export function uncheckedSources(
+  cluster: Pick<Cluster, 'health'>,
+  others: Partial<Record<Source, boolean>> = {},
+): readonly Source[] {
+  const { ready, problems } = cluster.health();
+  const all = { cluster: !ready || problems.length > 0, ...others };
+  return (Object.keys(all) as Source[]).filter((source) => all[source] === true);
+}

@@ -1,0 +1,39 @@
+import type { Text } from '../core/card.ts';
+import type { ResultFacts } from '../core/result.ts';
+import { freezeLines } from '../freeze/freeze.ts';
+import type { CommandContext } from './command.ts';
+
+/* What read-only commands report about signed records, including that a terminal without a key can't check them. */
+
+const recordNames = {
+  freezes: 'freezes',
+  proposals: 'pull requests',
+  'role-policies': 'rotation policies of database roles',
+} as const;
+
+export type SignedSource = keyof typeof recordNames;
+
+/** One line that names what was not checked, or none if `sources` is empty. */
+export function uncheckedLines(sources: readonly SignedSource[]): readonly string[] {
+  if (sources.length === 0) return [];
+  const names = new Intl.ListFormat('en').format(sources.map((source) => recordNames[source]));
+  return [`Couldn’t check ${names}: this terminal has no signing key (signing.terminalKeys).`];
+}
+
+export interface FreezeReport {
+  readonly lines: readonly Text[];
+  /** Undefined if they could not be read or verified. */
+  readonly freezes: ResultFacts['freezes'];
+}
+
+export async function reportFreezes({
+  freezes,
+  clock,
+  noSigningKey,
+}: Pick<CommandContext, 'freezes' | 'clock' | 'noSigningKey'>): Promise<FreezeReport> {
+  if (noSigningKey !== undefined) return { lines: uncheckedLines(['freezes']), freezes: undefined };
+  const lines = await freezeLines(freezes, clock.now());
+  const { known } = freezes;
+  if (known === undefined || known.unreadable === true) return { lines, freezes: undefined };
+  return { lines, freezes: known.freezes.map(({ scope, since, by }) => ({ scope, since, actor: by.id })) };
+}

@@ -1,0 +1,44 @@
+import { isFault } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
+import type { Secrets } from '../permissions/visible-secrets.ts';
+
+/**
+ * Replaces the entries that the caller can't see with their number. A path can have readers in any namespace, and a grant
+ * for one of them must not reveal the others. Workloads and database users are in the namespace of their ExternalSecret.
+ */
+export function visibleFacts(facts: ResultFacts, secrets: Pick<Secrets, 'all'>): ResultFacts {
+  if (facts.externalSecrets === undefined) return facts;
+  const readable = readableNames(secrets);
+  const externalSecrets = facts.externalSecrets.filter(
+    ({ name }) => name === facts.secret || readable.has(name),
+  );
+  const namespaces = new Set(externalSecrets.map(namespaceOf));
+  const workloads = facts.workloads?.filter((each) => namespaces.has(namespaceOf(each)));
+  const databaseUsers = facts.databaseUsers?.filter((each) => namespaces.has(namespaceOf(each)));
+  const hidden = {
+    externalSecrets: countHidden(facts.externalSecrets, externalSecrets),
+    workloads: countHidden(facts.workloads, workloads),
+    databaseUsers: countHidden(facts.databaseUsers, databaseUsers),
+  };
+  const isAnyHidden = Object.values(hidden).some((count) => count > 0);
+  return isAnyHidden ? { ...facts, externalSecrets, workloads, databaseUsers, hidden } : facts;
+}
+
+function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] = []): number {
+  return all.length - visible.length;
+}
+
+/** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
+function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
+  try {
+    return new Set(secrets.all().map(formatObjectName));
+  } catch (error) {
+    if (!isFault(error)) throw error;
+    return new Set();
+  }
+}
+
+function namespaceOf({ name }: { readonly name: string }): string {
+  return name.slice(0, name.indexOf('/'));
+}

@@ -21,6 +21,7 @@ import {
   removeProperty,
 } from './edit-external-secret.ts';
 import { findNeighbours, formatKey, parseKey, readHabits, readLayout, writeManifest } from './habits.ts';
+import { editChartTemplate, escapeForHelm, unescapeHelm } from './helm-chart.ts';
 import type { TextFile } from './kustomization.ts';
 import {
   type AdoptedPassword,
@@ -142,7 +143,7 @@ function metadataFor(
   survey: Survey,
   { namespace, name }: ObjectName,
 ): Pick<ObjectName, 'name'> & Partial<ObjectName> {
-  return { name, ...(survey.namespace === undefined && { namespace }) };
+  return { name, ...((survey.namespace === undefined || survey.isInChart) && { namespace }) };
 }
 
 interface Content {
@@ -160,7 +161,7 @@ function planFile(kind: ManifestKind, { survey, path, notes }: Site, content: Co
   if (!parsesTo(text, [manifest])) throw new Error('a new manifest reads otherwise than it was built');
   const listing = listFile(survey, path);
   return {
-    files: [{ path, text }, ...listing.files],
+    files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],
     notes: [...notes, ...(survey.isComplete ? [] : [incompleteNote(survey)]), ...listing.notes],
     object: {
       kind,
@@ -183,6 +184,8 @@ async function planWrittenFile(
   const secret = object && ResourceName.safeParse(secretNameOf(survey, object)).data;
   if (secret === undefined || (await snapshot.repository.readFile(path)) !== undefined)
     throw notEditable(path, 'it has changed since');
+  if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
+    throw notEditable(path, 'it is now part of a Helm chart, and its template expressions aren’t escaped');
   checkNameIsFree(survey, kind, target, secret);
   const listing = listFile(survey, path);
   return {
@@ -223,11 +226,14 @@ async function planPropertyEdits(
   checkProperties(change.properties);
   const { survey, found, target } = await locateToEdit(settings, snapshot, change);
   const { file } = found;
-  const unchanged: EditResult = { text: file.text, notes: [] };
-  const { text, notes } = change.properties.reduce((result, each) => {
-    const edited = editProperty(result.text, target, each);
-    return { text: edited.text, notes: [...result.notes, ...edited.notes] };
-  }, unchanged);
+  const notes: string[] = [];
+  const text = editFile(found, (before) =>
+    change.properties.reduce((current, each) => {
+      const edited = editProperty(current, target, each);
+      notes.push(...edited.notes);
+      return edited.text;
+    }, before),
+  );
   const files = text === file.text ? [] : [{ path: file.path, text }];
   const allNotes =
     files.length === 0
@@ -238,6 +244,11 @@ async function planPropertyEdits(
           ...holdUpNotes(survey, change.properties),
         ];
   return { files, notes: allNotes, object: plannedObject(survey, found, 'ExternalSecret', change.target) };
+}
+
+/** Returns the file's text after an edit. In a Helm chart, the edit sees the text without Helm's escapes. */
+function editFile({ file, object }: LocatedObject, edit: (text: string) => string): string {
+  return file.isInChart ? editChartTemplate(file, object.documentIndex, edit) : edit(file.text);
 }
 
 /** Finds the file of an ExternalSecret, and what an edit about one path has to know of it. */
@@ -270,7 +281,10 @@ export async function planAdoptedPassword(
   const object = plannedObject(survey, found, 'ExternalSecret', request.target);
   const texts = new Map([[found.file.path, found.file.text]]);
   const before = new Map(texts);
-  texts.set(found.file.path, addLogin(found.file.text, target, request));
+  texts.set(
+    found.file.path,
+    editFile(found, (text) => addLogin(text, target, request)),
+  );
   if (request.cluster !== undefined) {
     // Many an app has its own beside its secrets.
     const name = { kind: 'Cluster' as const, target: request.cluster, path: found.file.path };
@@ -280,7 +294,11 @@ export async function planAdoptedPassword(
     const at = { file: path, documentIndex: cluster.found.object.documentIndex };
     // Both may be in one file.
     const role = { user: request.user, secret: object.secret };
-    texts.set(path, addRole(texts.get(path) ?? text, at, role));
+    const file = { ...cluster.found.file, text: texts.get(path) ?? text };
+    texts.set(
+      path,
+      editFile({ ...cluster.found, file }, (current) => addRole(current, at, role)),
+    );
   }
   const files = [...texts].flatMap(([path, text]) => (text === before.get(path) ? [] : [{ path, text }]));
   const others = await Promise.all(files.map(({ path }) => otherClusterNotes(snapshot, path)));
@@ -293,10 +311,10 @@ async function planUsersInTurn(
   request: UsersInTurn,
 ): Promise<Plan> {
   const { survey, found, target } = await locateToEdit(settings, snapshot, request);
-  const { path, text } = found.file;
+  const { path } = found.file;
   const store = { kind: settings.store.kind, name: settings.store.name };
   return {
-    files: [{ path, text: takeTurns(text, target, { ...request, store }) }],
+    files: [{ path, text: editFile(found, (text) => takeTurns(text, target, { ...request, store })) }],
     notes: await otherClusterNotes(snapshot, path),
     object: plannedObject(survey, found, 'ExternalSecret', request.target),
   };
@@ -493,7 +511,8 @@ function mentionNotes({ files }: Survey, ownPath: string, secret: string): reado
 /** The text without one of its documents; undefined if nothing else is in it. */
 function withoutDocument({ path, text }: LocatedObject['file'], documentIndex: number): string | undefined {
   const documents = readDocuments(text) ?? [];
-  const plain = plainDocuments(text) ?? [];
+  const plain = plainDocuments(text);
+  if (plain === undefined) throw notEditable(path, 'it is only valid YAML after Helm has rendered it');
   const others = plain.filter((each, index) => index !== documentIndex && each !== null);
   if (others.length === 0) return undefined;
   const start = documents[documentIndex]?.range[0] ?? 0;

@@ -1,6 +1,7 @@
 import { dirname, join, normalize, relative } from 'node:path/posix';
 import { formatObjectName, type Namespace, type ObjectName } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
+import { isChartTemplate, unescapeHelm } from './helm-chart.ts';
 import {
   addResource,
   kustomizationNames,
@@ -26,6 +27,8 @@ import { isRecord, plainDocuments } from './yaml.ts';
 export interface Survey {
   readonly repository: RepositoryView;
   readonly folder: string;
+  /** Whether Helm renders the files in the folder. No kustomization applies to them then. */
+  readonly isInChart: boolean;
   readonly covering: CoveringKustomization | undefined;
   /**
    * The nearest file that lists what is built; undefined if Flux builds every file, or nothing is known to build them.
@@ -43,6 +46,8 @@ export interface Survey {
 export interface ManifestFile extends TextFile {
   /** The folder of the component that lists it, if one does. */
   readonly component?: string;
+  /** Whether Helm renders the file. Its objects are read with Helm's escapes resolved. */
+  readonly isInChart: boolean;
   readonly objects: readonly FoundObject[];
 }
 
@@ -71,9 +76,12 @@ export async function surveyAround(
   const folder = dirname(path);
   const covering = builtBy ?? (await snapshot.covering(path));
   const root = covering === undefined ? folder : cleanPath(covering.path);
+  const isInChart = await isChartTemplate(repository, path);
   const [kustomization, inFolder, built] = await Promise.all([
     // A base or a component is elsewhere, and what lists its files may be in any folder above them.
-    nearestKustomization(repository, folder, `${folder}/`.startsWith(`${root}/`) ? root : ''),
+    isInChart
+      ? undefined
+      : nearestKustomization(repository, folder, `${folder}/`.startsWith(`${root}/`) ? root : ''),
     manifestsInFolder(repository, folder),
     covering === undefined ? nothingBuilt : pathsBuilt(repository, covering),
   ]);
@@ -89,6 +97,7 @@ export async function surveyAround(
   return {
     repository,
     folder,
+    isInChart,
     covering,
     kustomization,
     files: files.filter((each) => each !== undefined),
@@ -263,7 +272,9 @@ async function readManifests(
 ): Promise<ManifestFile | undefined> {
   const text = await repository.readFile(path);
   if (text === undefined) return undefined;
-  return { path, text, component, objects: objectsIn(text, namespace) };
+  const isInChart = await isChartTemplate(repository, path);
+  const objects = objectsIn(isInChart ? unescapeHelm(text).text : text, namespace);
+  return { path, text, component, isInChart, objects };
 }
 
 /** `namespace`: the one that is set for the whole file, if any is. */
@@ -374,6 +385,7 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
   const found = allObjects(survey).filter(({ object }) => isSameObject(survey, object, kind, target));
   const [first] = found;
   if (first !== undefined && found.length === 1) return first;
+  if (first === undefined) assertNotInHelmTemplate(survey, { kind, target });
   const others = found.map(({ file }) => file.path).join(', ');
   throw planRefused({
     code: first === undefined ? 'manifest-missing' : 'manifest-not-editable',
@@ -386,6 +398,21 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
       first === undefined
         ? 'If the cluster has it, see who made it: the annotation meta.helm.sh/release-name is that of a chart.'
         : 'See which of them makes it, and change it by hand in a pull request of your own.',
+  });
+}
+
+/** Throws manifest-missing if a Helm template that the bot can't evaluate may produce the object. */
+function assertNotInHelmTemplate({ files }: Survey, { kind, target }: ObjectInGit): void {
+  const templates = files.filter(
+    ({ isInChart, text }) =>
+      isInChart && text.includes(`kind: ${kind}`) && unescapeHelm(text).expressions.length > 0,
+  );
+  if (templates.length === 0) return;
+  throw planRefused({
+    code: 'manifest-missing',
+    doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
+    wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${templates.map(({ path }) => path).join(', ')}`,
+    next: 'Edit the template in your own pull request.',
   });
 }
 
@@ -482,7 +509,8 @@ export interface Listing {
 
 /** Makes sure that a new file is built: adds it to the list, or does nothing if Flux builds every file. */
 export function listFile(survey: Survey, path: string): Listing {
-  const { kustomization, covering, folder } = survey;
+  const { kustomization, covering, folder, isInChart } = survey;
+  if (isInChart) return { files: [], notes: [chartNote] };
   if (kustomization !== undefined) {
     const text = addResource(kustomization, resourceEntry(kustomization, path));
     return {
@@ -498,6 +526,9 @@ export function listFile(survey: Survey, path: string): Listing {
     ],
   };
 }
+
+const chartNote =
+  'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
 
 /** Threat: two Kustomizations of Flux that apply the same object overwrite each other from then on. */
 function listedAboveNote({ folder }: Survey, { path }: TextFile): string {

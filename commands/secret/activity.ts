@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { count, parseDuration } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { activityLine, listActivity } from '../../src/dispatcher/home.ts';
+import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/home.ts';
+import { scanProposals } from '../../src/proposals/proposal.ts';
 import { parseDays } from '../../src/secrets/metadata.ts';
 
 const dayMs = 24 * 60 * 60_000;
@@ -29,21 +30,22 @@ export const activity = defineCommand({
     const visible = secrets.all();
     const [written, proposals, frozen] = await Promise.all([
       rotations.written(visible, from, call),
-      gitops?.proposals.list(call) ?? [],
+      scanProposals(gitops, call),
       freezes.read(),
     ]);
     const person = by === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(by)?.[0] ?? by);
     const evidence = {
       versions: written.versions,
-      proposals: proposals.map(({ record }) => record),
+      proposals: proposals.readable.map(({ record }) => record),
       frozen,
     };
     const shown = listActivity(evidence, permissions, actor)
       .filter(({ at }) => Date.parse(at) >= from)
       .filter((each) => person === undefined || each.by === person);
+    const rejected = proposals.rejected.length + (frozen.unreadable === true ? 1 : 0);
     return {
       card: {
-        state: written.unreadable > 0 ? 'warning' : 'info',
+        state: written.unreadable + rejected > 0 ? 'warning' : 'info',
         title:
           shown.length === 0
             ? `Nothing changed in the last ${since}`
@@ -53,6 +55,7 @@ export const activity = defineCommand({
           ...(written.unreadable === 0
             ? []
             : [`${count(written.unreadable, 'path')} could not be read, and may have more: ${written.why}.`]),
+          ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),
         ],
       },
     };

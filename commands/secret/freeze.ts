@@ -4,12 +4,14 @@ import { isFault } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { count } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
 import {
   type Freeze,
   freezeLine,
   maxFreezes,
   maxReasonLength,
   thawCommand,
+  unreadableRemedy,
 } from '../../src/freeze/freeze.ts';
 import {
   blocks,
@@ -19,7 +21,7 @@ import {
   parseScope,
 } from '../../src/permissions/scope.ts';
 import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
-import { touchedByProposal } from '../../src/proposals/proposal.ts';
+import { scanProposals, touchedByProposal } from '../../src/proposals/proposal.ts';
 
 /** Needs nothing but Kubernetes: it works while Vault is sealed. */
 export const freeze = defineCommand({
@@ -63,9 +65,8 @@ export const freeze = defineCommand({
       const card = doneCard(context, requested, covered);
       return { card: covered === undefined && scope !== everything ? uncheckedCard(card, scope) : card };
     }
-    return {
-      card: answer.outcome === 'already' ? alreadyCard(context, answer.freeze) : refusedCard(answer.outcome),
-    };
+    if (answer.outcome === 'unreadable') return { card: unreadableCard(answer.rejected) };
+    return { card: answer.outcome === 'already' ? alreadyCard(context, answer.freeze) : fullCard() };
   },
 });
 
@@ -92,14 +93,15 @@ async function coveredBy(
   if (secrets.length > 0) return count(secrets.length, 'secret');
   try {
     // A proposal is for what isn't there yet.
-    const proposals = ((await gitops?.proposals.list(call)) ?? []).filter(({ record }) =>
-      blocks(scope, touchedByProposal(record)),
-    );
+    const { readable, rejected } = await scanProposals(gitops, call);
+    const proposals = readable.filter(({ record }) => blocks(scope, touchedByProposal(record)));
     if (proposals.length > 0) return count(proposals.length, 'proposal');
     const list = await certificates.list(call);
     const all = list.state === 'installed' ? list.certificates : [];
     const matching = all.filter((each) => blocks(scope, [each.namespace, formatObjectName(each)]));
-    return matching.length === 0 ? '' : count(matching.length, 'certificate');
+    if (matching.length > 0) return count(matching.length, 'certificate');
+    // The scope may match a proposal that can't be read.
+    return rejected.length === 0 ? '' : undefined;
   } catch (error) {
     if (!isFault(error)) throw error;
     return undefined;
@@ -162,17 +164,18 @@ function alreadyCard({ clock }: CommandContext, freeze: Freeze): Card {
   };
 }
 
-function refusedCard(why: 'full' | 'unreadable'): Card {
-  if (why === 'unreadable') {
-    return {
-      state: 'warning',
-      title: 'All secret changes are frozen already: their record can’t be read',
-      lines: [
-        'This freeze was not recorded. Look at the Lease freeze in the bot’s namespace.',
-        ['To end it: ', { code: '/secret thaw' }],
-      ],
-    };
-  }
+function unreadableCard(rejected: RejectedRecord): Card {
+  return {
+    state: 'warning',
+    title: 'All secret changes are frozen already: their record can’t be read',
+    lines: [
+      `This freeze was not recorded, because the Lease ${rejected.lease.name} ${rejected.reason}.`,
+      formatWords(unreadableRemedy(rejected)),
+    ],
+  };
+}
+
+function fullCard(): Card {
   return {
     state: 'failure',
     title: `Nothing was frozen: there are ${maxFreezes} freezes already`,

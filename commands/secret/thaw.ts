@@ -1,8 +1,16 @@
 import { z } from 'zod';
-import type { Card } from '../../src/core/card.ts';
+import { type Card, formatWords } from '../../src/core/card.ts';
 import { describeDuration } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
-import { type Freeze, freezeLine, type Thawed, thawCommand } from '../../src/freeze/freeze.ts';
+import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
+import {
+  type Freeze,
+  freezeLine,
+  type Thawed,
+  thawCommand,
+  unreadableRemedy,
+} from '../../src/freeze/freeze.ts';
+import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
 import {
   describeWrites,
   describeWritesFirst,
@@ -38,7 +46,9 @@ export const thaw = defineCommand({
     const answer = await freezes.thaw(scope, actor, call, scope === everything);
     if (answer.outcome === 'none') return { card: noneCard(context, scope, answer.others) };
     if (answer.outcome === 'done') return { card: await doneCard(context, answer.thawed) };
-    return { card: answer.outcome === 'cleared' ? clearedCard() : unreadableCard() };
+    return {
+      card: answer.outcome === 'cleared' ? clearedCard(answer.rejected) : unreadableCard(answer.rejected),
+    };
   },
 });
 
@@ -74,24 +84,28 @@ function nameOf(scope: FreezeScope): string {
   return scope === everything ? 'everything' : scope;
 }
 
-function clearedCard(): Card {
+function clearedCard(rejected: RejectedRecord): Card {
   return {
     state: 'warning',
     title: 'All secret changes are allowed again',
     lines: [
-      'The record of freezes could not be read, so who froze what is lost.',
-      'Find out what wrote the Lease freeze: nobody but the bot should write Leases in its namespace.',
+      'Lifted an unsigned record of freezes. If you still need one of them, freeze it again.',
+      ...unsignedFreezeLines(rejected),
+    ],
+    details: [
+      `The unsigned text is kept in the annotations of the Lease ${rejected.lease.name}.`,
+      'Unless an older version wrote it, find out who did: only the bot should write Leases in its namespace.',
     ],
   };
 }
 
-function unreadableCard(): Card {
+function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
     title: 'Nothing was thawed: the record of freezes can’t be read',
     lines: [
-      'Until it can, all secret changes are frozen.',
-      ['Whoever may thaw everything ends that: ', { code: '/secret thaw' }],
+      `The Lease ${rejected.lease.name} ${rejected.reason}, so all secret changes stay frozen.`,
+      formatWords(unreadableRemedy(rejected)),
     ],
   };
 }

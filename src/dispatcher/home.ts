@@ -13,7 +13,7 @@ import { isFault } from '../core/errors.ts';
 import { type Actor, formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
-import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
+import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
 import type { FreezeStatus, Freezes } from '../freeze/freeze.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-incidents.ts';
 import type { Permissions, Right } from '../permissions/permissions.ts';
@@ -24,6 +24,7 @@ import {
   type ProposalProgress,
   type ProposalRecord,
   proposalSubject,
+  scanProposals,
   secretsAwaitingValues,
 } from '../proposals/proposal.ts';
 import {
@@ -60,7 +61,11 @@ const OpenHomes = z
 type OpenHomes = z.infer<typeof OpenHomes>;
 
 /** Every replica hears of some of them; the leader keeps all of them up to date. */
-const openHomes: RecordKind<OpenHomes> = { role: 'open-homes', schema: OpenHomes };
+export const openHomes: RecordKind<OpenHomes> = {
+  role: 'open-homes',
+  schema: OpenHomes,
+  replacesUnsigned: true,
+};
 
 /** A person's own page: what waits for them, what fails, and how Vault is. It has nothing that they may not see. */
 export class HomePages implements Homes {
@@ -68,7 +73,7 @@ export class HomePages implements Homes {
   readonly #records: Records<OpenHomes>;
   readonly #replicas: Ask<Awaited<ReturnType<Ports['vault']['replicas']>>>;
   readonly #failures: Ask<Awaited<ReturnType<Ports['cluster']['failures']>>>;
-  readonly #proposals: Ask<readonly ProposalRecord[]>;
+  readonly #proposals: Ask<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
     const { vault, cluster, gitops, clock, records } = options;
@@ -80,15 +85,15 @@ export class HomePages implements Homes {
       const awaiting = failures.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
       return failures.filter((each) => !awaiting.has(formatObjectName(each)));
     });
-    this.#proposals = shared(clock, async (call) =>
-      ((await gitops?.proposals.list(call)) ?? []).map(({ record }) => record),
-    );
+    this.#proposals = shared(clock, (call) => scanProposals(gitops, call));
   }
 
   async opened(person: string, call: Call): Promise<void> {
     const since = new Date(this.#options.clock.now()).toISOString();
     for (let tries = 0; tries < maxAttempts; tries += 1) {
       const stored = await this.#records.get(call);
+      // The page is still shown, but the leader won't keep it up to date.
+      if (stored?.rejected?.problem === 'unreadable') return;
       const others = this.#recent(stored?.record).filter((each) => each.person !== person);
       const open = [{ person, since }, ...others].slice(0, maxOpen);
       if ((await this.#records.save(stored, open, call)) !== undefined) return;
@@ -135,19 +140,26 @@ export class HomePages implements Homes {
 
   async #waitingCards(actor: Actor, call: Call): Promise<readonly Card[]> {
     const [proposals, overdue] = await Promise.all([this.#proposals(), this.#overdueTasks(actor, call)]);
-    const tasks = [...proposals.flatMap((record) => this.#taskOf(record, actor)), ...overdue.tasks];
+    const tasks = [
+      ...proposals.readable.flatMap(({ record }) => this.#taskOf(record, actor)),
+      ...overdue.tasks,
+    ];
+    const notes = [
+      ...(overdue.note === undefined ? [] : [overdue.note]),
+      ...(proposals.rejected.length === 0 ? [] : [rejectedRecordsNote(proposals.rejected.length)]),
+    ];
     const more = tasks.length - maxTasks;
     const isEmpty = tasks.length === 0;
     return [
       {
-        state: isEmpty ? (overdue.note === undefined ? 'success' : 'info') : 'waiting',
+        state: isEmpty ? (notes.length === 0 ? 'success' : 'info') : 'waiting',
         title: isEmpty
           ? 'Nothing waits for you'
           : `${count(tasks.length, 'thing')} ${plural(tasks.length, 'waits', 'wait')} for you`,
         lines: [
           ...tasks.slice(0, maxTasks).map(({ text }) => text),
           ...(more > 0 ? [`And ${more} more.`] : []),
-          ...(overdue.note === undefined ? [] : [overdue.note]),
+          ...notes,
         ],
         actions: [
           ...tasks.flatMap(({ action }) => action ?? []).slice(0, maxTaskButtons),
@@ -269,7 +281,12 @@ export class HomePages implements Homes {
       this.#proposals(),
       freezes.readRecent(),
     ]);
-    const all = listActivity({ versions: written.versions, proposals, frozen }, permissions, actor);
+    const evidence = {
+      versions: written.versions,
+      proposals: proposals.readable.map(({ record }) => record),
+      frozen,
+    };
+    const all = listActivity(evidence, permissions, actor);
     const isComplete = isReadable && written.unreadable === 0;
     if (all.length === 0 && isComplete) return [];
     return [
@@ -302,6 +319,15 @@ export class HomePages implements Homes {
       lines: [['Since ', { time: since }, ' by ', { person: by }, `: “${reason}”`]],
     }));
   }
+}
+
+/** For a list that leaves out unsigned or unreadable records. */
+export function rejectedRecordsNote(amount: number): Text {
+  return [
+    `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
+    { code: '/vault doctor' },
+    '.',
+  ];
 }
 
 /** In place of a part that can't be made now. Throws any other error. */

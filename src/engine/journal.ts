@@ -6,7 +6,8 @@ import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
 import { StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Lease, NewLease } from '../ports/cluster.ts';
-import { isFromTerminal, labelsFor, type RecordKind, type RecordStore } from './records.ts';
+import { isFromTerminal, labelsFor, type ReadRecord, type RecordKind, type RecordStore } from './records.ts';
+import { describeRejected, type RejectedRecord, remedyFor } from './rejected-record.ts';
 
 export interface JournalOptions {
   readonly records: RecordStore;
@@ -116,7 +117,7 @@ export class Journal {
       renewTime: records.timestamp(),
       transitions: lease.transitions + 1,
     };
-    const taken = await records.leases.replace(records.encode(journals, held, entry), call);
+    const taken = await records.leases.replace(records.encode(journals, held, entry, lease), call);
     return new Journal(options, taken, entry, at);
   }
 
@@ -256,7 +257,7 @@ export class Journal {
     const at = clock.monotonic();
     this.#unansweredSince ??= at;
     const lease = { ...this.#lease, holder, renewTime: records.timestamp() };
-    const wanted = records.encode(journals, lease, entry);
+    const wanted = records.encode(journals, lease, entry, this.#lease);
     try {
       this.#lease = await records.leases.replace(wanted, call);
     } catch (error) {
@@ -385,15 +386,27 @@ export function journalName(id: string): string {
   return `op-${id}`;
 }
 
-/** open: the operation has yet to show its last card. */
-export type JournalState = 'open' | 'closed' | 'missing';
+/** open: the operation has yet to show its last card. unknown: its journal is unsigned or unreadable. */
+export type JournalState = 'open' | 'closed' | 'missing' | 'unknown';
 
 /** Throws what Leases throw. */
 export async function readJournalState(records: RecordStore, id: string, call: Call): Promise<JournalState> {
   const lease = await records.leases.get(journalName(id), call);
-  const entry = lease && records.decodeOrIgnore(journals, lease);
-  if (entry === undefined) return 'missing';
-  return entry.phase === 'closed' ? 'closed' : 'open';
+  if (lease === undefined) return 'missing';
+  const phase = phaseOf(records.readAndLog(journals, lease));
+  if (phase === undefined) return 'unknown';
+  return phase === 'closed' ? 'closed' : 'open';
+}
+
+const FinishedEntry = z.object({ phase: z.enum(['ended', 'closed']) });
+
+/**
+ * Undefined for a rejected journal, unless it is signed and says that its operation has finished: those two
+ * phases keep their meaning in every format.
+ */
+export function phaseOf({ record, rejected }: ReadRecord<JournalEntry>): JournalEntry['phase'] | undefined {
+  if (rejected?.problem !== 'unreadable') return record?.phase;
+  return FinishedEntry.safeParse(rejected.readContent()).data?.phase;
 }
 
 export interface LockOptions {
@@ -475,7 +488,10 @@ function lockName(key: string): string {
   return `lock-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
 }
 
-/** Throws already-at-work unless the operation that holds the lock has ended or is gone. */
+/**
+ * Throws already-at-work unless the operation that holds the lock has ended or is gone, and record-rejected
+ * if its journal doesn't tell.
+ */
 async function assertFree(
   { records, clock }: LockOptions,
   lock: Lock,
@@ -484,8 +500,23 @@ async function assertFree(
 ): Promise<void> {
   const journal = await records.leases.get(journalName(current.holder), call);
   if (journal === undefined) return;
-  const entry = records.decode(journals, journal);
-  if (entry.phase === 'working') throw atWork(lock, entry, silentWords(journal, clock));
+  const read = records.read(journals, journal);
+  if (read.rejected !== undefined && phaseOf(read) === undefined) throw lockedByRejected(lock, read.rejected);
+  if (read.record?.phase === 'working') throw atWork(lock, read.record, silentWords(journal, clock));
+}
+
+function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError {
+  const wait =
+    rejected.problem === 'unsigned'
+      ? 'A running bot releases the lock shortly after that operation stops. Try again in a minute.'
+      : 'If an upgrade is in progress, try again when it has finished.';
+  return new ChatelaineError({
+    code: 'record-rejected',
+    doing: lock.what,
+    wrong: `another operation holds the lock, and ${describeRejected(rejected)}`,
+    state: 'This request changed nothing.',
+    next: `${wait} ${remedyFor(rejected)}`,
+  });
 }
 
 function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineError {

@@ -12,7 +12,8 @@ import type { Flux } from '../ports/flux.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { KeptRequest, MessageRef, ReplyTarget } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
-import type { JournalState } from './journal.ts';
+import type { JournalEntry, JournalState } from './journal.ts';
+import { safeParseStored } from './unknown-fields.ts';
 
 /**
  * Work that survives the death of its replica. Its state is plain data without secret values, saved in a
@@ -50,6 +51,22 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> {
   lastingCard?(state: z.infer<State>): Card;
   /** From the write to the proof that everything runs with the new version; undefined without that proof. */
   provenMs?(state: z.infer<State>): number | undefined;
+}
+
+/** The kind of a journal while its request has led to no operation. */
+export const requestKind = 'request';
+
+/** Why this release can't continue a journal, completing "The Lease x …"; undefined if it can. */
+export function whyNotResumable(
+  operations: readonly Operation[],
+  { kind, state }: Pick<JournalEntry, 'kind' | 'state'>,
+): string | undefined {
+  if (kind === requestKind) return undefined;
+  const operation = operations.find((each) => each.kind === kind);
+  if (operation === undefined) return 'holds a kind of operation that this release doesn’t know';
+  return safeParseStored(operation.state, state).success
+    ? undefined
+    : 'holds an operation whose state this release can’t read';
 }
 
 export interface OperationEnd {

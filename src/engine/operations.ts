@@ -12,14 +12,17 @@ import {
   journalName,
   journals,
   lockRole,
+  phaseOf,
   readJournalState,
 } from './journal.ts';
 import {
   maxTakeOvers,
   type Operation,
   type Operations,
+  requestKind,
   type StartRequest,
   takenOverTooOften,
+  whyNotResumable,
 } from './operation.ts';
 import { type OperationResult, type RunOptions, runOperation } from './run.ts';
 
@@ -60,9 +63,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   }
 
   function assertKnown(entry: JournalEntry): void {
-    if (entry.kind === requestKind && options.answer !== undefined) return;
-    if (findOperation(entry.kind).state.safeParse(entry.state).success) return;
-    throw unreadableJournal('this version does not know its state');
+    if (entry.kind === requestKind && options.answer === undefined)
+      throw unreadableJournal('this process answers no requests');
+    const reason = whyNotResumable(options.kinds, entry);
+    if (reason !== undefined) throw unreadableJournal(`its journal ${reason}`);
   }
 
   /** Lets a shutdown wait until the operation is released. */
@@ -145,8 +149,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
         // answer isn't saved: if this replica dies now, the command runs again and creates another link.
         if (!isOpen() || shown.links !== undefined) return;
         // An operation may have begun in this journal, and given up.
-        const state = { asked, answer: shown };
-        await journal.save({ kind: requestKind, phase: 'ended', locks: [], state }, call);
+        const answered = { ...state, answer: shown };
+        await journal.save({ kind: requestKind, phase: 'ended', locks: [], state: answered }, call);
       },
       async close() {
         if (!isOpen()) return;
@@ -309,9 +313,6 @@ const receiveTimeoutMs = 1_500;
 /** How long the API server may be unavailable before the person is told that nothing was started. */
 const startTimeoutMs = 15_000;
 
-/** The kind of a journal while its request has led to no operation. */
-const requestKind = 'request';
-
 function unreadableJournal(wrong: string): ChatelaineError {
   return new ChatelaineError({
     code: 'record-rejected',
@@ -472,9 +473,25 @@ export class Resumer {
     const { records } = this.#options;
     for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
       const journal = all.find(({ name }) => name === journalName(lock.holder));
-      const isHeld = journal !== undefined && records.decodeOrIgnore(journals, journal)?.phase !== 'closed';
+      const isHeld = journal !== undefined && this.#holdsLocks(journal);
       if (!isHeld) await records.leases.remove(lock, call).catch(() => undefined);
     }
+  }
+
+  /**
+   * Nobody resumes an unsigned journal, so it holds its locks only while a pod of an older release keeps
+   * renewing it. Waiting twice the duration lets a pod that can verify the journal take it over first.
+   */
+  #holdsLocks(journal: Lease): boolean {
+    const { records, clock } = this.#options;
+    const read = records.readAndLog(journals, journal);
+    if (read.rejected?.problem !== 'unsigned') return phaseOf(read) !== 'closed';
+    return clock.monotonic() - this.#observe(journal).since < 2 * this.#durationMs(journal);
+  }
+
+  /** Threat: a duration of 0, which would take the operation from a healthy replica. */
+  #durationMs({ durationSeconds }: Lease): number {
+    return (durationSeconds > 0 ? durationSeconds : this.#options.durationSeconds) * 1000;
   }
 
   #observe({ name, resourceVersion }: Lease): Observation {
@@ -493,9 +510,7 @@ export class Resumer {
       if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
-    // Threat: a duration of 0, which would take it from a healthy replica.
-    const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
-    const left = lease.holder === '' || silentMs >= seconds * 1000;
+    const left = lease.holder === '' || silentMs >= this.#durationMs(lease);
     if (!left || this.#takenOver.has(lease.name)) return;
     await this.#takeOver(lease, call);
   }

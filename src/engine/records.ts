@@ -1,5 +1,4 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import { gunzipSync, gzipSync } from 'node:zlib';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
@@ -7,6 +6,15 @@ import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import type { Lease, Leases, NewLease } from '../ports/cluster.ts';
 import { findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
+import {
+  firstFormat,
+  formatRecordText,
+  maxPlainBytes,
+  parseRecordText,
+  type RecordText,
+} from './record-text.ts';
+import { type RejectedRecord, rejectedError } from './rejected-record.ts';
+import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
 
 /*
  * Everything that outlives a process is a signed record in a Lease: journals, proposals, freezes, incidents,
@@ -28,6 +36,15 @@ export interface RecordKind<T> {
   readonly id?: (record: T) => string;
   /** Whether the key of a terminal, or of an agent, is enough for this record. By default it never is. */
   readonly terminalMaySign?: (record: T, signer: TerminalSigner) => boolean;
+  /**
+   * Absent while the kind has only its first format. `of` returns the oldest format that can express a record,
+   * so that older releases can read every record that doesn't use the newer feature.
+   */
+  readonly formats?: { readonly newest: number; readonly of: (record: T) => number };
+  /** Whether an unsigned record may be overwritten: true for bookkeeping that holds nothing a person entered. */
+  readonly replacesUnsigned?: boolean;
+  /** The annotation in which releases without signatures stored this kind. */
+  readonly legacyAnnotation?: string;
 }
 
 /** Who has signing keys, the most trusted first. */
@@ -61,6 +78,13 @@ const roleLabel = 'chatelaine.dev/role';
 const recordAnnotation = 'chatelaine.dev/record';
 
 const signatureAnnotation = 'chatelaine.dev/signature';
+
+/** Holds the text of an unsigned record after an admin has replaced it. The bot never reads it. */
+const replacedAnnotation = 'chatelaine.dev/replaced-record';
+
+const notSigned = 'is not signed with a key of this installation';
+
+const signedByTerminal = 'was signed by a terminal on behalf of someone else';
 
 /** For Leases that hold no record. */
 export function labelsFor(role: string): Readonly<Record<string, string>> {
@@ -104,43 +128,71 @@ export class RecordStore {
     return new Date(this.#options.clock.now()).toISOString().replace('Z', '000Z');
   }
 
-  /** The Lease with this record, signed. */
-  encode<T, L extends NewLease>(kind: RecordKind<T>, lease: L, record: T): L {
-    if (!maySign(kind, record, this.#self))
-      throw rejected(lease.name, 'a terminal can’t sign what it was not asked for itself');
-    const text = pack(JSON.stringify(record));
+  /**
+   * The Lease with this record, signed. `before` is the stored Lease that it updates: fields of that record
+   * which this release doesn't know are kept.
+   */
+  encode<T, L extends NewLease>(kind: RecordKind<T>, lease: L, record: T, before?: Lease): L {
+    if (!maySign(kind, record, this.#self)) throw notSignable(lease.name);
+    const stored = before && this.#trustedText(kind, before);
+    const content = keepUnknownFields(kind.schema, stored?.content, record);
+    const needed = kind.formats?.of(record) ?? firstFormat;
+    const format = content === record ? needed : Math.max(needed, stored?.format ?? firstFormat);
+    const text = formatRecordText({ format, content });
     return this.#sign({ ...lease, labels: { ...lease.labels, [roleLabel]: kind.role } }, text);
   }
 
-  /** Throws record-rejected if it isn't signed by us, or is of another version. */
-  decode<T>(kind: RecordKind<T>, lease: Lease): T {
+  /** The record in a Lease, or why it can't be used. */
+  read<T>(kind: RecordKind<T>, lease: Lease): ReadRecord<T> {
+    const reject = (problem: RejectedRecord['problem'], reason: string): ReadRecord<T> => {
+      const readContent = (): unknown => parseRecordText(unverifiedText(kind, lease)).content;
+      return { lease, record: undefined, rejected: { lease, problem, reason, readContent } };
+    };
     const text = lease.annotations[recordAnnotation] ?? '';
     // Verified before anything is parsed.
     const signer = this.#verify(kind.role, lease, text);
-    if (signer === undefined) throw rejected(lease.name, 'it is not signed with a key of this installation');
-    const record = parse(kind.schema, text);
-    if (record === undefined) throw rejected(lease.name, `it has not the form of a ${kind.role}`);
+    if (signer === undefined) return reject('unsigned', notSigned);
     // What the bot signs is signed with each key, since nobody else can verify its own signature.
     const isEnough = signers.indexOf(signer) <= signers.indexOf(this.#self);
-    if (isEnough || maySign(kind, record, signer)) return record;
-    throw rejected(lease.name, 'a terminal signed it, and it is about what somebody else asked for');
+    if (!isEnough && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
+    const { format, content } = parseRecordText(text);
+    if (format > newestFormat(kind))
+      return reject('unreadable', `has format ${format}, which needs a newer release`);
+    const parsed = safeParseStored(kind.schema, content);
+    if (!parsed.success) return reject('unreadable', 'has content that this release can’t read');
+    if (isEnough || maySign(kind, parsed.data, signer)) return { lease, record: parsed.data };
+    return reject('unsigned', signedByTerminal);
   }
 
-  /** The same, but logs a rejected record and returns undefined. */
-  decodeOrIgnore<T>(kind: RecordKind<T>, lease: Lease): T | undefined {
-    try {
-      return this.decode(kind, lease);
-    } catch (error) {
-      if (!isFault(error, 'record-rejected')) throw error;
-      this.#logOnce(lease, error.wrong);
-      return undefined;
-    }
+  /** Like `read`, and logs each version of a rejected record once. */
+  readAndLog<T>(kind: RecordKind<T>, lease: Lease): ReadRecord<T> {
+    const read = this.read(kind, lease);
+    if (read.rejected !== undefined) this.#logOnce(lease, read.rejected.reason);
+    return read;
   }
 
-  /** Names of Leases whose records are ignored, because their signatures are missing or wrong. */
+  /** Throws record-rejected if the record is unsigned or unreadable. */
+  decode<T>(kind: RecordKind<T>, lease: Lease): T {
+    const read = this.read(kind, lease);
+    if (read.rejected !== undefined) throw rejectedError(read.rejected);
+    return read.record;
+  }
+
+  /** The Leases that should hold a record, of all kinds. */
+  async listRecords(call: Call): Promise<readonly Lease[]> {
+    const all = await this.listAll(call);
+    return all.filter(({ labels }) => !rolesWithoutRecord.includes(labels[roleLabel]));
+  }
+
+  /** Whether any key of this installation has signed the Lease's record. */
+  isSigned(lease: Lease): boolean {
+    return this.#signerOf(lease) !== undefined;
+  }
+
+  /** Names of Leases whose records are not trusted, because their signatures are missing or wrong. */
   async findUnsigned(call: Call): Promise<readonly string[]> {
-    const all = await this.#listRecords(call);
-    return all.filter((lease) => this.#signerOf(lease) === undefined).map(({ name }) => name);
+    const all = await this.listRecords(call);
+    return all.filter((lease) => !this.isSigned(lease)).map(({ name }) => name);
   }
 
   /**
@@ -148,9 +200,9 @@ export class RecordStore {
    * every save signs them, and they are gone soon after their end.
    */
   async renewSignatures(call: Call): Promise<void> {
-    for (const lease of await this.#listRecords(call)) {
+    for (const lease of await this.listRecords(call)) {
       const signer = this.#signerOf(lease);
-      if (signer === undefined) this.#logOnce(lease, 'it is not signed with a key of this installation');
+      if (signer === undefined) this.#logOnce(lease, notSigned);
       if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isNewlySigned(lease)) continue;
       await this.leases
         .replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call)
@@ -165,9 +217,10 @@ export class RecordStore {
     return signers.find((signer) => this.#options.keys[signer].length > 0) ?? 'agent';
   }
 
-  async #listRecords(call: Call): Promise<readonly Lease[]> {
-    const all = await this.listAll(call);
-    return all.filter(({ labels }) => !rolesWithoutRecord.includes(labels[roleLabel]));
+  /** Undefined for a rejected record. Threat: forged fields that the next save would sign. */
+  #trustedText<T>(kind: RecordKind<T>, lease: Lease): RecordText | undefined {
+    if (this.read(kind, lease).rejected !== undefined) return undefined;
+    return parseRecordText(lease.annotations[recordAnnotation] ?? '');
   }
 
   #signerOf(lease: Lease): Signer | undefined {
@@ -214,6 +267,17 @@ export class RecordStore {
 
 const maxLogged = 1_000;
 
+function newestFormat<T>({ formats }: RecordKind<T>): number {
+  return formats?.newest ?? firstFormat;
+}
+
+function unverifiedText<T>(
+  { legacyAnnotation = recordAnnotation }: RecordKind<T>,
+  { annotations }: Lease,
+): string {
+  return annotations[recordAnnotation] ?? annotations[legacyAnnotation] ?? '';
+}
+
 function maySign<T>(kind: RecordKind<T>, record: T, signer: Signer): boolean {
   return signer === 'bot' || kind.terminalMaySign?.(record, signer) === true;
 }
@@ -245,40 +309,13 @@ function isEqual(a: string, b: string): boolean {
   return left.length === right.length && timingSafeEqual(left, right);
 }
 
-/** The API server accepts 256 KiB of annotations. Compressed, a thousand readers take some 10 KB. */
-const maxPlainBytes = 100_000;
-
-const packedPrefix = 'gzip:';
-
-function pack(text: string): string {
-  return Buffer.byteLength(text) <= maxPlainBytes
-    ? text
-    : `${packedPrefix}${gzipSync(text).toString('base64')}`;
-}
-
-/** None of our records unpacks to more than this. */
-const maxUnpackedBytes = 8 * 1024 * 1024;
-
-function parse<T>(schema: z.ZodType<T>, text: string): T | undefined {
-  try {
-    const plain = text.startsWith(packedPrefix)
-      ? gunzipSync(Buffer.from(text.slice(packedPrefix.length), 'base64'), {
-          maxOutputLength: maxUnpackedBytes,
-        }).toString('utf8')
-      : text;
-    return schema.parse(JSON.parse(plain));
-  } catch {
-    return undefined;
-  }
-}
-
-function rejected(name: string, wrong: string): ChatelaineError {
+function notSignable(name: string): ChatelaineError {
   return new ChatelaineError({
     code: 'record-rejected',
-    doing: `reading the Lease ${name}`,
-    wrong,
-    state: 'It was left as it is, and is ignored.',
-    next: `Find out who wrote the Lease ${name}; delete it when nothing is at work any more.`,
+    doing: `writing the Lease ${name}`,
+    wrong: 'a terminal can only sign its own requests',
+    state: 'Nothing was changed.',
+    next: 'Run the command in Slack.',
   });
 }
 
@@ -286,6 +323,17 @@ function rejected(name: string, wrong: string): ChatelaineError {
 export interface StoredRecord<T> {
   readonly record: T;
   readonly lease: Lease;
+  /** Present if the Lease's content can't be used. Then `record` is undefined. */
+  readonly rejected?: RejectedRecord | undefined;
+}
+
+export type ReadRecord<T> =
+  | (StoredRecord<T> & { readonly rejected?: undefined })
+  | (StoredRecord<undefined> & { readonly rejected: RejectedRecord });
+
+export interface RecordListing<T> {
+  readonly readable: readonly StoredRecord<T>[];
+  readonly rejected: readonly RejectedRecord[];
 }
 
 /** The records of one kind. */
@@ -298,19 +346,25 @@ export class Records<T> {
     this.#kind = kind;
   }
 
-  /** `record` is undefined if it was rejected: replace it. Without an id: the only one of its kind. */
-  async get(call: Call, id?: string): Promise<StoredRecord<T | undefined> | undefined> {
+  /** Undefined only if there is no such Lease. Without an id: the only one of its kind. */
+  async get(call: Call, id?: string): Promise<ReadRecord<T> | undefined> {
     const lease = await this.#store.leases.get(this.#nameOf(id), call);
-    return lease === undefined ? undefined : { record: this.#store.decodeOrIgnore(this.#kind, lease), lease };
+    return lease && this.#store.readAndLog(this.#kind, lease);
   }
 
-  /** Leaves out rejected records. */
+  /** Every record of this kind, including those that can't be used. */
+  async scan(call: Call): Promise<RecordListing<T>> {
+    const leases = await this.#store.list(this.#kind, call);
+    const all = leases.map((lease) => this.#store.readAndLog(this.#kind, lease));
+    return {
+      readable: all.filter((each) => each.rejected === undefined),
+      rejected: all.flatMap((each) => each.rejected ?? []),
+    };
+  }
+
+  /** Leaves out rejected records. If the absence of a record would permit or prove something, use `scan`. */
   async list(call: Call): Promise<readonly StoredRecord<T>[]> {
-    const all = await this.#store.list(this.#kind, call);
-    return all.flatMap((lease) => {
-      const record = this.#store.decodeOrIgnore(this.#kind, lease);
-      return record === undefined ? [] : [{ record, lease }];
-    });
+    return (await this.scan(call)).readable;
   }
 
   /** Stores a new record. Safe to repeat: if its id is taken, nothing changes, and undefined is returned. */
@@ -334,15 +388,43 @@ export class Records<T> {
     }
   }
 
-  /** Returns undefined if somebody else has changed or removed it since it was read: then read it again. */
-  async change(
-    { lease }: StoredRecord<unknown>,
+  /**
+   * Returns undefined if somebody else has changed or removed it since it was read: then read it again.
+   * Throws record-rejected instead of overwriting a record that can't be used.
+   */
+  async change(before: StoredRecord<unknown>, record: T, call: Call): Promise<StoredRecord<T> | undefined> {
+    this.#assertReplaceable(before);
+    return this.#replace(before.lease, record, call);
+  }
+
+  /**
+   * Like `change`, for an unsigned record that an admin has chosen to replace. Its text stays in the Lease,
+   * under another annotation.
+   */
+  async replaceUnsigned(
+    rejected: RejectedRecord,
     record: T,
     call: Call,
   ): Promise<StoredRecord<T> | undefined> {
+    if (rejected.problem !== 'unsigned') throw rejectedError(rejected);
+    const { lease } = rejected;
+    const text = lease.annotations[recordAnnotation];
+    const kept: Lease['annotations'] =
+      text === undefined ? {} : { [replacedAnnotation]: text.slice(0, maxPlainBytes) };
+    return this.#replace({ ...lease, annotations: { ...lease.annotations, ...kept } }, record, call);
+  }
+
+  #assertReplaceable({ rejected }: StoredRecord<unknown>): void {
+    if (rejected === undefined) return;
+    if (rejected.problem === 'unsigned' && this.#kind.replacesUnsigned === true) return;
+    throw rejectedError(rejected, `changing the Lease ${rejected.lease.name}`);
+  }
+
+  async #replace(lease: Lease, record: T, call: Call): Promise<StoredRecord<T> | undefined> {
     const renewed = { ...lease, renewTime: this.#store.timestamp() };
+    const wanted = this.#store.encode(this.#kind, renewed, record, lease);
     try {
-      const changed = await this.#store.leases.replace(this.#store.encode(this.#kind, renewed, record), call);
+      const changed = await this.#store.leases.replace(wanted, call);
       return { record, lease: changed };
     } catch (error) {
       if (isFault(error, 'kubernetes-conflict', 'kubernetes-missing')) return undefined;
@@ -359,9 +441,10 @@ export class Records<T> {
     return before === undefined ? this.keep(record, call) : this.change(before, record, call);
   }
 
-  /** Removes a record, unless somebody else has changed it since. Safe to repeat. */
-  async forget({ lease }: StoredRecord<unknown>, call: Call): Promise<void> {
-    await this.#store.leases.remove(lease, call).catch((error: unknown) => {
+  /** Removes a record, unless somebody else has changed it since. Safe to repeat. Throws like `change`. */
+  async forget(stored: StoredRecord<unknown>, call: Call): Promise<void> {
+    this.#assertReplaceable(stored);
+    await this.#store.leases.remove(stored.lease, call).catch((error: unknown) => {
       if (!isFault(error, 'kubernetes-conflict')) throw error;
     });
   }

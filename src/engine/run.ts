@@ -18,6 +18,7 @@ import {
   type StepContext,
 } from './operation.ts';
 import type { RecordStore } from './records.ts';
+import { keepUnknownFields, parseStored } from './unknown-fields.ts';
 
 export interface RunOptions extends Ports {
   readonly records: RecordStore;
@@ -100,7 +101,7 @@ class OperationRun {
     this.#call = { ...this.#shutdownCall, signal: AbortSignal.any([shutdownCall.signal, journal.signal]) };
     // Only the wall clock can measure a duration that began in another process. It is for display only.
     this.#startedAt = options.clock.monotonic() - Math.max(0, options.clock.now() - Date.parse(startedAt));
-    this.#state = operation.state.parse(state);
+    this.#state = parseStored(operation.state, state);
     const { touches } = operation;
     this.#gate =
       touches === 'no secret'
@@ -125,7 +126,7 @@ class OperationRun {
         assertNotExpired(this.#operation, this.#state, this.#journal.entry, this.#options.clock.now());
         this.#options.log.debug({ ...this.#fields(), step: step.name }, 'step started');
         await step.run(this.#stepContext());
-        this.#journal.updateUnsaved({ step: index + 1, state: this.#state });
+        this.#journal.updateUnsaved({ step: index + 1, state: this.#stateToSave() });
       }
     } catch (error) {
       fault = this.#toFaultOrRethrow(error);
@@ -135,11 +136,16 @@ class OperationRun {
       {
         phase: 'ended',
         tookMs,
-        state: this.#state,
+        state: this.#stateToSave(),
         fault,
       },
       this.#call,
     );
+  }
+
+  /** Steps never see the fields that a newer release added to the state, but the journal keeps them. */
+  #stateToSave(): State {
+    return keepUnknownFields(this.#operation.state, this.#journal.entry.state, this.#state);
   }
 
   /** A replica that has just started doesn't know yet who reads a path, and a right may depend on it. */
@@ -289,7 +295,7 @@ class OperationRun {
         this.#state = { ...this.#state, ...change };
         // The next call may be a write, so read the freezes while saving.
         this.#gate.prefetch();
-        await this.#journal.save({ state: this.#state }, this.#call);
+        await this.#journal.save({ state: this.#stateToSave() }, this.#call);
         this.#showProgress();
       },
       lock: (locks) => this.#lock(locks),
@@ -357,7 +363,7 @@ class OperationRun {
     const { messageRef } = this.#journal.entry;
     const stored = await this.#journal.readStored(this.#shutdownCall);
     if (messageRef === undefined || stored === undefined || stored.phase === 'working') return;
-    const state = this.#operation.state.parse(stored.state);
+    const state = parseStored(this.#operation.state, stored.state);
     const lasting = stored.fault === undefined ? this.#operation.lastingCard?.(state) : undefined;
     const card =
       lasting === undefined

@@ -1,13 +1,14 @@
 import { z } from 'zod';
 import { type Call, type Clock, within } from '../core/call.ts';
-import type { Card, Text } from '../core/card.ts';
+import { type Card, formatWords, type Text } from '../core/card.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { type Actor, StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/text.ts';
 import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
-import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import type { ReadRecord, RecordKind, RecordStore, Records } from '../engine/records.ts';
+import { describeRejected, type RejectedRecord, remedyFor } from '../engine/rejected-record.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import {
   blocks,
@@ -18,9 +19,15 @@ import {
   type Touched,
 } from '../permissions/scope.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
+import { Announcements } from './announcements.ts';
 
-/** unreadable: the Lease has a record that isn't ours or can't be parsed, so everything counts as frozen. */
-export type FreezeStatus = (FreezeState & { readonly unreadable?: false }) | { readonly unreadable: true };
+/** The Lease has a record that is unsigned or can't be read, so everything counts as frozen. */
+export interface UnreadableFreezes {
+  readonly unreadable: true;
+  readonly rejected: RejectedRecord;
+}
+
+export type FreezeStatus = (FreezeState & { readonly unreadable?: false }) | UnreadableFreezes;
 
 /** How old a cached answer may be. */
 const maxAgeMs = 1_000;
@@ -73,7 +80,7 @@ export class Freezes {
   /** If this throws, the scope is not frozen, unless only the answer was lost. */
   freeze(freeze: Freeze, call: Call): Promise<FreezeResult> {
     return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
-      if (frozen.unreadable === true) return { answer: { outcome: 'unreadable' } };
+      if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
       const before = frozen.freezes.find(({ scope }) => scope === freeze.scope);
       if (before !== undefined) return { answer: { outcome: 'already', freeze: before } };
       const state = frozen.freezes.length < maxFreezes ? withFreeze(frozen, freeze) : undefined;
@@ -81,13 +88,17 @@ export class Freezes {
     });
   }
 
-  /** Ends the freeze of exactly this scope. `clears` replaces an unreadable record by an empty one. */
+  /**
+   * Ends the freeze of exactly this scope. `clears` replaces an unsigned record with an empty one, and then the
+   * caller must show what it contained. A signed record that can't be read is never replaced.
+   */
   thaw(scope: FreezeScope, by: Actor, call: Call, clears: boolean): Promise<ThawResult> {
     return this.#change<ThawResult>(call, 'thawing writes', (frozen) => {
       if (frozen.unreadable === true) {
-        return clears
-          ? { state: { freezes: [], thawed: [] }, answer: { outcome: 'cleared' } }
-          : { answer: { outcome: 'unreadable' } };
+        const { rejected } = frozen;
+        return clears && rejected.problem === 'unsigned'
+          ? { state: { freezes: [], thawed: [] }, answer: { outcome: 'cleared', rejected } }
+          : { answer: { outcome: 'unreadable', rejected } };
       }
       const person = { id: by.id, name: by.name, surface: by.surface };
       const found = withThaw(frozen, scope, person, new Date(this.#clock.now()).toISOString());
@@ -120,7 +131,10 @@ export class Freezes {
       const stored = await this.#records.get(call);
       const { state, answer } = change(statusOf(stored));
       if (state === undefined) return answer;
-      if ((await this.#records.save(stored, state, call)) === undefined) continue;
+      const saved = await (stored?.rejected === undefined
+        ? this.#records.save(stored, state, call)
+        : this.#records.replaceUnsigned(stored.rejected, state, call));
+      if (saved === undefined) continue;
       this.#last = { began: this.#clock.monotonic(), answer: Promise.resolve(state) };
       return answer;
     }
@@ -153,7 +167,8 @@ export type Freeze = z.infer<typeof Freeze>;
 export type FreezeResult =
   | { readonly outcome: 'done' }
   | { readonly outcome: 'already'; readonly freeze: Freeze }
-  | { readonly outcome: 'full' | 'unreadable' };
+  | { readonly outcome: 'full' }
+  | { readonly outcome: 'unreadable'; readonly rejected: RejectedRecord };
 
 /** Recent thaws are kept so that they can be announced. */
 const maxThawed = 20;
@@ -173,6 +188,7 @@ export type FreezeState = z.infer<typeof FreezeState>;
 export const freezeRecord: RecordKind<FreezeState> = {
   role: 'freeze',
   schema: FreezeState,
+  legacyAnnotation: 'chatelaine.dev/freezes',
   // The record holds everybody's freezes. Whoever may write Leases could also end them by removing it.
   terminalMaySign: () => true,
 };
@@ -185,7 +201,7 @@ export function withFreeze(state: FreezeState, freeze: Freeze): FreezeState | un
 
 export type ThawResult =
   | { readonly outcome: 'done'; readonly thawed: Thawed }
-  | { readonly outcome: 'cleared' | 'unreadable' }
+  | { readonly outcome: 'cleared' | 'unreadable'; readonly rejected: RejectedRecord }
   | { readonly outcome: 'none'; readonly others: readonly Freeze[] };
 
 /** Undefined if there is no freeze of that scope. */
@@ -210,8 +226,9 @@ export function withThaw(
 export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };
 
 /** Threat: a record that somebody forged or a newer version wrote. If in doubt, everything is frozen. */
-function statusOf(stored: StoredRecord<FreezeState | undefined> | undefined): FreezeStatus {
-  return stored === undefined ? nothingFrozen : (stored.record ?? { unreadable: true });
+function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
+  if (stored === undefined) return nothingFrozen;
+  return stored.rejected === undefined ? stored.record : { unreadable: true, rejected: stored.rejected };
 }
 
 function readError({ code, wrong }: ChatelaineError): ChatelaineError {
@@ -224,15 +241,25 @@ function readError({ code, wrong }: ChatelaineError): ChatelaineError {
   });
 }
 
-const unreadableWords =
-  'the Lease freeze was not written by this bot, or a newer version wrote it, so everything counts as frozen';
+function describeUnreadable(rejected: RejectedRecord): string {
+  return `${describeRejected(rejected)}, so everything counts as frozen`;
+}
+
+/** How to end the freeze of everything that a rejected record causes. */
+export function unreadableRemedy(rejected: RejectedRecord): string {
+  return rejected.problem === 'unsigned'
+    ? `${remedyFor(rejected)} To lift every freeze in it instead, run \`/${thawCommand(everything)}\`.`
+    : remedyFor(rejected);
+}
 
 /** One line for each freeze, for status cards. If the freezes can't be read, a line says so. */
 export async function freezeLines(freezes: Freezes, now: number): Promise<readonly Text[]> {
   try {
     const frozen = await freezes.read();
     if (frozen.unreadable === true)
-      return [[`Frozen: ${unreadableWords}. To end it: `, { code: `/${thawCommand(everything)}` }]];
+      return [
+        formatWords(`Frozen: ${describeUnreadable(frozen.rejected)}. ${unreadableRemedy(frozen.rejected)}`),
+      ];
     return frozen.freezes.map((freeze) => freezeLine(freeze, now));
   } catch (error) {
     if (!isFault(error)) throw error;
@@ -257,12 +284,11 @@ export function thawCommand(scope: FreezeScope): string {
   return scope === everything ? 'secret thaw' : `secret thaw ${scope}`;
 }
 
+export type BlockingFreeze = Freeze | UnreadableFreezes;
+
 /** Calls `touches` only if anything is frozen at all. */
-export function findBlockingFreeze(
-  frozen: FreezeStatus,
-  touches: () => Touched,
-): Freeze | 'unreadable' | undefined {
-  if (frozen.unreadable === true) return 'unreadable';
+export function findBlockingFreeze(frozen: FreezeStatus, touches: () => Touched): BlockingFreeze | undefined {
+  if (frozen.unreadable === true) return frozen;
   if (frozen.freezes.length === 0) return undefined;
   const touched = touches();
   const all = frozen.freezes.filter(({ scope }) => blocks(scope, touched));
@@ -270,16 +296,18 @@ export function findBlockingFreeze(
 }
 
 export function frozenError(
-  freeze: Freeze | 'unreadable',
+  freeze: BlockingFreeze,
   { permissions }: { readonly permissions: Permissions },
 ): ChatelaineError {
-  const scope = freeze === 'unreadable' ? everything : freeze.scope;
+  const isUnreadable = 'rejected' in freeze;
   return new ChatelaineError({
     code: 'frozen',
     doing: 'asking whether writes are frozen',
-    wrong: freeze === 'unreadable' ? unreadableWords : describeFreeze(freeze),
+    wrong: isUnreadable ? describeUnreadable(freeze.rejected) : describeFreeze(freeze),
     state: 'Nothing was changed.',
-    next: nextStep(freeze, permissions.whoMay('thaw', scope)),
+    next: isUnreadable
+      ? unreadableRemedy(freeze.rejected)
+      : nextStep(freeze, permissions.whoMay('thaw', freeze.scope)),
   });
 }
 
@@ -292,15 +320,13 @@ function withoutMilliseconds(iso: string): string {
   return `${iso.slice(0, 19)}Z`;
 }
 
-function nextStep(freeze: Freeze | 'unreadable', may: string): string {
-  const command = freeze === 'unreadable' ? thawCommand(everything) : thawCommand(freeze.scope);
+function nextStep(freeze: Freeze, may: string): string {
+  const command = thawCommand(freeze.scope);
   const thaw =
     may === ''
       ? 'Nobody may thaw it: no grant in the configuration has the right `thaw`. Whoever maintains it can add one.'
       : `${may} may thaw it: \`/${command}\``;
-  return freeze === 'unreadable'
-    ? thaw
-    : `Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
+  return `Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }
 
 export interface GateOptions {
@@ -449,56 +475,47 @@ const defaultIntervalMs = 3_000;
  * rather than not at all.
  */
 export function announceFreezes(options: AnnounceOptions): Loop {
+  const announcements = new Announcements(options.records);
   return everyWhileLeading(options, {
     name: 'the announcement of freezes',
     everyMs: options.freezeMs ?? defaultIntervalMs,
     timeoutMs: 60_000,
     isLeader: () => options.role() === 'leader',
-    work: (call) => announce(options, call),
+    work: (call) => announce(options, announcements, call),
   });
 }
 
-async function announce(options: AnnounceOptions, call: Call): Promise<void> {
+async function announce(options: AnnounceOptions, announcements: Announcements, call: Call): Promise<void> {
   const frozen = await options.freezes.readRecent();
-  const announced = (await options.records.of(announcedFreezes).get(call))?.record ?? [];
+  const announced = await announcements.read(call);
   const now = cardsOf(frozen);
   const gone = frozen.unreadable === true ? [] : announced.filter(({ key }) => !now.has(key));
   for (const { key, shown } of gone) {
     await options.surface.update(shown, endedCard(frozen, key), { final: true }, call).catch(ignoreRefusal);
-    await updateAnnounced(options, (all) => all.filter((each) => each.key !== key), call);
+    await announcements.update((all) => all.filter((each) => each.key !== key), call);
   }
   for (const [key, card] of now) {
     if (announced.some((each) => each.key === key)) continue;
     // An unreadable record has no time, so its message must not replace that of an earlier one.
     const name = key === unreadableKey ? undefined : `freeze ${key}`;
     const shown = await options.surface.show(options.place, card, call, name);
-    await updateAnnounced(options, (all) => [...all, { key, shown: { ...shown } }], call);
+    await announcements.update((all) => [...all, { key, shown: { ...shown } }], call);
   }
 }
-
-/** Freezes with a message, for whichever replica leads when they are thawed. */
-const Announced = z.array(z.strictObject({ key: z.string(), shown: z.record(z.string(), z.string()) }));
-
-type Announced = z.infer<typeof Announced>;
-
-const announcedFreezes: RecordKind<Announced> = { role: 'announced-freezes', schema: Announced };
 
 const unreadableKey = 'unreadable';
 
 function cardsOf(frozen: FreezeStatus): ReadonlyMap<string, Card> {
-  if (frozen.unreadable === true) return new Map([[unreadableKey, unreadableCard()]]);
+  if (frozen.unreadable === true) return new Map([[unreadableKey, unreadableCard(frozen.rejected)]]);
   return new Map(frozen.freezes.map((freeze) => [keyOf(freeze), frozenCard(freeze)]));
 }
 
-export function unreadableCard(): Card {
+export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
     title: 'All secret changes are frozen: the record of freezes can’t be read',
-    lines: [
-      'Something other than this version of the bot wrote the Lease freeze. Find out what it was.',
-      ['Whoever may thaw everything ends it: ', { code: '/secret thaw' }],
-    ],
-    actions: [{ label: 'Thaw', command: thawCommand(everything) }],
+    lines: [`The Lease ${rejected.lease.name} ${rejected.reason}.`, formatWords(unreadableRemedy(rejected))],
+    actions: rejected.problem === 'unsigned' ? [{ label: 'Thaw', command: thawCommand(everything) }] : [],
   };
 }
 
@@ -554,17 +571,4 @@ export function thawedCard(thawed: Thawed | undefined): Card {
 /** A deleted message can't be edited, and must not keep the others from being announced. */
 function ignoreRefusal(error: unknown): void {
   if (!isFault(error, 'slack-refused')) throw error;
-}
-
-async function updateAnnounced(
-  { records }: AnnounceOptions,
-  change: (announced: Announced) => Announced,
-  call: Call,
-): Promise<void> {
-  const stored = records.of(announcedFreezes);
-  for (;;) {
-    call.signal.throwIfAborted();
-    const before = await stored.get(call);
-    if ((await stored.save(before, change(before?.record ?? []), call)) !== undefined) return;
-  }
 }

@@ -85,6 +85,8 @@ export type FailureState = z.infer<typeof FailureState>;
 
 export const initialFailureState: FailureState = { last: 0, incidents: [] };
 
+export const failureRecord = { role: 'incident-failures', schema: FailureState, empty: initialFailureState };
+
 const maxPollMs = 10_000;
 
 const checkTimeoutMs = 10_000;
@@ -106,7 +108,7 @@ export class FailureWatch {
     const { graceMs, calmMs } = options;
     this.#incidents = new IncidentStore({
       ...options,
-      record: { role: 'incident-failures', schema: FailureState, empty: initialFailureState },
+      record: failureRecord,
       reconcile: reconcileStored,
       cards: {
         incident: (_, incident) => failureCard(incident, { graceMs, calmMs }),

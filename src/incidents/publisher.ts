@@ -93,7 +93,7 @@ export class IncidentStore<S extends Incidents> {
     this.#options = options;
     this.#state = options.record.empty;
     this.#savedText = JSON.stringify(options.record.empty);
-    this.#records = options.records.of(options.record);
+    this.#records = options.records.of({ ...options.record, replacesUnsigned: true });
     this.#publisher = new IncidentPublisher(options, {
       get: () => this.#state,
       update: (by) => this.update(by),
@@ -238,10 +238,11 @@ export class IncidentStore<S extends Incidents> {
     const before = this.#stored?.lease.resourceVersion;
     const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
     this.#stored = found;
+    const isChanged = found !== undefined && found.lease.resourceVersion !== before;
     return {
       // An unreadable state counts as empty, because posting a message twice is better than not at all.
       stored: found?.record ?? this.#options.record.empty,
-      isForeign: found !== undefined && found.lease.resourceVersion !== before,
+      isForeign: isChanged && found.rejected?.problem !== 'unreadable',
     };
   }
 
@@ -253,8 +254,16 @@ export class IncidentStore<S extends Incidents> {
     else this.#reconciledAs = 'alone';
   }
 
-  /** Returns false if somebody else has written since. Then their state has to be read first. */
+  /**
+   * Returns false if somebody else has written since. Then their state has to be read first. While the stored
+   * record is signed but unreadable, it is left alone and alerts continue from memory.
+   */
   async #store(state: S, signal: AbortSignal): Promise<boolean> {
+    if (this.#stored?.rejected?.problem === 'unreadable') {
+      const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
+      if (found !== undefined) return found.rejected?.problem === 'unreadable';
+      this.#stored = undefined;
+    }
     const saved = await this.#withTimeout(signal, (call) => this.#records.save(this.#stored, state, call));
     this.#stored = saved ?? this.#stored;
     return saved !== undefined;

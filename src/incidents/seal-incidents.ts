@@ -450,6 +450,8 @@ function withHealing(next: SealIncident, { before, state, at }: Transition): Sea
 
 export const initialSealState: SealState = { last: 0, replicas: [], incidents: [] };
 
+export const sealRecord = { role: 'incident-seals', schema: SealState, empty: initialSealState };
+
 /** Records the progress of healing, and puts its result in the thread. Ignored if it was abandoned. */
 export function applyHealing(state: SealState, number: number, healing: Healing): SealState {
   return updateIncident(state, number, (incident) => {

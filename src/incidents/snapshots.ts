@@ -70,6 +70,12 @@ export type SnapshotState = z.infer<typeof SnapshotState>;
 
 export const initialSnapshotState: SnapshotState = { last: 0, incidents: [] };
 
+export const snapshotRecord = {
+  role: 'incident-snapshots',
+  schema: SnapshotState,
+  empty: initialSnapshotState,
+};
+
 const checkTimeoutMs = 15_000;
 
 /**
@@ -86,7 +92,7 @@ export class SnapshotWatch {
     const cronJob = formatObjectName(options.snapshots.cronJob);
     this.#incidents = new IncidentStore({
       ...options,
-      record: { role: 'incident-snapshots', schema: SnapshotState, empty: initialSnapshotState },
+      record: snapshotRecord,
       reconcile: reconcileStored,
       // Without snapshots everything goes on.
       mustWait: options.isQuiet,

@@ -24,11 +24,11 @@ import {
   emptyPollHistory,
   findOpenIncident,
   type Healing,
-  initialSealState,
   type Observation,
   type ObservedReplica,
   type SealIncident,
-  SealState,
+  type SealState,
+  sealRecord,
   type Unhealed,
   updateHealing,
   updateSeals,
@@ -72,7 +72,7 @@ export class SealWatch {
     const addresses = this.#addresses;
     this.#incidents = new IncidentStore({
       ...options,
-      record: { role: 'incident-seals', schema: SealState, empty: initialSealState },
+      record: sealRecord,
       reconcile: reconcileSeals,
       cards: {
         incident: (state, incident) => sealCard(state, incident, { mention, addresses, calmMs }),

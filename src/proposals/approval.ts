@@ -8,6 +8,7 @@ import {
   type RepoPath,
   type VaultPath,
 } from '../core/names.ts';
+import { rejectedError } from '../engine/rejected-record.ts';
 import {
   approvalContext,
   type GitHost,
@@ -17,6 +18,7 @@ import {
   type Review,
 } from '../ports/git-host.ts';
 import type { GitOps, ProposalProgress, StepProgress } from './proposal.ts';
+import { mayConcernPath } from './rejected-proposals.ts';
 
 /** What is said of a proposal that nobody has reviewed yet. */
 export const notReviewed = 'waits for the approval of somebody other than who asked';
@@ -244,14 +246,21 @@ function pendingReason(
 /**
  * Throws not-permitted if the first values of these properties wait for an approval. Threat: who asked merges the proposal
  * alone, and has another command write the value as soon as Flux has applied it.
+ *
+ * Throws record-rejected if a proposal that can't be read may be about this path, even if no approval is required: an
+ * entered value could not be compared with what that proposal made public.
  */
 export function approvalOfFirstValues(
   gitops: Pick<GitOps, 'proposals' | 'approval'> | undefined,
 ): (path: VaultPath, names: readonly PropertyName[], call: Call) => Promise<void> {
   return async (path, names, call) => {
-    if (gitops === undefined || gitops.approval === 'anybody') return;
-    const all = await gitops.proposals.list(call);
-    const waiting = all.find(
+    if (gitops === undefined) return;
+    const { readable, rejected } = await gitops.proposals.scan(call);
+    const unknown = rejected.find((each) => mayConcernPath(each, path));
+    if (unknown !== undefined)
+      throw rejectedError(unknown, `checking whether the first value of ${names.join(', ')} was approved`);
+    if (gitops.approval === 'anybody') return;
+    const waiting = readable.find(
       ({ record: { merged, progress, path: proposed } }) =>
         merged === undefined &&
         proposed === path &&

@@ -11,8 +11,8 @@ import {
 } from '../core/card.ts';
 import type { PropertyName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { type Freeze, thawCommand } from '../freeze/freeze.ts';
-import { describeWritesFirst, everything } from '../permissions/scope.ts';
+import { type BlockingFreeze, thawCommand, unreadableRemedy } from '../freeze/freeze.ts';
+import { describeWritesFirst } from '../permissions/scope.ts';
 import { notReviewed } from './approval.ts';
 import type { ProposalProgress, ProposalRecord, StepProgress } from './proposal.ts';
 
@@ -276,7 +276,7 @@ function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): T
  * Shown when a proposal was merged or closed while writes are frozen: the next operation has not started. It names no
  * duration, so that it stays the same from one check to the next.
  */
-export function frozenProposalCard(progress: ProposalProgress, freeze: Freeze | 'unreadable'): Card {
+export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: ${progress.closed === true ? 'closed' : 'merged'}, waits for the thaw`,
@@ -285,18 +285,21 @@ export function frozenProposalCard(progress: ProposalProgress, freeze: Freeze | 
 }
 
 /** What is frozen, since when, by whom and why, and what ends the freeze. */
-function freezeLines(freeze: Freeze | 'unreadable'): readonly Text[] {
-  const scope = freeze === 'unreadable' ? everything : freeze.scope;
-  const why: Text =
-    freeze === 'unreadable'
-      ? 'The Lease that holds the freezes can’t be read, so everything counts as frozen.'
-      : [
-          `${describeWritesFirst(scope)} have been frozen since `,
-          { time: freeze.since },
-          ' by ',
-          { person: freeze.by },
-          `: “${freeze.reason}”.`,
-        ];
+function freezeLines(freeze: BlockingFreeze): readonly Text[] {
+  if ('rejected' in freeze) {
+    return [
+      'The Lease that holds the freezes can’t be read, so everything counts as frozen.',
+      formatWords(unreadableRemedy(freeze.rejected)),
+    ];
+  }
+  const { scope } = freeze;
+  const why: Text = [
+    `${describeWritesFirst(scope)} have been frozen since `,
+    { time: freeze.since },
+    ' by ',
+    { person: freeze.by },
+    `: “${freeze.reason}”.`,
+  ];
   return [why, ['It goes on by itself after ', { code: `/${thawCommand(scope)}` }, '.']];
 }
 
@@ -326,7 +329,7 @@ function closedLines({ change, category }: ProposalProgress): readonly string[] 
 }
 
 /** Shown when nobody merged a proposal in time and writes are frozen: it is not closed yet. */
-export function expiredCard(progress: ProposalProgress, freeze: Freeze | 'unreadable'): Card {
+export function expiredCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: expired, waits for the thaw`,

@@ -16,6 +16,8 @@ import type { Ports, RequestContext, StepContext } from '../engine/operation.ts'
 import {
   isFromTerminal,
   KeptPlace,
+  type RecordKind,
+  type RecordListing,
   type RecordStore,
   type Records,
   type StoredRecord,
@@ -169,13 +171,16 @@ export type Proposals = Records<ProposalRecord>;
 
 export type StoredProposal = StoredRecord<ProposalRecord>;
 
+export const proposalKind: RecordKind<ProposalRecord> = {
+  role: 'proposal',
+  schema: ProposalRecord,
+  id: ({ id }) => id,
+  terminalMaySign: isFromTerminal,
+  legacyAnnotation: 'chatelaine.dev/proposal',
+};
+
 export function proposalRecords(records: RecordStore): Proposals {
-  return records.of({
-    role: 'proposal',
-    schema: ProposalRecord,
-    id: ({ id }) => id,
-    terminalMaySign: isFromTerminal,
-  });
+  return records.of(proposalKind);
 }
 
 const PlannedFile = z.union([
@@ -259,13 +264,15 @@ export type DeletedPath = z.infer<typeof DeletedPath>;
 
 export type DeletedPaths = Records<DeletedPath>;
 
+export const deletedPathKind: RecordKind<DeletedPath> = {
+  role: 'deleted-path',
+  schema: DeletedPath,
+  id: ({ id }) => id,
+  terminalMaySign: isFromTerminal,
+};
+
 export function deletedPathRecords(records: RecordStore): DeletedPaths {
-  return records.of({
-    role: 'deleted-path',
-    schema: DeletedPath,
-    id: ({ id }) => id,
-    terminalMaySign: isFromTerminal,
-  });
+  return records.of(deletedPathKind);
 }
 
 /** What proposing changes in Git needs; absent if the configuration has no `git` section. */
@@ -290,6 +297,14 @@ export interface GitOps {
   pathFor(target: ObjectName): VaultPath;
   /** `Chatelaine 0.1.0`. */
   readonly generatedBy: string;
+}
+
+/** Every stored proposal; none if the configuration has no `git` section. Throws what Leases throw. */
+export async function scanProposals(
+  gitops: Pick<GitOps, 'proposals'> | undefined,
+  call: Call,
+): Promise<RecordListing<ProposalRecord>> {
+  return (await gitops?.proposals.scan(call)) ?? { readable: [], rejected: [] };
 }
 
 export interface ProposalContext extends RequestContext {

@@ -11,6 +11,7 @@ import {
   type StepContext,
   takenOverTooOften,
 } from '../engine/operation.ts';
+import { parseStored } from '../engine/unknown-fields.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { ApprovedProperties } from '../secrets/set.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
@@ -320,7 +321,7 @@ export function takeNewValues(options: TakeNewOptions): ValueHandler {
   const { operations, gitops } = options;
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
-    const asked = NewSecretRequest.parse(request.state);
+    const asked = parseStored(NewSecretRequest, request.state);
     const state = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
     const { progress } = state;
     const answered: AnsweredRequest = {

@@ -12,6 +12,7 @@ import {
 } from '../core/names.ts';
 import { closestMatch } from '../core/text.ts';
 import type { Context } from '../engine/operation.ts';
+import { rejectedError } from '../engine/rejected-record.ts';
 import {
   buildersOf,
   type Flux,
@@ -35,6 +36,7 @@ import {
   type RepositoryView,
 } from './manifests/manifests.ts';
 import { type GitOps, type ProposalContext, requireGitHost } from './proposal.ts';
+import { pullRequestFor } from './rejected-proposals.ts';
 
 /**
  * The newest commit of the base branch, to plan on. Throws manifest-exists if this name already has an open proposal,
@@ -59,15 +61,24 @@ export async function readBase(
   });
 }
 
-/** Throws manifest-exists if a secret has an open proposal; `ownId` is that of the proposal that asks. */
+/**
+ * Throws manifest-exists if a secret has an open proposal, or record-rejected if that proposal can't be read.
+ * `ownId` is that of the proposal that asks.
+ */
 export async function assertNotProposed(
   context: Pick<Context, 'call' | 'gitHost'>,
-  proposals: Pick<GitOps['proposals'], 'list'>,
+  proposals: Pick<GitOps['proposals'], 'scan'>,
   name: string,
   ownId?: string,
 ): Promise<void> {
   const host = requireGitHost(context);
-  for (const { record } of await proposals.list(context.call)) {
+  const { readable, rejected } = await proposals.scan(context.call);
+  for (const each of rejected) {
+    const number = pullRequestFor(each, name);
+    if (number !== undefined && (await host.proposal(number, context.call)).state === 'open')
+      throw rejectedError(each, `checking pull request #${number}, which also changes ${name}`);
+  }
+  for (const { record } of readable) {
     const { proposal } = record.progress;
     // An edit that nobody has pushed is not there yet.
     if (record.progress.target !== name || record.merged !== undefined || proposal === undefined) continue;

@@ -5,7 +5,7 @@ import type { Log } from '../core/log.ts';
 import { type CommitId, isSameLogin, RepoPath } from '../core/names.ts';
 import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
 import type { Operations } from '../engine/operation.ts';
-import { type Freeze, type Freezes, findBlockingFreeze } from '../freeze/freeze.ts';
+import { type BlockingFreeze, type Freezes, findBlockingFreeze } from '../freeze/freeze.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
@@ -503,7 +503,7 @@ export class ProposalWatch {
   }
 
   /** Throws if the freezes can't be read: then nothing is started either. */
-  async #freezeOver(record: ProposalRecord): Promise<Freeze | 'unreadable' | undefined> {
+  async #freezeOver(record: ProposalRecord): Promise<BlockingFreeze | undefined> {
     return findBlockingFreeze(await this.#options.freezes.readRecent(), () => touchedByProposal(record));
   }
 
@@ -518,6 +518,8 @@ export class ProposalWatch {
       return this.#show(stored.record, frozenProposalCard(next.state.progress, freeze), call);
     const { operations, gitops, log } = this.#options;
     const { id, requestId, actor, replyTo, messageRef } = stored.record;
+    // A journal that can't be read doesn't show that the work was taken up, so the proposal must stay.
+    if ((await operations.journalState(idAfterMerge(id), call)) === 'unknown') return;
     const request = {
       id: idAfterMerge(id),
       kind: next.kind,
@@ -595,7 +597,7 @@ export interface NextOperation {
   readonly state: { readonly progress: ProposalProgress; readonly [field: string]: unknown };
 }
 
-function idAfterMerge(id: string): string {
+export function idAfterMerge(id: string): string {
   return `${id}a`;
 }
 

@@ -16,6 +16,7 @@ import {
   type Records,
   type StoredRecord,
 } from '../engine/records.ts';
+import { type RejectedRecord, rejectedError } from '../engine/rejected-record.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Cluster, ExternalSecret } from '../ports/cluster.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
@@ -73,14 +74,18 @@ export function remindOfOverdueRotations(options: ReminderOptions): Loop {
 const reminderTimeoutMs = 5 * 60_000;
 
 /** The slot of the last list, or an empty text. */
-const lastReminder: RecordKind<string> = { role: 'reminders', schema: z.string().max(10) };
+export const lastReminder: RecordKind<string> = {
+  role: 'reminders',
+  schema: z.string().max(10),
+  replacesUnsigned: true,
+};
 
 async function remindOncePerWeek(options: ReminderOptions, call: Call): Promise<void> {
   const slot = weeklySlot(options.clock.now(), options.weekly);
   const reminders = options.records.of(lastReminder);
   const last = await reminders.get(call);
-  if (last?.record === slot) return;
-  // An unreadable record counts as a new installation, too.
+  if (last?.record === slot || last?.rejected?.problem === 'unreadable') return;
+  // An unsigned record counts as a new installation, too.
   if (last?.record === undefined) await reminders.save(last, slot, call);
   else if (options.cluster.health().ready) await postWeeklyList(options, last, slot, call);
 }
@@ -117,7 +122,11 @@ export interface AutoRotationOptions
 }
 
 /** The night, as its date, in which this was last done. */
-const lastNight: RecordKind<string> = { role: 'auto-rotations', schema: z.string().max(10) };
+export const lastNight: RecordKind<string> = {
+  role: 'auto-rotations',
+  schema: z.string().max(10),
+  replacesUnsigned: true,
+};
 
 /**
  * Once a night rotates what is due and may be rotated by itself, one after the other. The leader claims the night first: if
@@ -156,7 +165,8 @@ async function claimDue(
   if (!cluster.health().ready) return [];
   const nights = records.of(lastNight);
   const last = await nights.get(call);
-  if (last?.record === night) return [];
+  // An unreadable record may be another release's claim on this night.
+  if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
   const { overdue, checked, unreadable } = await survey.overdue(cluster.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if (checked === 0 && unreadable > 0) return [];
@@ -409,10 +419,11 @@ export class RotationSurvey {
       return error;
     });
     if (isFault(policies)) return { found: [], checked: 0, unreadable: readers.size, why: policies.wrong };
-    const wanted = new Map([...readers].filter(([path]) => policies.has(path)));
+    const wanted = new Map([...readers].filter(([path]) => policies(path) !== undefined));
     return this.#ofEach(wanted, call, async (path, all) => {
-      const policy = policies.get(path);
+      const policy = policies(path);
       if (policy === undefined) return [];
+      if ('problem' in policy) throw rejectedError(policy);
       const { role } = policy;
       const due = roleRotationPolicy(policy, await this.#vault.staticRole(role, call));
       const names = all.map(formatObjectName);
@@ -421,13 +432,14 @@ export class RotationSurvey {
     });
   }
 
-  /** Undefined if nobody has said how often it is to be rotated. Throws the API server's errors. */
+  /** Undefined if nobody has said how often it is to be rotated. Throws the API server's errors, and record-rejected. */
   async policyOf(
     role: StaticRole,
     status: StaticRoleStatus,
     call: Call,
   ): Promise<RotationPolicy | undefined> {
-    const policy = (await this.#rolePolicies.list(call)).get(credentialsPath(role));
+    const policy = (await this.#rolePolicies.list(call))(credentialsPath(role));
+    if (policy !== undefined && 'problem' in policy) throw rejectedError(policy);
     return policy && roleRotationPolicy(policy, status);
   }
 
@@ -544,7 +556,7 @@ const RolePolicy = z.strictObject({
 
 type RolePolicy = z.infer<typeof RolePolicy>;
 
-const rolePolicies: RecordKind<RolePolicy> = {
+export const rolePolicies: RecordKind<RolePolicy> = {
   role: 'role-policy',
   schema: RolePolicy,
   id: ({ role }) => idOf(role),
@@ -553,7 +565,11 @@ const rolePolicies: RecordKind<RolePolicy> = {
 };
 
 function idOf(role: StaticRole): string {
-  return createHash('sha256').update(credentialsPath(role)).digest('hex').slice(0, 32);
+  return idOfPath(credentialsPath(role));
+}
+
+function idOfPath(path: string): string {
+  return createHash('sha256').update(path).digest('hex').slice(0, 32);
 }
 
 /** Policies of static roles. Vault keeps no metadata with a role, as it does with a path, so they are records of the bot's own. */
@@ -564,10 +580,13 @@ class RolePolicies {
     this.#records = records.of(rolePolicies);
   }
 
-  /** By `credentialsPath`. Throws the API server's errors. */
-  async list(call: Call): Promise<ReadonlyMap<string, RolePolicy>> {
-    const all = await this.#records.list(call);
-    return new Map(all.map(({ record }) => [credentialsPath(record.role), record]));
+  /** By `credentialsPath`. A rejected policy is found by its Lease's name. Throws the API server's errors. */
+  async list(call: Call): Promise<(path: string) => RolePolicy | RejectedRecord | undefined> {
+    const { readable, rejected } = await this.#records.scan(call);
+    const byPath = new Map(readable.map(({ record }) => [credentialsPath(record.role), record]));
+    return (path) =>
+      byPath.get(path) ??
+      rejected.find(({ lease }) => lease.name === `${rolePolicies.role}-${idOfPath(path)}`);
   }
 
   /** Safe to repeat. Throws the API server's errors. */

@@ -67,7 +67,7 @@ const StoredRequest = z.strictObject({
 
 type StoredRequest = z.infer<typeof StoredRequest>;
 
-const valueRequests: RecordKind<StoredRequest> = {
+export const valueRequests: RecordKind<StoredRequest> = {
   role: 'value-request',
   schema: StoredRequest,
   id: ({ hash }) => requestId(hash),

@@ -3,6 +3,7 @@ import { type Card, plainText } from '../../src/core/card.ts';
 import type { Actor, Namespace, ResourceName } from '../../src/core/names.ts';
 import { admin, type House, mediaPerson, openHouse, stranger, syncPerson } from '../support/house.ts';
 import { openProposingHouse } from '../support/proposing-house.ts';
+import { putSigned } from '../support/records.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -92,6 +93,13 @@ describe('a person’s own page', () => {
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     const latest = (await pageOf(house, admin)).at(-1);
     expect(latest?.lines).toEqual(['New versions of some secrets are missing here.']);
+  });
+
+  test('opens while the record of open pages can’t be read, and leaves that record alone', async () => {
+    const house = openHouse();
+    const lease = putSigned(house.leases, 'open-homes', 'open-homes', 'another form');
+    await house.dispatcher.homes.opened(admin.id, call);
+    expect(house.leases.stored.get(lease.name)).toEqual(lease);
   });
 
   test('is known to all replicas while it is open', async () => {

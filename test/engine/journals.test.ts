@@ -2,12 +2,13 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { ResourceName } from '../../src/core/names.ts';
+import { checkOfJournals, createStoredRecordInspector } from '../../src/engine/inspect-records.ts';
 import { Journal, type JournalEntry } from '../../src/engine/journal.ts';
 import { sync } from '../../src/secrets/sync.ts';
 import { manualClock } from '../slack/manual-clock.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';
-import { recordsIn } from '../support/records.ts';
+import { contentOf, recordsIn } from '../support/records.ts';
 import {
   leaveJournal,
   leaveLease,
@@ -47,7 +48,66 @@ function looks({ calls }: Replica): number {
   return calls.filter((call) => call === 'lease list').length;
 }
 
+it('a journal keeps the fields of a newer release until it is closed', async () => {
+  const world = new World();
+  const state = rotateState();
+  const readers = state.readers.map((each) => ({ ...each, more: each.name }));
+  leaveJournal(world, { more: 1, state: { ...state, readers, more: 2 } });
+  replica(world, 'a');
+  await until('it has ended', () => phaseOf(world) === 'closed');
+  expect(world.lastCards().map((card) => card.state)).toEqual(['success']);
+  expect(contentOf(world.leases.get('op-request1')!)).toMatchObject({
+    more: 1,
+    state: { more: 2, readers: readers.map(({ more }) => ({ more, state: 'live' })) },
+  });
+});
+
 describe('a journal that a replica can’t continue', () => {
+  it('because it is unsigned keeps its lock only while somebody renews it', async () => {
+    const world = new World();
+    const [lockLease] = await lockOf(world);
+    const old = leaveLease(world, 'op-old', { 'chatelaine.dev/journal': '{}' }, { durationSeconds: 0.05 });
+    leaveLease(world, 'op-renewed', {}, { durationSeconds: 3600 });
+    leaveJournal(world, { takenOver: 'another form' }, 'newer');
+    const newer = { ...world.leases.get('op-newer')!, durationSeconds: 0.05 };
+    world.leases.set(newer.name, newer);
+    world.leases.set(lockLease.name, { ...lockLease, holder: 'old' });
+    for (const holder of ['renewed', 'newer'])
+      world.leases.set(`lock-${holder}`, { ...lockLease, name: `lock-${holder}`, holder });
+    const a = replica(world, 'a');
+    await until('the lock is released', () => !world.leases.has(lockLease.name));
+    expect((await startRotation(a))?.state).toBe('success');
+    expect([...world.leases.keys()]).toEqual(expect.arrayContaining(['lock-renewed', 'lock-newer']));
+    expect([world.leases.get(old.name), world.leases.get(newer.name)]).toEqual([old, newer]);
+  });
+
+  it.each([
+    ['working', 'record-rejected'],
+    ['ended', 'success'],
+  ])('because it is unreadable, in the phase %s, answers a rotation with %s', async (phase, outcome) => {
+    const world = new World();
+    const [lockLease] = await lockOf(world);
+    leaveJournal(world, { phase, takenOver: 'another form' }, 'newer');
+    world.leases.set(lockLease.name, { ...lockLease, holder: 'newer' });
+    const answer = await startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false })).then(
+      (card) => card?.state,
+      (error: { code: string }) => error.code,
+    );
+    expect(answer).toBe(outcome);
+  });
+
+  it('is listed by the doctor', async () => {
+    const world = new World();
+    leaveJournal(world, {}, 'kind');
+    leaveJournal(world, { kind: sync.kind, state: {} }, 'state');
+    leaveJournal(world, { phase: 'closed' }, 'closed');
+    const inspector = createStoredRecordInspector(recordsIn(world.leasesInCluster), [
+      checkOfJournals([sync]),
+    ]);
+    const [, unreadable] = await inspector.inspect({ signal: new AbortController().signal, requestId: 'r' });
+    expect(unreadable?.evidence.match(/op-\w+/g)).toEqual(['op-kind', 'op-state']);
+  });
+
   it('of an unknown kind is left to a replica that knows it', async () => {
     const world = new World();
     leaveJournal(world, {});

@@ -4,16 +4,12 @@ import type { LoadedConfiguration } from '../../src/config/load.ts';
 import { readSigningKeys } from '../../src/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { type Actor, StoredActor } from '../../src/core/names.ts';
-import {
-  createRecordInspector,
-  isFromTerminal,
-  type RecordKind,
-  type RecordStoreOptions,
-} from '../../src/engine/records.ts';
+import { checkOf, createStoredRecordInspector } from '../../src/engine/inspect-records.ts';
+import { isFromTerminal, type RecordKind, type RecordStoreOptions } from '../../src/engine/records.ts';
 import type { Lease } from '../../src/ports/cluster.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { admin, shell } from '../support/house.ts';
-import { botKeys, recordsIn, signed } from '../support/records.ts';
+import { botKeys, contentOf, putSigned, recordsIn, signed, signedInFormat } from '../support/records.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
 
@@ -87,9 +83,8 @@ describe('a record', () => {
       (lease) => ({ ...signed(lease, 'memo', note('a', 'theirs')), labels: lease.labels }),
     ],
     ['is in a Lease that was made anew', (lease) => ({ ...lease, uid: 'another' })],
-    ['is of another form', (lease) => signed(lease, 'note', { text: 'theirs' })],
   ];
-  test.each(forgeries)('that %s is ignored, logged once, and can be replaced', async (_, forge) => {
+  test.each(forgeries)('that %s is ignored, logged once, and replaced only on purpose', async (_, forge) => {
     const leases = new FakeLeases();
     const errors: unknown[] = [];
     const records = recordsIn(leases, {
@@ -103,7 +98,13 @@ describe('a record', () => {
     expect(errors).toEqual([{ name: 'note-a', reason: expect.any(String) }]);
     const found = await records.get(call, 'a');
     expect(found?.record).toBeUndefined();
-    await records.change(found!, note('a', 'new'), call);
+    const refusal = { code: 'record-rejected', next: expect.stringContaining('chatelaine migrate') };
+    await expect(records.change(found!, note('a', 'new'), call)).rejects.toMatchObject(refusal);
+    await expect(records.forget(found!, call)).rejects.toMatchObject(refusal);
+    await records.replaceUnsigned(found!.rejected!, note('a', 'new'), call);
+    expect(leaseOf(leases, 'note-a').annotations['chatelaine.dev/replaced-record']).toBe(
+      found!.lease.annotations['chatelaine.dev/record'],
+    );
     expect(await read(leases)).toEqual(['new', 'other']);
   });
 
@@ -120,6 +121,80 @@ describe('a record', () => {
     expect(await read(leases)).toEqual([]);
     leases.stored.set('note-a', { ...first!, uid: 'another', createdAt: late, renewTime: late });
     expect(await read(leases)).toEqual([]);
+  });
+});
+
+describe('a record from another release', () => {
+  test('keeps its unknown fields when it is changed', async () => {
+    const leases = new FakeLeases();
+    const stored = { ...note('a'), actor: { ...admin, team: 'T1' }, more: [1] };
+    putSigned(leases, 'note-a', 'note', stored);
+    const records = recordsIn(leases).of(notes);
+    const found = await records.get(call, 'a');
+    expect(found?.record).toEqual(note('a'));
+    await records.change(found!, note('a', 'new'), call);
+    expect(contentOf(leaseOf(leases, 'note-a'))).toEqual({ ...stored, text: 'new' });
+  });
+
+  test('passes on none of its fields if it is unsigned', async () => {
+    const leases = new FakeLeases();
+    const lease = putSigned(leases, 'note-a', 'note', { ...note('a'), forged: true });
+    leases.stored.set('note-a', { ...lease, uid: 'another' });
+    const records = recordsIn(leases).of({ ...notes, replacesUnsigned: true });
+    await records.save(await records.get(call, 'a'), note('a', 'new'), call);
+    expect(contentOf(leaseOf(leases, 'note-a'))).toEqual(note('a', 'new'));
+  });
+
+  test.each<[string, (lease: Lease) => Lease]>([
+    ['a newer format', (lease) => signedInFormat(2, lease, 'note', note('a'))],
+    ['missing fields', (lease) => signed(lease, 'note', { text: 'theirs' })],
+    [
+      'an unknown enum value',
+      (lease) => signed(lease, 'note', { ...note('a'), actor: { ...admin, surface: 'web' } }),
+    ],
+  ])('with %s is unreadable, and is never overwritten or deleted', async (_, write) => {
+    const leases = new FakeLeases();
+    const lease = write(putSigned(leases, 'note-a', 'note', {}));
+    leases.stored.set('note-a', lease);
+    const records = recordsIn(leases).of({ ...notes, replacesUnsigned: true });
+    expect(await records.scan(call)).toMatchObject({ readable: [], rejected: [{ problem: 'unreadable' }] });
+    const found = (await records.get(call, 'a'))!;
+    const refusal = { code: 'record-rejected', next: expect.stringContaining('Upgrade') };
+    await expect(records.save(found, note('a'), call)).rejects.toMatchObject(refusal);
+    await expect(records.replaceUnsigned(found.rejected!, note('a'), call)).rejects.toMatchObject(refusal);
+    await expect(records.forget(found, call)).rejects.toMatchObject(refusal);
+    expect(leaseOf(leases, 'note-a')).toEqual(lease);
+  });
+});
+
+describe('the format version', () => {
+  const newer = { ...notes, formats: { newest: 2, of: ({ text }: Note) => (text === 'new' ? 2 : 1) } };
+
+  test('is written only for records that need it, and is covered by the signature', async () => {
+    const leases = new FakeLeases();
+    const records = recordsIn(leases).of(newer);
+    await records.keep(note('a'), call);
+    await records.keep(note('b', 'new'), call);
+    expect(contentOf(leaseOf(leases, 'note-a'))).toEqual(note('a'));
+    expect(await records.list(call)).toHaveLength(2);
+    expect(await read(leases)).toEqual(['ours']);
+    const lease = leaseOf(leases, 'note-b');
+    const text = JSON.stringify(note('b', 'new'));
+    expect(lease.annotations['chatelaine.dev/record']).toBe(`v2:${text}`);
+    leases.stored.set('note-b', {
+      ...lease,
+      annotations: { ...lease.annotations, 'chatelaine.dev/record': text },
+    });
+    expect((await records.get(call, 'b'))?.rejected?.problem).toBe('unsigned');
+  });
+
+  test('is not lowered while the record has unknown fields', async () => {
+    const leases = new FakeLeases();
+    const lease = putSigned(leases, 'note-a', 'note', {});
+    leases.stored.set('note-a', signedInFormat(2, lease, 'note', { ...note('a'), more: 1 }));
+    const records = recordsIn(leases).of(newer);
+    await records.save(await records.get(call, 'a'), note('a'), call);
+    expect(leaseOf(leases, 'note-a').annotations['chatelaine.dev/record']).toMatch(/^v2:/);
   });
 });
 
@@ -216,10 +291,24 @@ test('the doctor names records that nobody signed', async () => {
   const leases = new FakeLeases();
   const store = recordsIn(leases);
   await store.of(notes).keep(note('a'), call);
-  expect(await createRecordInspector(store).inspect(call)).toMatchObject([{ state: 'ok' }]);
+  expect(await createStoredRecordInspector(store, [checkOf(notes)]).inspect(call)).toMatchObject([
+    { state: 'ok' },
+  ]);
   leases.stored.set('note-a', { ...leaseOf(leases, 'note-a'), annotations: {} });
-  expect(await createRecordInspector(store).inspect(call)).toMatchObject([
+  expect(await createStoredRecordInspector(store, [checkOf(notes)]).inspect(call)).toMatchObject([
     { state: 'error', evidence: 'note-a' },
+  ]);
+});
+
+test('the doctor lists signed records that it can’t read apart from unsigned ones', async () => {
+  const leases = new FakeLeases();
+  leases.stored.set('note-a', { ...putSigned(leases, 'note-a', 'note', note('a')), annotations: {} });
+  putSigned(leases, 'note-b', 'note', { text: 1 });
+  putSigned(leases, 'note-c', 'note', { ...note('c'), more: 1 });
+  putSigned(leases, 'memo', 'memo', {});
+  expect(await createStoredRecordInspector(recordsIn(leases), [checkOf(notes)]).inspect(call)).toMatchObject([
+    { state: 'error', evidence: 'note-a' },
+    { state: 'error', evidence: expect.stringMatching(/^memo holds [^,]+, note-b has [^,]+$/) },
   ]);
 });
 

@@ -8,7 +8,7 @@ import { until } from '../engine/world.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';
 import { admin } from '../support/house.ts';
-import { recordsIn } from '../support/records.ts';
+import { putSigned, recordsIn } from '../support/records.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 
@@ -86,5 +86,19 @@ describe('the channel of alerts', () => {
     expect(channel.says(1)).toContain('can’t be read');
     channel.stop();
     await loop;
+  });
+
+  test('gets one message for each freeze while the record of announcements can’t be read', async () => {
+    const channel = openChannel();
+    const lease = putSigned(channel.leases, 'announced-freezes', 'announced-freezes', 'another form');
+    const loop = channel.start('first');
+    await channel.freeze(everything);
+    await until('the first is announced', () => channel.messages.length > 0);
+    await channel.freeze(FreezeScope.parse('media'));
+    await until('the second is announced', () => channel.messages.length > 1);
+    channel.stop();
+    await loop;
+    expect(channel.says(1)).toBe('Secret changes in media are frozen');
+    expect(channel.leases.stored.get(lease.name)).toEqual(lease);
   });
 });

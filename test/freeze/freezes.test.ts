@@ -77,23 +77,25 @@ describe('freezes', () => {
   test.each([
     ['another form', { freezes: [] }],
     ['a scope that is none', { freezes: [{ ...freezeOf('a'), scope: 'a b' }], thawed: [] }],
-    ['a key of a newer version', { freezes: [], thawed: [], more: 1 }],
+    [
+      'an unknown enum value',
+      { freezes: [{ ...freezeOf('a'), by: { ...admin, surface: 'web' } }], thawed: [] },
+    ],
     ['too many', { freezes: Array(60).fill(freezeOf('a')), thawed: [] }],
-  ])(
-    'whose Lease holds %s count as a freeze of everything, which a thaw of everything clears',
-    async (_what, state) => {
-      const leases = new FakeLeases();
-      const freezes = new Freezes({ records: recordsIn(leases), clock: systemClock });
-      await freezes.freeze(freezeOf('media'), call);
-      const lease = leases.stored.get('freeze');
-      leases.stored.set('freeze', signed(lease!, 'freeze', state));
-      expect(findBlockingFreeze(await freezes.read(), () => ['security'])).toBe('unreadable');
-      expect(await freezes.freeze(freezeOf('home'), call)).toEqual({ outcome: 'unreadable' });
-      expect(await freezes.thaw(scope('media'), admin, call, false)).toEqual({ outcome: 'unreadable' });
-      expect(await freezes.thaw(scope('**'), admin, call, true)).toEqual({ outcome: 'cleared' });
-      expect(findBlockingFreeze(await freezes.read(), () => undefined)).toBeUndefined();
-    },
-  );
+  ])('whose Lease holds %s count as a freeze of everything, which no thaw erases', async (_what, state) => {
+    const leases = new FakeLeases();
+    const freezes = new Freezes({ records: recordsIn(leases), clock: systemClock });
+    await freezes.freeze(freezeOf('media'), call);
+    const lease = leases.stored.get('freeze');
+    leases.stored.set('freeze', signed(lease!, 'freeze', state));
+    const before = leases.stored.get('freeze');
+    const refusal = { outcome: 'unreadable' };
+    expect(await freezes.freeze(freezeOf('home'), call)).toMatchObject(refusal);
+    expect(await freezes.thaw(scope('media'), admin, call, false)).toMatchObject(refusal);
+    expect(await freezes.thaw(scope('**'), admin, call, true)).toMatchObject(refusal);
+    expect(findBlockingFreeze(await freezes.read(), () => ['security'])).toMatchObject({ unreadable: true });
+    expect(leases.stored.get('freeze')).toEqual(before);
+  });
 
   test('that can’t be read are an error for people, and are read again the next time', async () => {
     const leases = new FakeLeases();

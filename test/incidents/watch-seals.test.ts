@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
+import { putSigned } from '../support/records.ts';
 import { says, startWatchWorld, thread, type WatchWorld } from './watch-world.ts';
 
 let world: WatchWorld;
@@ -43,6 +44,21 @@ describe('an alert about seals', () => {
     }
     await saying('Vault has recovered');
     await inThread('All replicas of Vault are up again');
+    expect(world.messages).toHaveLength(1);
+  });
+
+  test('is posted while its record can’t be read, and is saved only once that record is gone', async () => {
+    const { stored } = world.leases.real;
+    const lease = putSigned(world.leases.real, 'incident-seals', 'incident-seals', 'another form');
+    world.startReplica('first');
+    world.vault.seal('vault-1');
+    await saying('vault-1 is sealed');
+    world.vault.seal('vault-2');
+    await inThread('sealed');
+    expect(stored.get(lease.name)).toEqual(lease);
+    stored.delete(lease.name);
+    world.vault.unseal('vault-2');
+    await waitFor(() => stored.has(lease.name), 'a new record', 10_000);
     expect(world.messages).toHaveLength(1);
   });
 

@@ -7,7 +7,7 @@ import { stateOfDue } from '../../src/secrets/rotate-many.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, openHouse, shownText } from '../support/house.ts';
-import { recordsIn } from '../support/records.ts';
+import { contentOf, recordsIn, signedInFormat } from '../support/records.ts';
 
 test('what is due is rotated once, at night, one after the other', async () => {
   const house = openHouse();
@@ -90,4 +90,36 @@ test('what is due is rotated as if its person had asked, a password in a databas
   await until('its end', () => house.messages.at(-1)?.at(-1)?.state === 'success');
   expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('All 2 values in what is due are rotated');
   expect(house.vault.rotations.has('linkding')).toBe(true);
+});
+
+test('an unreadable role policy is reported and kept, and affects no other role', async () => {
+  const house = openHouse();
+  for (const name of ['linkding', 'mealie']) {
+    const role = { mount: VaultMount.parse('database'), name: RoleName.parse(name) };
+    house.cluster.add(externalSecret(`db/${name}`, [], { staticRoles: [role] }));
+    house.vault.rotations.set(name, '2020-01-01T00:00:00Z');
+    await house.ask(`secret policy db/${name} every 30d`);
+  }
+  const policies = await house.leases.list({ key: 'chatelaine.dev/role', value: 'role-policy' });
+  const original = policies.find((each) => contentOf(each)['target'] === 'db/linkding')!;
+  const lease = signedInFormat(2, original, 'role-policy', contentOf(original));
+  house.leases.stored.set(lease.name, lease);
+
+  for (const line of [
+    'policy db/linkding every 7d',
+    'policy db/linkding --every never',
+    'status db/linkding',
+  ])
+    expect(shownText(await house.ask(`secret ${line}`))).toContain(lease.name);
+  expect(house.leases.stored.get(lease.name)).toEqual(lease);
+  const survey = new RotationSurvey({
+    vault: house.vault,
+    clock: systemClock,
+    records: recordsIn(house.leases),
+  });
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  expect(await survey.overdue(house.cluster.externalSecrets(), call)).toMatchObject({
+    overdue: [{ property: 'mealie' }],
+    unreadable: 1,
+  });
 });

@@ -24,3 +24,24 @@ export function signed(lease: Lease, role: string, value: unknown): Lease {
   const kind = { role, schema: z.unknown() };
   return recordsIn(new FakeLeases()).encode(kind, lease, value);
 }
+
+/** Like `signed`, as a release with a newer record format would write it. */
+export function signedInFormat(format: number, lease: Lease, role: string, value: unknown): Lease {
+  const kind = { role, schema: z.unknown(), formats: { newest: format, of: () => format } };
+  return recordsIn(new FakeLeases()).encode(kind, lease, value);
+}
+
+/** The JSON object in a Lease, as it is stored. */
+export function contentOf({ annotations }: Lease): Record<string, unknown> {
+  return JSON.parse(annotations['chatelaine.dev/record'] ?? '') as Record<string, unknown>;
+}
+
+/** Stores any value as the bot's signed record, replacing a Lease of that name. */
+export function putSigned(leases: FakeLeases, name: string, role: string, value: unknown): Lease {
+  const time = '2026-01-01T00:00:00.000000Z';
+  const identity = { name, uid: leases.nextRevision(), resourceVersion: leases.nextRevision() };
+  const spec = { holder: '', durationSeconds: 1, renewTime: time, transitions: 0 };
+  const lease = signed({ ...identity, ...spec, labels: {}, annotations: {}, createdAt: time }, role, value);
+  leases.stored.set(name, lease);
+  return lease;
+}

@@ -1,0 +1,90 @@
+import { isFault } from '../core/errors.ts';
+import type { Lease } from '../ports/cluster.ts';
+import { type Finding, findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
+import { journals } from './journal.ts';
+import { type Operation, whyNotResumable } from './operation.ts';
+import type { RecordKind, RecordStore } from './records.ts';
+import type { RejectedRecord } from './rejected-record.ts';
+
+/* The doctor's check for stored records that the bot can't use. */
+
+type Problem = Pick<RejectedRecord, 'lease' | 'problem' | 'reason'>;
+
+/** A kind of record, with its type erased so that all kinds fit in one list. */
+export interface RecordCheck {
+  readonly role: string;
+  check(records: RecordStore, lease: Lease): Problem | undefined;
+}
+
+export function checkOf<T>(kind: RecordKind<T>): RecordCheck {
+  return { role: kind.role, check: (records, lease) => records.read(kind, lease).rejected };
+}
+
+/** Without `operations`, the state inside a journal is not checked. */
+export function checkOfJournals(operations: readonly Operation[] | undefined): RecordCheck {
+  return {
+    role: journals.role,
+    check(records, lease) {
+      const { record, rejected } = records.read(journals, lease);
+      if (record === undefined || record.phase === 'closed' || operations === undefined) return rejected;
+      const reason = whyNotResumable(operations, record);
+      return reason === undefined ? undefined : { lease, problem: 'unreadable', reason };
+    },
+  };
+}
+
+const findings = findingsFor('Kubernetes');
+
+const maxListed = 10;
+
+/** Reports unsigned records and unreadable ones separately, because their remedies differ. */
+export function createStoredRecordInspector(records: RecordStore, checks: readonly RecordCheck[]): Inspector {
+  function problemOf(lease: Lease): Problem | undefined {
+    const known = checks.find(({ role }) => role === records.roleOf(lease));
+    if (known !== undefined) return known.check(records, lease);
+    const problem = records.isSigned(lease) ? 'unreadable' : 'unsigned';
+    return { lease, problem, reason: 'holds a kind of record that this release doesn’t know' };
+  }
+
+  return {
+    area: 'Kubernetes',
+    async inspect(call) {
+      try {
+        const problems = (await records.listRecords(call)).flatMap((lease) => problemOf(lease) ?? []);
+        const { unsigned, unreadable } = Object.groupBy(problems, ({ problem }) => problem);
+        return [
+          unsignedFinding(unsigned),
+          ...(unreadable === undefined ? [] : [unreadableFinding(unreadable)]),
+        ];
+      } catch (error) {
+        if (!isFault(error)) throw error;
+        return [findings.fromError('unknown', error)];
+      }
+    },
+  };
+}
+
+function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
+  if (unsigned === undefined)
+    return findings.ok('records in Leases are signed', 'each by a key of this installation');
+  return findings.error(
+    'Leases hold records that this bot did not sign; they are not trusted, and a freeze among them stops every write',
+    listSome(unsigned.map(({ lease }) => lease.name)),
+    [
+      'An older version left them, a signing key was removed too early, or someone else can write Leases there. To review them, run ',
+      { code: 'chatelaine migrate' },
+      '.',
+    ],
+  );
+}
+
+function unreadableFinding(unreadable: readonly Problem[]): Finding {
+  return findings.error(
+    'Leases hold signed records that this release can’t read; they are kept, and block the actions that depend on them',
+    listSome(
+      unreadable.map(({ lease, reason }) => `${lease.name} ${reason}`),
+      maxListed,
+    ),
+    'Upgrade Chatelaine to the release that wrote them. As a last resort, review each Lease and delete it.',
+  );
+}

@@ -1,0 +1,181 @@
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+
+/*
+ * Lets a strict schema read data to which a newer release has added fields, and writes those fields back.
+ * Only field names are tolerated: an unknown enum value or union variant still fails the schema.
+ */
+
+type Schema = z.core.$ZodType;
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Parses stored data, ignoring the fields that the schema doesn't declare. */
+export function safeParseStored<T>(schema: z.ZodType<T>, stored: unknown): z.ZodSafeParseResult<T> {
+  const exact = schema.safeParse(stored);
+  return exact.success ? exact : schema.safeParse(withoutUnknown([schema], stored));
+}
+
+/** Like `safeParseStored`, but throws a ZodError. */
+export function parseStored<T>(schema: z.ZodType<T>, stored: unknown): T {
+  const result = safeParseStored(schema, stored);
+  if (!result.success) throw result.error;
+  return result.data;
+}
+
+/**
+ * Returns `next` with the unknown fields of `stored`, or `next` itself if there are none. A field stays with
+ * the object that it describes, so it is dropped when that object is removed or replaced by a different one.
+ */
+export function keepUnknownFields<T>(schema: z.ZodType<T>, stored: unknown, next: T): T {
+  if (withoutUnknown([schema], stored) === stored) return next;
+  // The JSON round trip removes undefined fields, which stored data never has.
+  const plain: unknown = JSON.parse(JSON.stringify(next));
+  const isObject = isFields(stored) && isFields(plain);
+  return (isObject ? mergeFields([schema], stored, plain) : merge([schema], stored, plain)) as T;
+}
+
+/**
+ * Returns the value itself if it has no unknown field. A field that any option of a plain union declares is
+ * known. Otherwise removing it could make the value pass for another option.
+ */
+function withoutUnknown(schemas: readonly Schema[], value: unknown): unknown {
+  if (schemas.length === 0) return value;
+  if (Array.isArray(value)) {
+    const elementSchemas = schemasOfElements(schemas);
+    const elements = value.map((each) => withoutUnknown(elementSchemas, each));
+    return elements.every((each, index) => each === value[index]) ? value : elements;
+  }
+  if (!isFields(value)) return value;
+  const options = optionsFor(schemas, value);
+  const known = Object.entries(value)
+    .filter(([key]) => !isUnknown(options, key))
+    .map(([key, field]) => [key, withoutUnknown(schemasOfField(options, key), field)] as const);
+  const isUnchanged =
+    known.length === Object.keys(value).length && known.every(([key, field]) => field === value[key]);
+  return isUnchanged ? value : Object.fromEntries(known);
+}
+
+function merge(schemas: readonly Schema[], stored: unknown, next: unknown): unknown {
+  if (withoutUnknown(schemas, stored) === stored) return next;
+  if (Array.isArray(stored) && Array.isArray(next))
+    return mergeElements(schemasOfElements(schemas), stored, next);
+  if (!isFields(stored) || !isFields(next)) return next;
+  const isSameObject =
+    identifyingFields.every(
+      (key) => !(key in stored && key in next) || isSameScalar(stored[key], next[key]),
+    ) && variantOf(schemas, stored) === variantOf(schemas, next);
+  return isSameObject ? mergeFields(schemas, stored, next) : next;
+}
+
+function mergeFields(schemas: readonly Schema[], stored: Fields, next: Fields): Fields {
+  const options = optionsFor(schemas, stored);
+  return Object.fromEntries([
+    ...Object.entries(stored).filter(([key]) => isUnknown(options, key)),
+    ...Object.entries(next).map(([key, field]) => [
+      key,
+      merge(schemasOfField(options, key), stored[key], field),
+    ]),
+  ]);
+}
+
+/**
+ * Elements are never paired by position, because they get added, removed and reordered. An unchanged element
+ * is paired by its content, and a changed one by its identifying fields, if those are unambiguous.
+ */
+function mergeElements(
+  schemas: readonly Schema[],
+  stored: readonly unknown[],
+  next: readonly unknown[],
+): readonly unknown[] {
+  const storedById = Map.groupBy(stored, identityOf);
+  const merged = [...next];
+  for (const [id, indexes] of Map.groupBy(next.keys(), (index) => identityOf(next[index]))) {
+    const unpaired = storedById.get(id) ?? [];
+    const changed: number[] = [];
+    for (const index of indexes) {
+      const at = unpaired.findIndex((each) => isDeepStrictEqual(withoutUnknown(schemas, each), next[index]));
+      if (at === -1) changed.push(index);
+      else merged[index] = unpaired.splice(at, 1)[0];
+    }
+    const [only] = changed;
+    if (id !== undefined && only !== undefined && changed.length === 1 && unpaired.length === 1)
+      merged[only] = merge(schemas, unpaired[0], next[only]);
+  }
+  return merged;
+}
+
+/** The fields by which stored objects name what they describe. */
+const identifyingFields = [
+  'id',
+  'key',
+  'kind',
+  'name',
+  'namespace',
+  'number',
+  'path',
+  'person',
+  'scope',
+  'target',
+] as const;
+
+function identityOf(value: unknown): string | undefined {
+  if (!isFields(value)) return undefined;
+  const present = identifyingFields.filter((key) => isScalar(value[key]));
+  return present.length === 0 ? undefined : JSON.stringify(present.map((key) => [key, value[key]]));
+}
+
+function isScalar(value: unknown): boolean {
+  return typeof value === 'string' || typeof value === 'number';
+}
+
+function isSameScalar(one: unknown, other: unknown): boolean {
+  return !isScalar(one) || one === other;
+}
+
+/** The option of a union that the value belongs to. */
+function variantOf(schemas: readonly Schema[], value: Fields): Schema | undefined {
+  const options = optionsFor(schemas, value);
+  if (options.length === 1) return options[0];
+  const known = withoutUnknown(schemas, value);
+  return options.find((option) => z.safeParse(option, known).success);
+}
+
+/** Unwraps optionals, defaults and unions. Of a discriminated union, only the value's own variant is left. */
+function optionsFor(schemas: readonly Schema[], value?: Fields): readonly Schema[] {
+  return schemas.flatMap((schema): readonly Schema[] => {
+    if (schema instanceof z.ZodDiscriminatedUnion && value !== undefined) {
+      const key = schema.def.discriminator;
+      return optionsFor(schema.options, value).filter((option) =>
+        schemasOfField([option], key).some((field) => z.safeParse(field, value[key]).success),
+      );
+    }
+    if (schema instanceof z.ZodUnion) return optionsFor(schema.options, value);
+    if (schema instanceof z.ZodPipe) return optionsFor([schema.in], value);
+    if (schema instanceof z.ZodLazy) return optionsFor([schema.unwrap()], value);
+    const { innerType } = schema._zod.def as { readonly innerType?: Schema };
+    return innerType === undefined ? [schema] : optionsFor([innerType], value);
+  });
+}
+
+function isUnknown(options: readonly Schema[], key: string): boolean {
+  return options.some((option) => option instanceof z.ZodObject) && schemasOfField(options, key).length === 0;
+}
+
+function schemasOfField(options: readonly Schema[], key: string): readonly Schema[] {
+  return options.flatMap((option): readonly Schema[] => {
+    if (option instanceof z.ZodRecord) return [option.valueType];
+    if (!(option instanceof z.ZodObject)) return [];
+    const { shape, catchall } = option.def;
+    if (Object.hasOwn(shape, key)) return [shape[key]];
+    return catchall === undefined || catchall instanceof z.ZodNever ? [] : [catchall];
+  });
+}
+
+function schemasOfElements(schemas: readonly Schema[]): readonly Schema[] {
+  return optionsFor(schemas).flatMap((option) => (option instanceof z.ZodArray ? [option.element] : []));
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,36 @@
+import { z } from 'zod';
+import { oneLine } from '../core/text.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+
+/* Shows what an unsigned record of freezes claims. Anyone could have written it, so it is bounded plain text. */
+
+const maxShown = 10;
+
+const text = (maxLength: number): z.ZodType<string> =>
+  z
+    .string()
+    .transform((given) => oneLine(given, maxLength))
+    .catch('?');
+
+const ClaimedFreeze = z.object({
+  scope: text(256),
+  by: z.object({ name: text(80) }).catch({ name: '?' }),
+  since: text(30),
+  reason: text(300),
+});
+
+const Claimed = z.object({ freezes: z.array(z.unknown()) });
+
+/** One line for each freeze, marked as unverified. */
+export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly string[] {
+  const freezes = Claimed.safeParse(readContent()).data?.freezes;
+  if (freezes === undefined) return ['The record contained no list of freezes.'];
+  if (freezes.length === 0) return ['Unverified: the record listed no freezes.'];
+  const lines = freezes.slice(0, maxShown).map((each) => {
+    const freeze = ClaimedFreeze.safeParse(each).data;
+    return freeze === undefined
+      ? 'Unverified: an entry that can’t be read.'
+      : `Unverified: ${freeze.by.name} froze ${freeze.scope} at ${freeze.since}: “${freeze.reason}”.`;
+  });
+  return freezes.length > maxShown ? [...lines, `And ${freezes.length - maxShown} more.`] : lines;
+}

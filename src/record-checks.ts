@@ -1,0 +1,32 @@
+import { openHomes } from './dispatcher/home.ts';
+import { checkOf, checkOfJournals, type RecordCheck } from './engine/inspect-records.ts';
+import type { Operation } from './engine/operation.ts';
+import { announcedFreezes } from './freeze/announcements.ts';
+import { freezeRecord } from './freeze/freeze.ts';
+import { failureRecord } from './incidents/failures.ts';
+import { sealRecord } from './incidents/seal-incidents.ts';
+import { snapshotRecord } from './incidents/snapshots.ts';
+import { deletedPathKind, proposalKind } from './proposals/proposal.ts';
+import { confirmationRecords } from './recovery/readiness.ts';
+import { lastNight, lastReminder, rolePolicies } from './secrets/overdue.ts';
+import { valueRequests } from './web/one-time-links.ts';
+
+/** Every kind of record that this release stores. The doctor reports a signed record of any other kind. */
+export function recordChecks(operations: readonly Operation[] | undefined): readonly RecordCheck[] {
+  return [
+    checkOfJournals(operations),
+    checkOf(announcedFreezes),
+    checkOf(confirmationRecords),
+    checkOf(deletedPathKind),
+    checkOf(failureRecord),
+    checkOf(freezeRecord),
+    checkOf(lastNight),
+    checkOf(lastReminder),
+    checkOf(openHomes),
+    checkOf(proposalKind),
+    checkOf(rolePolicies),
+    checkOf(sealRecord),
+    checkOf(snapshotRecord),
+    checkOf(valueRequests),
+  ];
+}

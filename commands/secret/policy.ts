@@ -11,14 +11,20 @@ import {
 } from '../../src/dispatcher/command.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
+import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
+import { encryptionKeyQuestion, policyCommand } from '../../src/secrets/location-question.ts';
 import {
+  isConfirmedRotatable,
   type Location,
   locations,
+  locationsPatch,
   locationWords,
-  parseDays,
-  rotationPolicyPatch,
-} from '../../src/secrets/metadata.ts';
-import { findReplaceable, saveLocation } from '../../src/secrets/rotate.ts';
+  readLocations,
+} from '../../src/secrets/locations.ts';
+import { parseDays, rotationPolicyPatch } from '../../src/secrets/metadata.ts';
+import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
+import { assertUnprotected } from '../../src/secrets/protection.ts';
+import { findReplaceable } from '../../src/secrets/rotate.ts';
 
 const args = z
   .object({
@@ -41,6 +47,11 @@ const args = z
       title: 'By itself',
       description: 'rotated at night when it is due, where that needs no person; with your rights',
     }),
+    confirm: z.boolean().optional().meta({
+      title: 'Confirm',
+      description: 'confirm that no stored data depends on a suspected or marked encryption key',
+      isAskedLater: true,
+    }),
   })
   .superRefine(({ location, every, properties, auto }, context) => {
     if (auto === true && (every === undefined || every === 'never'))
@@ -59,6 +70,7 @@ export const policy = defineCommand({
   summary: 'Set how often a secret is to be rotated, and who else has it',
   details:
     'vault-only: only apps have it, from their Secrets. shared: it must also be changed somewhere else, as in a database. external: a vendor gave it to us. ' +
+    'encryption-key: an app keeps it or encrypts stored data with it, so it is never rotated. ' +
     'What is overdue is in /secret list --overdue, and once a week in the channel of alerts.',
   examples: [
     'secret policy home/paperless db-password --location shared',
@@ -72,18 +84,18 @@ export const policy = defineCommand({
   args,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
-  async handler(context, { target, properties, location, every, auto }) {
+  async handler(context, { target, properties, location, every, auto, confirm }) {
     const secret = context.secrets.find(target, 'policy', properties);
     const roles = rolesMeant(secret, properties);
     if (roles.length > 0)
       return { card: await rememberRoles(context, secret, roles, { location, every, auto }) };
     const path = singlePath(secret, context.vault.mount);
-    const existing = await context.vault.properties(path, context.call);
-    const unknown = properties.filter((name) => !existing.includes(name));
-    if (location !== undefined) {
-      const named = properties.map((name) => ({ name }));
-      await saveLocation(context, secret, { path, properties: named }, location);
-    }
+    const tree = await readKeyTree(context.vault, path, context.call);
+    const existing = findLeaves(tree).names;
+    const unknown = properties.filter((name) => !hasKey(tree, name));
+    const question =
+      location && (await saveLocation(context, secret, { path, properties, location, every, auto, confirm }));
+    if (question !== undefined) return { card: question };
     if (every !== undefined) await rememberDays(context, secret, path, { properties, every, auto });
     const what = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
     return {
@@ -109,6 +121,37 @@ export const policy = defineCommand({
     };
   },
 });
+
+interface LocationChange extends Policy {
+  readonly path: VaultPath;
+  readonly properties: readonly PropertyName[];
+  readonly location: Location;
+  readonly confirm: boolean | undefined;
+}
+
+/** Stores the location. If that would expose an encryption key to rotation, returns a question instead. */
+async function saveLocation(
+  { vault, cluster, call, permissions, actor }: CommandContext,
+  { name: target, target: { namespace } }: Secret,
+  { path, properties, location, every, auto, confirm }: LocationChange,
+): Promise<Card | undefined> {
+  permissions.require(actor, 'policy', { namespace, path });
+  const { custom } = await vault.metadata(path, call);
+  const stored = readLocations(custom, properties);
+  const marked = properties.filter((name) => stored.get(name) === 'encryption-key');
+  const suspected = findSuspectedEncryptionKeys(cluster, path, properties).filter(
+    (name) => (location === 'vault-only' || confirm === true) && !isConfirmedRotatable(custom, name),
+  );
+  const names = location === 'encryption-key' ? [] : [...new Set([...marked, ...suspected])];
+  if (names.length > 0 && confirm !== true) {
+    const schedule = `${every === undefined ? '' : ` --every ${every}`}${auto === true ? ' --auto' : ''}`;
+    const confirmCommand = `${policyCommand(target, properties, location)}${schedule} --confirm`;
+    return encryptionKeyQuestion({ target, names, isMarked: marked.length > 0, confirmCommand });
+  }
+  const changes = new Map(properties.map((name) => [name, location]));
+  await vault.annotate(path, locationsPatch(custom, changes, names), call);
+  return undefined;
+}
 
 /** Those whose passwords Vault itself sets, if that is what the person means. */
 function rolesMeant({ paths, staticRoles }: Secret, properties: readonly string[]): readonly StaticRole[] {
@@ -161,11 +204,18 @@ async function rememberDays(
   }
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
   // Named one by one: what others say of the path later isn't rotated with this person's rights.
-  const candidates = properties.length === 0 ? await vault.properties(path, call) : properties;
-  const { replaceable: names, lockedOut } = await findReplaceable(
+  const tree = await readKeyTree(vault, path, call);
+  const candidates = properties.length === 0 ? findLeaves(tree).names : properties;
+  const {
+    replaceable: names,
+    lockedOut,
+    protections,
+  } = await findReplaceable(
     { cluster, call },
-    { path, custom: metadata.custom, properties: candidates },
+    { target: name, path, custom: metadata.custom, tree, properties: candidates },
   );
+  if (names.length === 0 || properties.length > 0)
+    assertUnprotected(`scheduling the rotation of ${name}`, protections);
   if (names.length === 0) throw notByItself(name, candidates, lockedOut);
   await vault.annotate(path, rotationPolicyPatch(metadata, names, parseDays(every), actor.id), call);
   rotations.forget(path);
@@ -237,6 +287,8 @@ function everyLines(every: string | undefined, auto = false): readonly Text[] {
 
 function locationLines(location: Location | undefined): readonly Text[] {
   if (location === undefined) return [];
+  if (location === 'encryption-key')
+    return ['Chatelaine will never rotate it, including in bulk, after a leak or on a schedule.'];
   return [
     location === 'vault-only'
       ? 'One command rotates it.'

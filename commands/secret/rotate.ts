@@ -1,6 +1,7 @@
 import { z } from 'zod';
-import { type Answer, type Card, capitalise } from '../../src/core/card.ts';
+import { type Answer, type Card } from '../../src/core/card.ts';
 import { ChatelaineError, isFault } from '../../src/core/errors.ts';
+import { PropertyName } from '../../src/core/names.ts';
 import { plural } from '../../src/core/text.ts';
 import {
   type CommandContext,
@@ -11,12 +12,18 @@ import {
 } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
-import { findSecretOrCertificate, type Secret } from '../../src/permissions/visible-secrets.ts';
+import { findSecretOrCertificate, type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { credentialsPath, type StaticRole } from '../../src/ports/vault.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import { renewCertificate } from '../../src/secrets/certificates.ts';
+import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
-import { locations, locationWords } from '../../src/secrets/metadata.ts';
+import {
+  encryptionKeyQuestion,
+  locationQuestion,
+  policyCommand,
+} from '../../src/secrets/location-question.ts';
+import { rotationLocations } from '../../src/secrets/locations.ts';
 import { planRotation } from '../../src/secrets/rotate.ts';
 import { answerMany } from '../../src/secrets/rotate-many.ts';
 import { planRoleRotation } from '../../src/secrets/rotate-role.ts';
@@ -48,7 +55,7 @@ const args = z.object({
   }),
   reason: reasonArgument(),
   regenerate: regenerateArgument(),
-  location: z.enum(locations).optional().meta({
+  location: z.enum(rotationLocations).optional().meta({
     title: 'Location',
     description: 'where else the property lives, where that is not known yet; it is remembered',
     isAskedLater: true,
@@ -143,7 +150,7 @@ async function rotateOne(
     );
     return await start(context, 'rotate', state, state.path);
   } catch (error) {
-    if (isFault(error, 'location-unknown')) return { card: askLocation(secret, error, properties) };
+    if (isFault(error, 'location-unknown')) return { card: askLocation(context, secret, error, properties) };
     throw error;
   }
 }
@@ -273,23 +280,15 @@ async function start(
 }
 
 /** Asked only once: each answer is a command, whose result is stored with the secret. */
-function askLocation(secret: Secret, fault: ChatelaineError, properties: readonly string[]): Card {
-  const unknown = fault.candidates ?? properties;
-  const command = `secret rotate ${secret.name} ${properties.length > 0 ? properties.join(' ') : unknown.join(' ')}`;
-  return {
-    state: 'info',
-    title: `Before ${secret.name} is rotated: who has ${unknown.join(', ')}?`,
-    lines: [
-      'An app’s own API key is usually the first: the app takes the new one from its Secret. A database’s password is the second: changed in Vault alone, it would lock the app out.',
-      'Nothing changed yet. The answer is remembered with the secret.',
-    ],
-    actions: locations.map((location) => ({
-      label: `${capitalise(locationWords[location])}${location === 'vault-only' ? ': rotate' : ''}`,
-      command:
-        location === 'vault-only'
-          ? `${command} --location ${location}`
-          : `secret policy ${secret.name} ${unknown.join(' ')} --location ${location}`,
-      ...(location === 'vault-only' ? { style: 'primary' as const } : {}),
-    })),
-  };
+function askLocation(
+  { cluster, vault }: CommandContext,
+  secret: Secret,
+  fault: ChatelaineError,
+  properties: readonly string[],
+): Card {
+  const unknown = z.array(PropertyName).parse(fault.candidates ?? properties);
+  const names = findSuspectedEncryptionKeys(cluster, singlePath(secret, vault.mount), unknown);
+  if (names.length === 0) return locationQuestion(secret.name, unknown, properties);
+  const confirmCommand = `${policyCommand(secret.name, names, 'vault-only')} --confirm`;
+  return encryptionKeyQuestion({ target: secret.name, names, isMarked: false, confirmCommand });
 }

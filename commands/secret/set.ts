@@ -49,11 +49,23 @@ export const set = defineCommand({
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),
+    replaceEncryptionKey: z.boolean().optional().meta({
+      title: 'Replace encryption key',
+      description: 'allow a new value for a key that is marked as an encryption key',
+      isAskedLater: true,
+    }),
   }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties, restart, reason, regenerate }) {
+  async handler(context, { target, properties, restart, reason, regenerate, replaceEncryptionKey }) {
     const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
-    const options: SetOptions = { target, properties, mode, reason, regenerate };
+    const options: SetOptions = {
+      target,
+      properties,
+      mode,
+      reason,
+      regenerate,
+      replaceEncryptionKey: replaceEncryptionKey || undefined,
+    };
     const planning = {
       ...context,
       approved: (call: Call) => approvedValues(context, call),
@@ -68,7 +80,7 @@ export const set = defineCommand({
 
 async function byPage(
   context: CommandContext,
-  { mode, reason, regenerate }: SetOptions,
+  { mode, reason, regenerate, replaceEncryptionKey }: SetOptions,
   {
     state,
     requests,
@@ -96,6 +108,7 @@ async function byPage(
     reason,
     ...(regenerate === true ? { regenerate } : {}),
     path: state.path,
+    ...(replaceEncryptionKey && { replaceEncryptionKey }),
   };
   const link = await requests.ask(
     { kind: 'set', subject, fields, actor, replyTo, requestId, state: again },

@@ -22,12 +22,10 @@ import {
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
 import { showCertificate } from '../../src/secrets/certificates.ts';
 import { formatWorkload } from '../../src/secrets/deliver.ts';
+import { locationWords, readLocations, type StoredLocation } from '../../src/secrets/locations.ts';
 import { type LoginTurn, readLoginTurn } from '../../src/secrets/login-turns.ts';
 import {
-  type Location,
-  locationWords,
   type RotationPolicy,
-  readLocations,
   readProvenVersion,
   readRotationPolicies,
   readVersionRecords,
@@ -213,7 +211,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
       vault.metadata(path, call),
       vault.properties(path, call),
     ]);
-    const locations = readLocations(metadata.custom);
+    const locations = readLocations(metadata.custom, properties);
     const proven = readProvenVersion(metadata.custom);
     const missing = missingProperties(secret, path, properties);
     return {
@@ -336,7 +334,7 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
   return mentionPeople(`v${currentVersion} of ${where}${age}${by}${state}.`);
 }
 
-function describeLocation(location: Location | undefined): string {
+function describeLocation(location: StoredLocation | undefined): string {
   return location === undefined ? 'not confirmed who else has it' : locationWords[location];
 }
 

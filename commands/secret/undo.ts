@@ -54,7 +54,7 @@ export const undo = defineCommand({
     const restores = findVersion(secret.name, `${vault.mount}/${path}`, metadata, version);
     const state = await planSet(
       { ...context, approved: async () => [], assertApproved: async () => undefined },
-      { target: secret.name, properties, mode: 'needed', reason, regenerate, path },
+      { target: secret.name, properties, mode: 'needed', reason, regenerate, path, isRestore: true },
     );
     return byHand(context, state, { restores, command: restoreCommand(state, restores) });
   },

@@ -265,6 +265,7 @@ function mayHold(secret: ExternalSecret, path: VaultPath, property: PropertyName
     (read) =>
       read.path === path &&
       (read.property === property ||
+        (read.property !== undefined && property.startsWith(`${read.property}.`)) ||
         (read.how === 'data' && read.property === undefined) ||
         read.how === 'extract'),
   );

@@ -269,6 +269,15 @@ export interface SecretRead {
   /** A pinned version: it ignores new ones. */
   readonly version?: string;
   readonly decoding?: Decoding;
+  /** The `property` of an extract, or of a data read if it is an expression instead of a plain name. */
+  readonly selector?: string;
+}
+
+/** The names under which an extract may deliver a Vault key: its own, or that of the object that contains it. */
+export function extractedAs({ selector }: SecretRead, key: string): readonly string[] {
+  const name =
+    selector !== undefined && key.startsWith(`${selector}.`) ? key.slice(selector.length + 1) : key;
+  return [...new Set([name, name.split('.')[0] || name])];
 }
 
 export interface ReadyCondition {
@@ -350,6 +359,8 @@ export interface Workload extends WorkloadName {
   readonly createdAt?: string;
   /** An init container of its pods sets a password in PostgreSQL at every start. */
   readonly setsPassword?: true;
+  /** Its containers' images. Absent for Flux objects. */
+  readonly images?: readonly string[];
 }
 
 /**

@@ -22,7 +22,7 @@ export interface Vault {
   properties(path: VaultPath, call: Call): Promise<readonly PropertyName[]>;
 
   /** Every key of one version, including nested keys. Safe to repeat. Throws vault-missing, vault-deleted. */
-  versionKeys(path: VaultPath, version: number, call: Call): Promise<readonly KeyPath[]>;
+  versionKeys(path: VaultPath, version: number | 'current', call: Call): Promise<readonly KeyPath[]>;
 
   /** Names directly below a prefix (`''` for the root); folders end in `/`. Safe to repeat. */
   list(prefix: VaultPath | '', call: Call): Promise<readonly string[]>;
@@ -35,7 +35,7 @@ export interface Vault {
    * retried automatically. Throws vault-conflict if somebody else wrote first, vault-missing, vault-deleted,
    * and vault-no-answer if it was sent but no answer came: it may or may not have been done.
    */
-  patch(path: VaultPath, values: SecretValues, cas: number, call: Call): Promise<WrittenVersion>;
+  patch(path: VaultPath, values: Tree<SecretValue>, cas: number, call: Call): Promise<WrittenVersion>;
 
   /** Sets (or with null removes) keys of custom_metadata; other keys stay. Safe to repeat. */
   annotate(path: VaultPath, entries: Readonly<Record<string, string | null>>, call: Call): Promise<void>;
@@ -143,6 +143,12 @@ export function credentialsPath({ mount, name }: StaticRole): string {
 export type KeyPath = readonly string[];
 
 export type SecretValues = ReadonlyMap<PropertyName, SecretValue>;
+
+/** A JSON object: each key holds a leaf or another object. */
+export type Tree<Leaf> = ReadonlyMap<string, Leaf | Tree<Leaf>>;
+
+/** A secret's structure. Vault reports every value as null, including arrays and empty objects. */
+export type KeyTree = Tree<null>;
 
 export interface WrittenVersion {
   readonly version: number;

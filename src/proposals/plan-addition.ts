@@ -11,10 +11,11 @@ import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { ExternalSecret, SecretRead } from '../ports/cluster.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
+import { assertNoneHidesNested } from '../secrets/nested-keys.ts';
 import { assertCanAdd } from '../secrets/plan.ts';
 import { type ApprovedProperties, commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
-import { existingProperties } from '../secrets/write.ts';
+import { existingKeys, existingProperties } from '../secrets/write.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
 import { sourcesThatArrive } from './decoded-values.ts';
 import type { Plan, ProposalFacts } from './manifests/manifests.ts';
@@ -62,6 +63,8 @@ export async function planAddition(
     assertCanAdd(context, secret, path),
   ]);
   assertNoneExists(properties, existing, where, request.target);
+  if (properties.some((name) => name.includes('.')))
+    assertNoneHidesNested(await existingKeys(vault, path, call), properties, `adding to ${request.target}`);
   assertNotAwaitingValue(properties, await approvedValues(context, call), request.target);
   const requested = properties.map((property) => ({
     property,

@@ -2,7 +2,7 @@
 import { ChatelaineError } from '../core/errors.ts';
 import { formatObjectName, type PropertyName, type VaultPath } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
-import type { Decoding, ExternalSecret, SecretRead } from '../ports/cluster.ts';
+import { type Decoding, type ExternalSecret, extractedAs, type SecretRead } from '../ports/cluster.ts';
 import type { KeyPairKind, Recipe } from './generate.ts';
 
 /** One way in which an ExternalSecret decodes a key. */
@@ -22,7 +22,8 @@ export function decodingsOf(
     reader.reads
       .filter((read) => read.path === path && read.version === undefined && readsKey(read, key))
       .map((read) => {
-        const inTemplate = reader.decodedInTemplate?.includes(read.secretKey ?? key) === true;
+        const [name = key] = read.secretKey === undefined ? extractedAs(read, key) : [read.secretKey];
+        const inTemplate = reader.decodedInTemplate?.includes(name) === true;
         return { reader, key, decoding: combine(read.decoding, inTemplate) };
       }),
   );

@@ -50,7 +50,8 @@ export async function readLoginTurn(
   const found = [one, other].find((each) => each.key === key);
   if (found === undefined) return undefined;
   const idle = found === one ? other : one;
-  const isIdleUnsure = readChangingLogin(custom) === idle.role.name;
+  // A name that matches neither role may still mean the idle one.
+  const isIdleUnsure = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
   return { path, active: found, idle, record: readLoginRecord(custom), isIdleUnsure };
 }
 

@@ -15,7 +15,7 @@ import {
   valueKinds,
 } from './generate.ts';
 
-type CustomMetadata = Readonly<Record<string, string>>;
+export type CustomMetadata = Readonly<Record<string, string>>;
 
 /** Changes to custom_metadata; null removes a key. */
 export type MetadataPatch = Record<string, string | null>;
@@ -26,76 +26,69 @@ export type MetadataPatch = Record<string, string | null>;
  */
 const maxBytes = 512;
 
-/** Malformed entries are skipped: people edit custom_metadata too. */
-export function readEntries(custom: CustomMetadata, key: string): Map<string, string> {
-  const entries = new Map<string, string>();
-  for (let part = 1; ; part += 1) {
-    const text = custom[partKey(key, part)];
-    if (text === undefined) return entries;
-    for (const entry of text.split(',')) {
-      const at = entry.indexOf('=');
-      if (at > 0) entries.set(entry.slice(0, at), entry.slice(at + 1));
-    }
-  }
+/** Every item of a list, including malformed ones: people edit custom_metadata too. */
+export function readList(custom: CustomMetadata, key: string): readonly string[] {
+  return partsOf(custom, key)
+    .flatMap((part) => (custom[partKey(key, part)] ?? '').split(','))
+    .map((item) => item.trim())
+    .filter((item) => item !== '');
 }
 
-/** Replaces the list with these entries, none of which may contain a comma. */
+/** The numbers of the parts that exist. A missing part doesn't end the list. */
+function partsOf(custom: CustomMetadata, key: string): readonly number[] {
+  return Object.keys(custom)
+    .flatMap((each) => {
+      const part = each === key ? 1 : Number(each.slice(key.length + 1));
+      return Number.isInteger(part) && part >= 1 && partKey(key, part) === each ? part : [];
+    })
+    .toSorted((a, b) => a - b);
+}
+
+/** An item's name and text. An item that isn't `name=text` is returned whole, without a text. */
+export function splitEntry(item: string): readonly [name: string, text?: string] {
+  const at = item.indexOf('=');
+  return at > 0 ? [item.slice(0, at).trim(), item.slice(at + 1).trim()] : [item];
+}
+
+/** The items that have the form `name=text`. */
+export function readEntries(custom: CustomMetadata, key: string): Map<string, string> {
+  const entries = new Map<string, string>();
+  for (const [name, text] of readList(custom, key).map(splitEntry))
+    if (text !== undefined) entries.set(name, text);
+  return entries;
+}
+
+function malformedItems(custom: CustomMetadata, key: string): readonly string[] {
+  return readList(custom, key).filter((item) => splitEntry(item)[1] === undefined);
+}
+
+/** Replaces the list's entries with these, none of which may contain a comma. Malformed items are kept. */
 export function entriesPatch(
   custom: CustomMetadata,
   key: string,
   entries: ReadonlyMap<string, string>,
 ): MetadataPatch {
+  const items = [...entries].map(([name, text]) => `${name}=${text}`);
+  return listPatch(custom, key, [...items, ...malformedItems(custom, key)]);
+}
+
+/** Replaces the whole list with these items. */
+export function listPatch(custom: CustomMetadata, key: string, items: readonly string[]): MetadataPatch {
   const parts: string[] = [];
-  for (const [name, text] of entries) {
-    const entry = `${name}=${text}`;
+  for (const item of items) {
     const last = parts.at(-1);
-    if (last !== undefined && Buffer.byteLength(`${last},${entry}`) <= maxBytes)
-      parts[parts.length - 1] = `${last},${entry}`;
-    else parts.push(entry);
+    if (last !== undefined && Buffer.byteLength(`${last},${item}`) <= maxBytes)
+      parts[parts.length - 1] = `${last},${item}`;
+    else parts.push(item);
   }
   const patch: MetadataPatch = {};
+  for (const part of partsOf(custom, key)) patch[partKey(key, part)] = null;
   for (const [index, part] of parts.entries()) patch[partKey(key, index + 1)] = part;
-  for (let part = parts.length + 1; custom[partKey(key, part)] !== undefined; part += 1)
-    patch[partKey(key, part)] = null;
   return patch;
 }
 
 function partKey(key: string, part: number): string {
   return part === 1 ? key : `${key}-${part}`;
-}
-
-/**
- * Where a property's value is in use besides Vault. vault-only: nowhere else. shared: a database or an API
- * has it too. external: somebody else issued it.
- */
-export const locations = ['vault-only', 'shared', 'external'] as const;
-
-export type Location = (typeof locations)[number];
-
-/** As shown on cards. */
-export const locationWords: Readonly<Record<Location, string>> = {
-  'vault-only': 'only apps, from their Secrets',
-  shared: 'it must also be changed somewhere else',
-  external: 'a vendor gave it to us',
-};
-
-const locationKey = 'chatelaine-locations';
-
-/** A property that is missing from the map is unknown. */
-export function readLocations(custom: CustomMetadata): ReadonlyMap<string, Location> {
-  const locationOf = new Map<string, Location>();
-  for (const [property, text] of readEntries(custom, locationKey)) {
-    const location = locations.find((each) => each === text);
-    if (location !== undefined) locationOf.set(property, location);
-  }
-  return locationOf;
-}
-
-export function locationsPatch(
-  custom: CustomMetadata,
-  changes: ReadonlyMap<PropertyName, Location>,
-): MetadataPatch {
-  return entriesPatch(custom, locationKey, new Map([...readEntries(custom, locationKey), ...changes]));
 }
 
 /**
@@ -135,13 +128,31 @@ export function versionRecordPatch(custom: CustomMetadata, record: VersionRecord
   const known = readVersionRecords(custom);
   if (known.some(({ version, operation }) => version === record.version && operation !== record.operation))
     return {};
-  const others = known.filter(({ version }) => version !== record.version);
-  const records = [record, ...others].slice(0, maxVersionRecords);
-  return entriesPatch(
-    custom,
-    versionKey,
-    new Map(records.map((each) => [`v${each.version}`, formatRecord(each)])),
-  );
+  // Other entries keep their text, which may have fields that this release doesn't know.
+  const name = `v${record.version}`;
+  const others = [...readEntries(custom, versionKey)]
+    .filter(([other]) => other !== name)
+    .toSorted(([a], [b]) => b.localeCompare(a, 'en', { numeric: true }));
+  const entries = [[name, formatRecord(record)] as const, ...others].slice(0, maxVersionRecords);
+  return entriesPatch(custom, versionKey, new Map(entries));
+}
+
+/**
+ * When the bot wrote each version, newest first, for the rate limit. If a record can't be read, its version still
+ * counts, with Vault's own timestamp.
+ */
+export function readWriteTimes({
+  custom,
+  versions,
+}: Pick<SecretMetadata, 'custom' | 'versions'>): readonly Pick<VersionRecord, 'version' | 'at'>[] {
+  const records = readVersionRecords(custom).filter(({ at }) => !Number.isNaN(Date.parse(at)));
+  const names = readList(custom, versionKey).map((item) => splitEntry(item)[0]);
+  const hasUnattributed = names.some((name) => !/^v\d+$/.test(name));
+  const unreadable = versions
+    .filter(({ version }) => hasUnattributed || names.includes(`v${version}`))
+    .filter(({ version }) => !records.some((record) => record.version === version))
+    .map(({ version, createdTime }) => ({ version, at: createdTime }));
+  return [...records, ...unreadable].toSorted((a, b) => b.version - a.version);
 }
 
 function formatRecord({ actor, operation, at }: VersionRecord): string {
@@ -312,7 +323,7 @@ export function lastRotationPatch(
 function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>): Map<string, string> {
   const entries = readEntries(metadata.custom, rotatedKey);
   for (const name of withPolicy) {
-    if (name === wholeSecret || recordedRotation(metadata.custom, name) !== undefined) continue;
+    if (name === wholeSecret || entries.has(name)) continue;
     const known = lastRotationOf(metadata, name);
     if (known !== undefined) entries.set(name, `${known.last}|?`);
   }
@@ -322,14 +333,16 @@ function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>)
 /** Malformed policies are skipped: people edit custom_metadata too. */
 export function readRotationPolicies(metadata: SecretMetadata): readonly RotationPolicy[] {
   return [...readEntries(metadata.custom, policyKey)].flatMap(([name, text]): readonly RotationPolicy[] => {
-    const [every = '', by] = text.split('|');
+    const [every = '', ...rest] = text.split('|');
+    // An unknown field may restrict automatic rotation, so it stays in `by` and invalidates it.
+    const by = rest.join('|');
     const days = parseDays(every);
     const last = name === wholeSecret ? lastRotationOfSecret(metadata) : lastRotationOf(metadata, name);
     if (days === undefined || last === undefined || Number.isNaN(Date.parse(last.last))) return [];
     const due = new Date(Date.parse(last.last) + days * dayMs).toISOString();
     if (name === wholeSecret) return [{ days, ...last, due }];
     // Malformed, it is still a policy: only nobody's rights are there to rotate it with.
-    const autoBy = /^[UW][A-Z0-9]{2,30}$/.test(by ?? '') ? by : undefined;
+    const autoBy = /^[UW][A-Z0-9]{2,30}$/.test(by) ? by : undefined;
     return [{ property: name, days, ...last, due, autoBy }];
   });
 }
@@ -372,17 +385,23 @@ function rotatedBy(actor: string | undefined): { readonly by?: string } {
   return actor === undefined || actor === '?' ? {} : { by: actor };
 }
 
-/** The key pair that a property is half of, if any. */
+/**
+ * The key pair that a property is half of, if any. If a pair's kind is not recognised, its suffixes aren't known
+ * either, so its name matches with any suffix.
+ */
 export function findKeyPair(
   custom: CustomMetadata,
   property: PropertyName,
-): { readonly kind: KeyPairKind; readonly properties: readonly PropertyName[] } | undefined {
-  for (const [name, text] of readEntries(custom, keyPairRecipeKey)) {
+): { readonly kind: KeyPairKind | 'unknown kind'; readonly properties: readonly PropertyName[] } | undefined {
+  for (const [name, text] of readList(custom, keyPairRecipeKey).map(splitEntry)) {
     const kind = keyPairKinds.find((each) => each === text);
     const base = PropertyName.safeParse(name);
-    if (kind === undefined || !base.success) continue;
-    const properties = keyPairNames(kind, base.data);
-    if (properties.includes(property)) return { kind, properties };
+    if (kind !== undefined && base.success) {
+      const properties = keyPairNames(kind, base.data);
+      if (properties.includes(property)) return { kind, properties };
+    } else if (!base.success || property === name || property.startsWith(`${name}.`)) {
+      return { kind: 'unknown kind', properties: [property] };
+    }
   }
   return undefined;
 }
@@ -401,15 +420,21 @@ export function keyPairsPatch(
 
 /** The recipe of the last generated value, so that a rotation keeps the format that readers expect. */
 export function readRecipe(custom: CustomMetadata, property: PropertyName): Recipe | undefined {
-  const [kindText, lengthText, alphabetText] = (readEntries(custom, recipeKey).get(property) ?? '').split(
-    ':',
-  );
+  const stored = readEntries(custom, recipeKey).get(property) ?? '';
+  const [kindText, lengthText, alphabetText, ...unknown] = stored.split(':');
+  if (unknown.length > 0) return undefined;
   const kind = valueKinds.find((each) => each === kindText);
   const alphabet = alphabets.find((each) => each === alphabetText);
   const length = Number(lengthText);
   if (kind === undefined || alphabet === undefined || !Number.isInteger(length)) return undefined;
   const recipe: Recipe = { kind, length, alphabet };
   return length <= maxValueLength && recipeProblem(recipe) === undefined ? recipe : undefined;
+}
+
+/** Whether a recipe is stored that this release can't follow. */
+export function hasUnreadableRecipe(custom: CustomMetadata, property: PropertyName): boolean {
+  const isStored = readList(custom, recipeKey).some((item) => splitEntry(item)[0] === property);
+  return isStored && readRecipe(custom, property) === undefined;
 }
 
 export function recipesPatch(

@@ -6,6 +6,7 @@ import type { RequestContext, Settings } from '../engine/operation.ts';
 import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
 import {
   type ExternalSecret,
+  extractedAs,
   type FinalReason,
   type GuardedKind,
   isFluxKind,
@@ -14,7 +15,7 @@ import {
   type Workload,
   type WorkloadKind,
 } from '../ports/cluster.ts';
-import { describeMaxVersions, type SecretMetadata, type Vault } from '../ports/vault.ts';
+import { describeMaxVersions, type KeyTree, type SecretMetadata, type Vault } from '../ports/vault.ts';
 import {
   assertAllFollow,
   assertNoneFails,
@@ -25,7 +26,9 @@ import {
   planDatabaseUsers,
 } from './databases.ts';
 import { type ConsumerProgress, leftAlone, mayRestart, type ReaderProgress } from './deliver.ts';
-import { readProvenVersion, readVersionRecords } from './metadata.ts';
+import { readProvenVersion, readWriteTimes } from './metadata.ts';
+import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from './nested-keys.ts';
+import { assertUnprotected } from './protection.ts';
 import { assertEditKeepsValues, confirmRegeneration } from './regeneration.ts';
 import type { VersionState } from './write.ts';
 
@@ -52,6 +55,8 @@ export interface VersionRequest {
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
   readonly regenerate?: boolean | undefined;
+  /** The whole path goes back to an earlier version, so `properties` are its top-level keys, objects included. */
+  readonly isRestore?: true;
   readonly words: VersionPlanWords;
 }
 
@@ -60,6 +65,7 @@ export interface VersionPlan {
   readonly properties: readonly PropertyName[];
   /** Properties that Vault has. */
   readonly existing: readonly PropertyName[];
+  readonly tree: KeyTree;
   readonly custom: SecretMetadata['custom'];
   readonly databases: DatabaseSide;
 }
@@ -72,15 +78,24 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const { vault, cluster, settings, clock } = context;
   const { secret, path, mode, words, approved = [] } = request;
   const target = secret.name;
-  const { metadata, existing } = await readPath(context, path);
+  const { metadata, tree } = await readPath(context, path);
+  const existing = request.isRestore ? request.properties : findLeaves(tree).names;
   const readers = cluster.readersOf(path);
+  const assertPlain = (names: readonly PropertyName[]): void => {
+    if (request.isRestore) return;
+    const structured = findStructuredKeys({ target, path, tree, readers }, names, words.verb);
+    assertUnprotected(`${words.doing} ${target}`, structured);
+  };
+  assertPlain(request.properties);
   const expected = [
     ...approved,
     ...propertiesNamedByReaders(readers, path, existing),
     ...propertiesUsedByTemplates(readers, path).filter((name) => request.properties.includes(name)),
-  ].filter((name) => !existing.includes(name));
+  ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
   const where = `${vault.mount}/${path}`;
   const properties = chooseProperties({ ...request, existing, expected, where });
+  // If no key was named, one has only just been chosen.
+  assertPlain(properties);
   const created = properties.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
   assertOurs({ target, where, custom: metadata.custom, words });
@@ -112,25 +127,31 @@ export async function planVersion(context: VersionContext, request: VersionReque
     }),
     lastProvenVersion: readProvenVersion(metadata.custom),
   };
-  return { state, properties, existing, custom: metadata.custom, databases };
+  return { state, properties, existing, tree, custom: metadata.custom, databases };
 }
 
-type PathMetadata = Pick<SecretMetadata, 'currentVersion' | 'custom' | 'maxVersions' | 'maxVersionsIs'>;
+type PathMetadata = Pick<
+  SecretMetadata,
+  'currentVersion' | 'custom' | 'versions' | 'maxVersions' | 'maxVersionsIs'
+>;
 
 async function readPath(
   { vault, call }: PlanContext,
   path: VaultPath,
-): Promise<{ readonly metadata: PathMetadata; readonly existing: readonly PropertyName[] }> {
+): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
   try {
-    const [metadata, existing] = await Promise.all([
-      vault.metadata(path, call),
-      vault.properties(path, call),
-    ]);
-    return { metadata, existing };
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+    return { metadata, tree };
   } catch (error) {
     if (!isFault(error, 'vault-missing')) throw error;
-    const metadata = { currentVersion: 0, custom: {}, maxVersions: 10, maxVersionsIs: 'default' as const };
-    return { metadata, existing: [] };
+    const metadata = {
+      currentVersion: 0,
+      custom: {},
+      versions: [],
+      maxVersions: 10,
+      maxVersionsIs: 'default' as const,
+    };
+    return { metadata, tree: new Map() };
   }
 }
 
@@ -343,7 +364,7 @@ function assertWithinLimits(check: {
   readonly words: VersionPlanWords;
 }): void {
   const { metadata, settings, now } = check;
-  const recent = readVersionRecords(metadata.custom)
+  const recent = readWriteTimes(metadata)
     .map((record) => ({ ...record, ageMs: now - Date.parse(record.at) }))
     // A record from a clock that was ahead counts too, but its age isn't known.
     .filter(({ ageMs }) => Math.abs(ageMs) < dayMs);
@@ -459,7 +480,9 @@ function readsOf(
     if (read.path !== path) return false;
     const { property } = read;
     if (property === undefined) return true;
-    return properties.some((each) => property === each || property.startsWith(`${each}.`));
+    return properties.some(
+      (each) => property === each || property.startsWith(`${each}.`) || each.startsWith(`${property}.`),
+    );
   });
 }
 
@@ -470,9 +493,13 @@ function mayTake(
   properties: readonly PropertyName[],
 ): boolean {
   if (keys === undefined || reader.isPlain !== true || reader.generated !== undefined) return true;
-  return readsOf(reader, path, properties).some(({ how, secretKey }) => {
+  return readsOf(reader, path, properties).some((read) => {
+    const { how, secretKey } = read;
     if (how === 'data') return secretKey === undefined || keys.includes(secretKey);
-    return how === 'find' || properties.some((property) => keys.includes(property));
+    return (
+      how === 'find' ||
+      properties.flatMap((property) => extractedAs(read, property)).some((key) => keys.includes(key))
+    );
   });
 }
 

@@ -24,17 +24,19 @@ import {
 import { compilePattern, type FreezeScope } from '../permissions/scope.ts';
 import { pathsOf, type Secrets, secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import type { ExternalSecret } from '../ports/cluster.ts';
-import { credentialsPath, type SecretMetadata, type StaticRole } from '../ports/vault.ts';
+import { credentialsPath, type KeyTree, type SecretMetadata, type StaticRole } from '../ports/vault.ts';
 import { findProblem } from './card.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
+import { readLocations, type StoredLocation } from './locations.ts';
 import { isTurnProven, readLoginTurn } from './login-turns.ts';
-import { type Location, readLocations, readProvenVersion } from './metadata.ts';
+import { readProvenVersion } from './metadata.ts';
+import { changeInVault, findLeaves, hasKey } from './nested-keys.ts';
 import { type PlanContext, propertiesNamedByReaders } from './plan.ts';
 import { findReplaceable, planRotation, RotateState, rotate } from './rotate.ts';
 import { planRoleRotation, RotateRoleState, rotateRole, touchedByRole } from './rotate-role.ts';
 import { planSwitch, SwitchLoginState, switchLogin, touchedBySwitch } from './switch-login.ts';
 import { hasRead, isBehind, newestPassword } from './sync.ts';
-import { existingProperties, touchedByVersion } from './write.ts';
+import { existingKeys, touchedByVersion } from './write.ts';
 
 /** More than a homelab has; a journal holds them all. */
 const maxPaths = 300;
@@ -270,30 +272,44 @@ async function planPath(
 ): Promise<OnePlan> {
   const { vault, call } = context;
   try {
-    const [metadata, existing] = await Promise.all([
-      vault.metadata(path, call),
-      existingProperties(vault, path, call),
-    ]);
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
+    const { names: existing, unnamed } = findLeaves(tree);
     const { isLeak, before: since } = request;
     const { custom } = metadata;
-    const locations = readLocations(custom);
-    const locationOf = (name: PropertyName): Location | undefined => locations.get(name) ?? request.location;
-    const found = await findReplaceable(context, { ...request, path, custom, properties: existing });
+    const locations = readLocations(custom, existing);
+    const locationOf = (name: PropertyName): StoredLocation | undefined =>
+      locations.get(name) ?? request.location;
+    const found = await findReplaceable(context, {
+      ...request,
+      target,
+      path,
+      custom,
+      tree,
+      properties: existing,
+    });
     const properties = [...found.replaceable];
     const left = await Promise.all(
       existing
         .filter((name) => !properties.includes(name))
         .map(async (name) => {
+          const what = `${name} of ${target}`;
+          const protection = found.protections.get(name);
+          if (protection !== undefined)
+            return { what, next: `${capitalise(protection.wrong)}. ${protection.next}` };
           const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
             ? await whyRefused(context, { ...request, path, target, properties: [name] })
             : undefined;
           const next =
             refusal ?? nextFor(target, name, location) + whomToAsk(context, { path, target }, location);
-          return { what: `${name} of ${target}`, next };
+          return { what, next };
         }),
     );
-    if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, existing }));
+    if (unnamed > 0) {
+      const next = `Chatelaine can’t address a key with unsupported characters, or a nested key with a dot. ${changeInVault(target)}`;
+      left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
+    }
+    if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, tree }));
     if (properties.length === 0 || (since !== undefined && isReplaced(metadata, { since, isLeak })))
       return { left };
     const refusal = await whyRefused(context, { ...request, path, target, properties });
@@ -309,21 +325,22 @@ async function planPath(
 function droppedKeys(
   { cluster, vault }: Pick<RequestContext, 'cluster' | 'vault'>,
   { path, target }: PlannedPath,
-  { metadata, existing }: { readonly metadata: SecretMetadata; readonly existing: readonly PropertyName[] },
+  { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
 ): readonly LeftToPeople[] {
+  const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
   const inUse = cluster.readersOf(path).flatMap((reader) => {
     // A reader that has never synced is waiting for a first value, so it has no leaked one.
     if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
     return [...new Set(propertiesNamedByReaders([reader], path, existing))]
-      .filter((key) => !existing.includes(key))
+      .filter((key) => !hasKey(tree, key))
       .map((key) => ({
         what: `${key} of ${name}`,
         next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: \`/secret set ${name} ${key}\`.`,
       }));
   });
-  if (inUse.length > 0 || existing.length > 0 || metadata.currentVersion === 0) return inUse;
+  if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
   const next = `The newest version of ${where} has no key that Chatelaine can rotate. Replace its values and delete its old versions in Vault.`;
   return [{ what: target, next }];
 }
@@ -349,7 +366,7 @@ function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error:
 
 const unknownLocation = 'Say whether only apps have it';
 
-function nextFor(target: string, name: PropertyName, location: Location | undefined): string {
+function nextFor(target: string, name: PropertyName, location: StoredLocation | undefined): string {
   switch (location) {
     case 'shared':
       return `Change it in the database or API first, then enter it: \`/secret set ${target} ${name}\`.`;
@@ -357,7 +374,7 @@ function nextFor(target: string, name: PropertyName, location: Location | undefi
       return `Get a new one from whoever issued it, then enter it: \`/secret set ${target} ${name}\`.`;
     case 'vault-only':
       return 'It is half of a key pair: make a new pair under another name, and have both sides use it.';
-    case undefined:
+    default:
       return `${unknownLocation}: \`/secret policy ${target} ${name} --location vault-only\`.`;
   }
 }
@@ -366,7 +383,7 @@ function nextFor(target: string, name: PropertyName, location: Location | undefi
 function whomToAsk(
   { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
   { path, target }: PlannedPath,
-  location: Location | undefined,
+  location: StoredLocation | undefined,
 ): string {
   const namespace = Namespace.parse(target.split('/')[0]);
   try {

@@ -2,15 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { Namespace, PropertyName, type VaultPath } from '../core/names.ts';
-import {
-  defineOperation,
-  type OperationStatus,
-  type RequestContext,
-  type StepContext,
-} from '../engine/operation.ts';
+import { Namespace, type PropertyName, type VaultPath } from '../core/names.ts';
+import { defineOperation, type OperationStatus, type StepContext } from '../engine/operation.ts';
 import { type Secret, singlePath } from '../permissions/visible-secrets.ts';
-import type { SecretMetadata } from '../ports/vault.ts';
+import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import { versionCard } from './card.ts';
 import {
   assertNotLockedOut,
@@ -32,16 +27,17 @@ import {
   valueKinds,
 } from './generate.ts';
 import {
-  findKeyPair,
   type Location,
-  locations,
   locationsPatch,
-  type MetadataPatch,
+  type RotationLocation,
   readLocations,
-  readRecipe,
-  recipesPatch,
-} from './metadata.ts';
+  rotationLocations,
+  type StoredLocation,
+} from './locations.ts';
+import { findKeyPair, type MetadataPatch, readRecipe, recipesPatch } from './metadata.ts';
+import { chooseKey, findStructuredKeys, isNestedKey, KeyChoice, unansweredNestedKey } from './nested-keys.ts';
 import { planVersion, type RestartMode, type VersionContext } from './plan.ts';
+import { assertUnprotected, findProtections, type Protection } from './protection.ts';
 import { recordProvenVersion, syncVersion, touchedByVersion, versionFields, writeVersion } from './write.ts';
 
 /** Holds the recipes for the new values, never the values themselves. */
@@ -49,12 +45,12 @@ export const RotateState = z.strictObject({
   ...versionFields,
   properties: z.array(
     z.strictObject({
-      name: PropertyName,
+      ...KeyChoice.shape,
       recipe: z.strictObject({ kind: z.enum(valueKinds), length: z.int(), alphabet: z.enum(alphabets) }),
     }),
   ),
   /** Remembered with the new version, for properties whose location isn't known yet. */
-  location: z.enum(locations).optional(),
+  location: z.enum(rotationLocations).optional(),
 });
 
 export type RotateState = z.infer<typeof RotateState>;
@@ -118,8 +114,9 @@ function newLocationsPatch(
   custom: Readonly<Record<string, string>>,
   { properties, location }: Pick<RotateState, 'properties' | 'location'>,
 ): MetadataPatch {
-  const known = readLocations(custom);
-  const names = properties.map(({ name }) => name).filter((name) => !known.has(name));
+  const all = properties.map(({ name }) => name);
+  const known = readLocations(custom, all);
+  const names = all.filter((name) => !known.has(name));
   return location === undefined || names.length === 0
     ? {}
     : locationsPatch(custom, new Map(names.map((name) => [name, location])));
@@ -133,7 +130,7 @@ export interface RotationRequest {
   readonly reason?: string;
   readonly regenerate?: boolean | undefined;
   /** For properties whose location isn't known yet. */
-  readonly location?: Location;
+  readonly location?: RotationLocation;
 }
 
 const planWords = { verb: 'rotate', doing: 'rotating', done: 'rotated', newFlags: '' } as const;
@@ -145,6 +142,11 @@ export async function planRotation(context: VersionContext, request: RotationReq
   const plan = await planVersion(context, { ...request, path, words: planWords });
   const { properties, existing, custom, databases } = plan;
   const locations = knownLocations(custom, properties, location);
+  const hasFormat = request.recipeOptions.kind !== undefined;
+  assertUnprotected(
+    `rotating ${secret.name}`,
+    findProtections(context.cluster, { target: secret.name, path, custom, properties, existing, hasFormat }),
+  );
   assertNotLockedOut(secret.name, databases, existing);
   const ours = properties.filter((name) => !isCarried(name, { locations, databases }));
   assertRotatable({ target: secret.name, properties: ours, existing, locations });
@@ -157,7 +159,7 @@ export async function planRotation(context: VersionContext, request: RotationReq
   const state: RotateState = {
     ...plan.state,
     properties: properties.map((name) => ({
-      name,
+      ...chooseKey(plan.tree, name),
       recipe: recipeThatArrives(recipeFor(request, custom, name), decodingsOf(readers, path, name), arrival),
     })),
     location,
@@ -172,7 +174,7 @@ function isCarried(
   {
     locations,
     databases,
-  }: { readonly locations: ReadonlyMap<string, Location>; readonly databases: DatabaseSide },
+  }: { readonly locations: ReadonlyMap<string, StoredLocation>; readonly databases: DatabaseSide },
 ): boolean {
   return locations.get(name) !== 'external' && isSetInDatabase(name, databases);
 }
@@ -182,7 +184,7 @@ interface RotationCheck {
   readonly properties: readonly PropertyName[];
   /** Those that Vault has. The first value of any other can't lock anybody out. */
   readonly existing: readonly PropertyName[];
-  readonly locations: ReadonlyMap<string, Location>;
+  readonly locations: ReadonlyMap<string, StoredLocation>;
 }
 
 /**
@@ -237,18 +239,24 @@ export interface Replaceable {
   readonly replaceable: readonly PropertyName[];
   /** Those whose database would keep the old one, wherever people say that they are. */
   readonly lockedOut: readonly PropertyName[];
+  /** Those that are left alone even if the request gives a location. */
+  readonly protections: ReadonlyMap<PropertyName, Protection>;
 }
 
 export async function findReplaceable(
   { cluster, call }: Pick<VersionContext, 'cluster' | 'call'>,
   {
+    target,
     path,
     custom,
+    tree,
     properties,
     location,
   }: {
+    readonly target: string;
     readonly path: VaultPath;
     readonly custom: SecretMetadata['custom'];
+    readonly tree: KeyTree;
     readonly properties: readonly PropertyName[];
     /** Where nobody has said it yet. */
     readonly location?: Location | undefined;
@@ -258,23 +266,33 @@ export async function findReplaceable(
   const databases = await findDatabaseSide(cluster, change, call);
   const locations = knownLocations(custom, properties, location);
   const lockedOut = properties.filter((name) => locksOut(name, databases));
+  const stored = readLocations(custom, properties);
+  const unanswered = properties.filter(
+    (name) => isNestedKey(tree, name) && !stored.has(name) && !isSetInDatabase(name, databases),
+  );
+  const protections = new Map([
+    ...unanswered.map((name) => [name, unansweredNestedKey(target, name)] as const),
+    ...findProtections(cluster, { target, path, custom, properties }),
+    ...findStructuredKeys({ target, path, tree, readers: change.readers }, properties, 'rotate'),
+  ]);
   const replaceable = properties.filter(
     (name) =>
       findKeyPair(custom, name) === undefined &&
+      !protections.has(name) &&
       !lockedOut.includes(name) &&
       (locations.get(name) === 'vault-only' || isCarried(name, { locations, databases })),
   );
-  return { replaceable, lockedOut };
+  return { replaceable, lockedOut, protections };
 }
 
 function knownLocations(
   custom: SecretMetadata['custom'],
   properties: readonly PropertyName[],
   given: Location | undefined,
-): ReadonlyMap<string, Location> {
-  const stored = readLocations(custom);
+): ReadonlyMap<string, StoredLocation> {
+  const stored = readLocations(custom, properties);
   if (given === undefined) return stored;
-  return new Map([...properties.map((name): [string, Location] => [name, given]), ...stored]);
+  return new Map([...properties.map((name): [string, StoredLocation] => [name, given]), ...stored]);
 }
 
 /** Replacing one half of a key pair would break the other. Throws not-rotatable. */
@@ -311,21 +329,4 @@ function recipeFor(
     length,
     alphabet,
   });
-}
-
-/** Stores the location in custom_metadata. Requires the right `policy`. Safe to repeat. */
-export async function saveLocation(
-  context: RequestContext,
-  secret: Secret,
-  {
-    path,
-    properties,
-  }: { readonly path: VaultPath; readonly properties: readonly { readonly name: PropertyName }[] },
-  location: Location,
-): Promise<void> {
-  const { vault, call, permissions, actor } = context;
-  permissions.require(actor, 'policy', { namespace: secret.target.namespace, path });
-  const { custom } = await vault.metadata(path, call);
-  const changes = new Map(properties.map(({ name }) => [name, location]));
-  await vault.annotate(path, locationsPatch(custom, changes), call);
 }

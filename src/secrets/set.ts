@@ -19,8 +19,13 @@ import { versionCard } from './card.ts';
 import { assertNoQuotes, noteSeenSecrets } from './databases.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from './decoding.ts';
 import { prepareDelivery, provenMs, restartConsumers, takeRolloutTickets } from './deliver.ts';
-import { readLocations, readVersionRecords } from './metadata.ts';
+import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
+import { isConfirmedRotatable, readLocations } from './locations.ts';
+import { readVersionRecords } from './metadata.ts';
+import { chooseKey, KeyChoice } from './nested-keys.ts';
+import { nestedPatchCommand } from './nested-patch-command.ts';
 import { type PlanContext, planVersion, type RestartMode, type VersionContext } from './plan.ts';
+import { assertUnprotected, encryptionKey, type Protection, unreadableLocation } from './protection.ts';
 import {
   type AnsweredRequest,
   failedWriteResult,
@@ -71,6 +76,10 @@ export interface SetOptions {
   readonly path?: VaultPath;
   /** What the person has entered. */
   readonly values?: SecretValues;
+  /** Whether the person has asked to replace a key that is marked as an encryption key. */
+  readonly replaceEncryptionKey?: true | undefined;
+  /** Whether the person restores an earlier version of the whole path. */
+  readonly isRestore?: true;
 }
 
 interface SetContext extends VersionContext {
@@ -90,7 +99,7 @@ export interface ApprovedProperties {
 /** Never contains a value. */
 export const SetState = z.strictObject({
   ...versionFields,
-  properties: z.array(z.strictObject({ name: PropertyName })),
+  properties: z.array(KeyChoice),
   /** What the person should know about these properties. */
   warnings: z.array(z.string()),
 });
@@ -110,7 +119,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const approved = (await context.approved(context.call)).filter((each) => each.target === secret.name);
   const path = resolvePath(context, { secret, approved, properties: named });
   if (options.path !== undefined && options.path !== path) throw pathChanged(secret.name, options.path, path);
-  const { state, properties, existing, custom, databases } = await planVersion(context, {
+  const { state, properties, existing, custom, databases, tree } = await planVersion(context, {
     ...options,
     secret,
     path,
@@ -121,18 +130,48 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   const readers = context.cluster.readersOf(path);
   for (const [key, value] of options.values ?? [])
     assertValueArrives(value, decodingsOf(readers, path, key), `setting ${secret.name}`);
+  const replaced = properties.filter((each) => existing.includes(each));
+  if (options.isRestore !== true) assertReplaceable(custom, replaced, { ...options, target: secret.name });
+  const suspected = findSuspectedEncryptionKeys(context.cluster, path, replaced);
   return {
     ...state,
-    properties: properties.map((name) => ({ name })),
+    properties: properties.map((name) => chooseKey(tree, name)),
     warnings: [
-      ...warningsFor(
-        custom,
-        secret.name,
-        properties.filter((each) => existing.includes(each)),
-      ),
+      ...encryptionWarnings(custom, replaced, suspected),
+      ...warningsFor(custom, secret.name, replaced),
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key))),
     ],
   };
+}
+
+/** Throws not-rotatable for an encryption key, and for a key whose location can't be read, since it may be one. */
+function assertReplaceable(
+  custom: SecretMetadata['custom'],
+  names: readonly PropertyName[],
+  { target, replaceEncryptionKey }: SetOptions,
+): void {
+  const locations = readLocations(custom, names);
+  const protections = new Map<PropertyName, Protection>();
+  for (const name of names) {
+    const location = locations.get(name);
+    if (location === 'unreadable') protections.set(name, unreadableLocation(target, name));
+    if (location === 'encryption-key' && replaceEncryptionKey !== true)
+      protections.set(name, encryptionKey(target, name));
+  }
+  assertUnprotected(`setting ${target}`, protections);
+}
+
+function encryptionWarnings(
+  custom: SecretMetadata['custom'],
+  names: readonly PropertyName[],
+  suspected: readonly PropertyName[],
+): string[] {
+  const locations = readLocations(custom, names);
+  return names.flatMap((name) => {
+    const isMarked = locations.get(name) === 'encryption-key';
+    if (!isMarked && (!suspected.includes(name) || isConfirmedRotatable(custom, name))) return [];
+    return `${name} ${isMarked ? 'is' : 'looks like'} an encryption key. If its value changes, the app can’t read data that was encrypted with the current one.`;
+  });
 }
 
 /** Threat: whoever may write the ExternalSecret points it elsewhere while a person types the value. */
@@ -170,7 +209,7 @@ function warningsFor(
   target: string,
   names: readonly PropertyName[],
 ): string[] {
-  const locations = readLocations(custom);
+  const locations = readLocations(custom, names);
   const shared = names.filter((name) => locations.get(name) === 'shared');
   const unknown = names.filter((name) => !locations.has(name));
   return [
@@ -200,6 +239,8 @@ export const SetRequest = z.strictObject({
   reason: z.string().optional(),
   regenerate: z.literal(true).optional(),
   path: VaultPath,
+  /** Absent unless it was given: older releases reject a request with this field. */
+  replaceEncryptionKey: z.literal(true).optional(),
 });
 
 export type SetRequest = z.infer<typeof SetRequest>;
@@ -339,13 +380,13 @@ export function setByHandCard(state: SetByHandState, standing: OperationStatus):
 }
 
 /** What a person should know about the command. */
-function typingLine(properties: readonly unknown[]): Text {
+function typingLine(properties: readonly KeyChoice[]): Text {
   return [
     `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes. With HashiCorp’s program it is `,
     { code: 'vault' },
     ' instead of ',
     { code: 'bao' },
-    '.',
+    properties.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
   ];
 }
 
@@ -450,9 +491,16 @@ async function currentVersion(
  * word's beginning.
  */
 export function commandByHand(
-  { mount, path, before }: Pick<SetState, 'mount' | 'path' | 'before'>,
+  {
+    mount,
+    path,
+    before,
+    properties: keys = [],
+  }: Pick<SetState, 'mount' | 'path' | 'before'> & Partial<Pick<SetState, 'properties'>>,
   properties: readonly PropertyName[],
 ): string {
+  if (keys.some(({ isNested }) => isNested))
+    return nestedPatchCommand(`-cas=${before} -mount=${mount} ${path}`, keys);
   return typed(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, properties);
 }
 

@@ -5,7 +5,7 @@ import { type PropertyName, VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Touched } from '../permissions/scope.ts';
-import type { SecretValues, Vault } from '../ports/vault.ts';
+import type { KeyTree, SecretValues, Vault } from '../ports/vault.ts';
 import { DatabaseUserProgress } from './databases.ts';
 import {
   ConsumerProgress,
@@ -22,6 +22,7 @@ import {
   seenSecretsPatch,
   versionRecordPatch,
 } from './metadata.ts';
+import { isNestedKey, type KeyChoice, nestValues, readKeyTree } from './nested-keys.ts';
 
 /**
  * intended: a request may have been sent, and may have succeeded. unknown: there is a new version, and we
@@ -50,6 +51,8 @@ export interface WriteOptions {
    * them.
    */
   readonly expected?: number;
+  /** Says which of the values are nested. By default all are top-level keys. */
+  readonly keys?: readonly KeyChoice[];
   /** How long Vault may be unavailable before anything is sent. By default as long as an election takes. */
   readonly patienceMs?: number;
   /** Further changes of the state, saved together with the outcome. */
@@ -137,7 +140,7 @@ async function pauseBefore(context: WriteContext, requests: number): Promise<voi
 async function send(
   context: WriteContext,
   values: SecretValues,
-  { path, expected, patienceMs }: WriteOptions,
+  { path, expected, patienceMs, keys = [] }: WriteOptions,
   newest: number,
 ): Promise<Outcome | undefined> {
   const { vault, call } = context;
@@ -145,7 +148,9 @@ async function send(
   // The intent is saved before the write. Once it is saved, we know that no other replica has taken over.
   await context.save({ write: { state: 'intended' } });
   const write = (): Promise<{ readonly version: number }> =>
-    newest === 0 ? vault.create(path, values, call) : vault.patch(path, values, newest, call);
+    newest === 0
+      ? vault.create(path, values, call)
+      : vault.patch(path, nestValues(values, keys), newest, call);
   try {
     const { version } = await retryDuringElection(context, 'write', write, patienceMs);
     return { state: 'written', version };
@@ -187,9 +192,13 @@ async function assertNew(
   values: SecretValues,
 ): Promise<void> {
   const { vault, call } = context;
-  const read = (): Promise<readonly PropertyName[]> => existingProperties(vault, path, call);
-  const existing = await retryDuringElection(context, 'read', read, patienceMs);
-  const taken = existing.filter((name) => values.has(name)).join(', ');
+  const read = (): Promise<KeyTree> => existingKeys(vault, path, call);
+  const tree = await retryDuringElection(context, 'read', read, patienceMs);
+  // A new top-level `smtp.password` would hide the one inside an object `smtp`.
+  const taken = [...values.keys()]
+    .filter((name) => tree.has(name) || isNestedKey(tree, name))
+    .toSorted()
+    .join(', ');
   if (taken === '') return;
   throw new ChatelaineError({
     code: 'vault-conflict',
@@ -210,6 +219,20 @@ export async function existingProperties(
     return await vault.properties(path, call);
   } catch (error) {
     if (isFault(error, 'vault-missing', 'vault-deleted')) return [];
+    throw error;
+  }
+}
+
+/** Like `existingProperties`, including the keys inside objects. */
+export async function existingKeys(
+  vault: Pick<Vault, 'versionKeys'>,
+  path: VaultPath,
+  call: Call,
+): Promise<KeyTree> {
+  try {
+    return await readKeyTree(vault, path, call);
+  } catch (error) {
+    if (isFault(error, 'vault-missing', 'vault-deleted')) return new Map();
     throw error;
   }
 }
@@ -310,7 +333,7 @@ export interface VersionState extends DeliveryState {
   readonly target: string;
   readonly mount: string;
   readonly path: VaultPath;
-  readonly properties: readonly { readonly name: PropertyName }[];
+  readonly properties: readonly KeyChoice[];
   readonly reason?: string | undefined;
   readonly before: number;
   readonly write: WriteProgress;
@@ -366,8 +389,8 @@ export function writeVersion(
   context: StepContext<VersionState>,
   values: SecretValues | undefined,
 ): Promise<void> {
-  const { target, path, before } = context.state;
-  return writeValues(context, values, { target, path, expected: before });
+  const { target, path, before, properties } = context.state;
+  return writeValues(context, values, { target, path, expected: before, keys: properties });
 }
 
 async function recordVersion(

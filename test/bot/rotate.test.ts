@@ -296,6 +296,9 @@ describe('asked twice', () => {
 
 describe('a button', () => {
   test('works with the rights of whoever presses it', async () => {
+    await ask(world, '/secret policy home/homarr secret-key --location vault-only --confirm', {
+      as: people.admin,
+    });
     const card = await ask(world, '/secret rotate home/homarr secret-key', { as: people.requester });
     expect(card.state).toBe('success');
     const status = await ask(world, '/secret status home/homarr', { as: people.viewer });

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,6 +14,7 @@ for each in "$@"; do
   case $each in
     *=@*) printf '%s is [%s]\\n' "\${each%%=*}" "$(cat "\${each#*=@}")" ;;
     *=-) printf '%s is [%s]\\n' "\${each%%=*}" "$(cat)" ;;
+    -) cat ;;
     *) printf '%s\\n' "$each" ;;
   esac
 done
@@ -75,6 +77,25 @@ describe('a command that a person types', () => {
       'tls.crt is [-]',
     ]);
   });
+
+  test.skipIf(!existsSync('/usr/bin/jq'))(
+    'gives nested keys as a JSON merge patch, without the fallback that would replace their object',
+    async () => {
+      const [nested, flat] = [`a 'b' "c" $d \\e`, 'flat'];
+      const names = named('smtp.password', 'tls.key');
+      const properties = names.map((name, at) => (at === 0 ? { name, isNested: true as const } : { name }));
+      const said = await typing(commandByHand({ ...where, properties }, names), [nested, flat]);
+      expect(said.slice(2, -1)).toEqual([
+        'kv',
+        'patch',
+        '-method=patch',
+        '-cas=7',
+        '-mount=kv',
+        'home/paperless',
+      ]);
+      expect(JSON.parse(said.at(-1) ?? '')).toEqual({ smtp: { password: nested }, 'tls.key': flat });
+    },
+  );
 
   test('is run only when all were given', async () => {
     await expect(typing(commandByHand(where, named('a', 'b')), ['only one'])).rejects.toThrow();

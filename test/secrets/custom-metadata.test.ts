@@ -3,15 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { PropertyName } from '../../src/core/names.ts';
 import {
   entriesPatch,
-  type Location,
-  locations,
-  locationsPatch,
   maxVersionRecords,
   provenVersionPatch,
   readEntries,
-  readLocations,
   readProvenVersion,
   readVersionRecords,
+  readWriteTimes,
   type VersionRecord,
   versionRecordPatch,
 } from '../../src/secrets/metadata.ts';
@@ -78,35 +75,15 @@ describe('lists in custom_metadata', () => {
     },
   );
 
+  test('items that are not entries, and parts after a missing one, survive a write', () => {
+    const custom = { list: 'a=1, note', 'list-3': 'b=2' };
+    const entries = readEntries(custom, 'list').set('c', '3');
+    expect(merge(custom, entriesPatch(custom, 'list', entries))).toEqual({ list: 'a=1,b=2,c=3,note' });
+  });
+
   test('writing the same twice asks for the same', () => {
     const change = entriesPatch({}, 'list', new Map([['a', 'b']]));
     expect(entriesPatch(merge({}, change), 'list', new Map([['a', 'b']]))).toEqual(change);
-  });
-});
-
-describe('locations', () => {
-  test('are remembered for some properties, and kept for the others', () => {
-    fc.assert(
-      fc.property(
-        fc.array(fc.tuple(property, fc.constantFrom(...locations)), { minLength: 1, maxLength: 20 }),
-        property,
-        fc.constantFrom(...locations),
-        (known, name, location) => {
-          const before = merge({}, locationsPatch({}, new Map(known)));
-          const after = merge(before, locationsPatch(before, new Map([[name, location]])));
-          const expected = new Map<string, Location>([...known, [name, location]]);
-          expect(readLocations(after)).toEqual(expected);
-          expectKept(after);
-        },
-      ),
-      { numRuns: 50 },
-    );
-  });
-
-  test('a word that is no location is not known', () => {
-    expect(readLocations({ 'chatelaine-locations': 'a=vault-only,b=harmless,c' })).toEqual(
-      new Map([['a', 'vault-only']]),
-    );
   });
 });
 
@@ -132,6 +109,25 @@ describe('the record of versions', () => {
     expect(versions.at(-1)).toBe(6);
     expectKept(custom);
     expect(Object.keys(custom).length).toBeLessThan(10);
+  });
+
+  test('keeps records that it can’t read, and their unknown fields', () => {
+    const stored = 'v2=U1|op|2026-11-24T14:02:00Z|more,v1=other-format';
+    expect(versionRecordPatch({ 'chatelaine-versions': stored }, record(3))).toEqual({
+      'chatelaine-versions': `v3=U024BE7LH|7f3a9c00|2026-11-24T14:02:00Z,${stored}`,
+    });
+  });
+
+  test.each([
+    ['v2=other-format', [2]],
+    ['v2=U1|op|yesterday', [2]],
+    ['damaged', [2, 1]],
+  ])('counts the unreadable record %s towards the rate limit, by Vault’s timestamp', (stored, counted) => {
+    const at = '2026-11-24T14:02:00Z';
+    const versions = [1, 2].map((version) => ({ version, createdTime: at, state: 'live' as const }));
+    expect(readWriteTimes({ custom: { 'chatelaine-versions': stored }, versions })).toEqual(
+      counted.map((version) => ({ version, at })),
+    );
   });
 
   test('an actor can not forge an entry', () => {

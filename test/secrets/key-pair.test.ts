@@ -259,6 +259,8 @@ describe('a requested key pair', () => {
       for (const property of properties) expect(findKeyPair(custom, property)).toEqual({ kind, properties });
     }
     expect(findKeyPair(custom, PropertyName.parse('of-ssh.key'))).toBeUndefined();
-    expect(findKeyPair({ 'chatelaine-key-pairs': 'x=nonsense,../y=ssh' }, base)).toBeUndefined();
+    expect(findKeyPair({ 'chatelaine-key-pairs': 'x=nonsense' }, base)).toBeUndefined();
+    // An entry without a valid name may be about any key.
+    expect(findKeyPair({ 'chatelaine-key-pairs': '../y=ssh' }, base)?.kind).toBe('unknown kind');
   });
 });

@@ -1,16 +1,24 @@
 import { AccessLogins } from '../../playground/vault/access.ts';
 import { customAfter } from '../../playground/vault/answer-kv.ts';
-import { type KvEntry, KvRefusal, KvStore, type KvVersion } from '../../playground/vault/kv-store.ts';
+import {
+  type KvEntry,
+  KvRefusal,
+  KvStore,
+  type KvVersion,
+  subkeysOf,
+} from '../../playground/vault/kv-store.ts';
 import { keyPaths } from '../../src/clients/vault/read.ts';
 import { versionState } from '../../src/clients/vault/version-state.ts';
 import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
 import { PropertyName, type RoleName, VaultMount, type VaultPath } from '../../src/core/names.ts';
+import { SecretValue } from '../../src/core/secret-value.ts';
 import type {
   AccessRole,
   RaftView,
   Replica,
   SecretValues,
   StaticRole,
+  Tree,
   Vault,
   VaultSession,
 } from '../../src/ports/vault.ts';
@@ -70,7 +78,12 @@ export class FakeVault implements Vault {
   }
 
   /** So many versions, all written two hours ago, in the place of what was there. */
-  put(path: string, values: Record<string, string>, custom: Record<string, string> = {}, versions = 7): void {
+  put(
+    path: string,
+    values: Record<string, unknown>,
+    custom: Record<string, string> = {},
+    versions = 7,
+  ): void {
     this.store.remove(path, 'setup');
     const at = this.#now() - 7_200_000;
     for (let cas = 0; cas < versions; cas += 1)
@@ -81,7 +94,7 @@ export class FakeVault implements Vault {
   }
 
   /** Somebody else replaces a secret. */
-  overwrite(path: string, values: Record<string, string>): void {
+  overwrite(path: string, values: Record<string, unknown>): void {
     this.store.write(path, { data: values, cas: this.store.entry(path)?.current ?? 0, who: 'somebody' });
   }
 
@@ -155,11 +168,11 @@ export class FakeVault implements Vault {
       .map((name) => PropertyName.parse(name));
   }
 
-  async versionKeys(path: VaultPath, version: number) {
-    this.#at('versionKeys', path);
-    const found = this.store.read(path, version);
+  async versionKeys(path: VaultPath, version: number | 'current') {
+    this.#at(version === 'current' ? 'properties' : 'versionKeys', path);
+    const found = this.store.read(path, version === 'current' ? undefined : version);
     if (found === undefined || found.deleted === true) throw fault('vault-deleted');
-    return keyPaths(found.data);
+    return keyPaths(subkeysOf(found.data));
   }
 
   async list() {
@@ -174,7 +187,7 @@ export class FakeVault implements Vault {
     );
   }
 
-  async patch(path: VaultPath, values: SecretValues, cas: number) {
+  async patch(path: VaultPath, values: Tree<SecretValue>, cas: number) {
     this.#at('patch', path);
     return this.#written(path, `patch ${path} ${[...values.keys()].join(',')}`, () =>
       this.store.patch(path, { data: opened(values), cas, who: this.#who }),
@@ -240,6 +253,8 @@ function storedSecret(entry: KvEntry | undefined): StoredSecret {
   };
 }
 
-function opened(values: SecretValues): Record<string, string> {
-  return Object.fromEntries([...values].map(([name, value]) => [name, value.open()]));
+function opened(values: Tree<SecretValue>): Record<string, unknown> {
+  return Object.fromEntries(
+    [...values].map(([name, value]) => [name, value instanceof SecretValue ? value.open() : opened(value)]),
+  );
 }

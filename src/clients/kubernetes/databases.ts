@@ -15,6 +15,7 @@ import {
   type DatabaseUserName,
   databaseKinds,
   type ExternalSecret,
+  extractedAs,
   type FinalReason,
   type PasswordOutcome,
   type PasswordsSetAtStart,
@@ -357,7 +358,7 @@ function propertiesIn(
     .flatMap((read) => {
       if (read.how === 'data') return read.property ?? [];
       const names = properties ?? (used ?? []).flatMap((name) => PropertyName.safeParse(name).data ?? []);
-      return names.filter((name) => isUsed(used, name));
+      return names.filter((name) => isUsed(used, extractedAs(read, name)[0]));
     });
   return [...new Set(found)].filter((name) => properties?.includes(name) ?? true);
 }

@@ -318,7 +318,8 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   if (how === 'find') return { path, how };
   const version = reference.version === undefined ? {} : { version: reference.version };
   const decoding = reference.decoding === undefined ? {} : { decoding: reference.decoding };
-  if (how === 'extract') return { path, how, ...version, ...decoding };
+  const selector = reference.property ? { selector: reference.property } : {};
+  if (how === 'extract') return { path, how, ...version, ...decoding, ...selector };
   // A property may be an expression that selects a part of a value. If it is no plain name, the whole secret counts as
   // read.
   const property = reference.property === undefined ? undefined : parseProperty(reference.property);
@@ -329,6 +330,7 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
     secretKey: reference.secretKey,
     ...version,
     ...decoding,
+    ...(property === undefined ? selector : {}),
   };
 }
 

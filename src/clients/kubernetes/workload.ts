@@ -13,7 +13,7 @@ import {
   type WorkloadName,
 } from '../../ports/cluster.ts';
 import { restartAnnotation } from './api.ts';
-import { bounded, boundedText, listOf } from './external-secret.ts';
+import { bounded, boundedText, intern, listOf } from './external-secret.ts';
 import { type FluxProgress, readFluxUser, resumeFirst } from './flux-objects.ts';
 
 /** What is cached of a workload. */
@@ -32,6 +32,7 @@ export interface WorkloadSummary {
   readonly rolledOutAt?: string;
   readonly createdAt?: string;
   readonly setsPassword?: true;
+  readonly images?: readonly string[];
   /** What it takes as a database's own password. */
   readonly ownPasswords?: readonly OwnPassword[];
   readonly rollout: RolloutStatus;
@@ -211,6 +212,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
       ?.lastUpdateTime,
     ...creationOf(kind, manifest),
     ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) ? { setsPassword: true } : {}),
+    images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...ownPasswordsOf(kind, pod),
     rollout,
   };
@@ -542,6 +544,7 @@ export class WorkloadIndex {
       rolledOutAt: lastRollout(summary, this.#clock.now()),
       createdAt: summary.createdAt,
       ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
+      ...(summary.images && { images: summary.images }),
     };
   }
 

@@ -133,13 +133,13 @@ export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promis
 export async function getVersionKeys(
   kv: Kv,
   path: VaultPath,
-  version: number,
+  version: number | 'current',
   call: Call,
 ): Promise<readonly KeyPath[]> {
   const attempt = describeAttempt(kv, 'subkeys', path, {
-    doing: `listing the keys in v${version} of ${kv.mount}/${path}`,
+    doing: `listing the keys in ${version === 'current' ? '' : `v${version} of `}${kv.mount}/${path}`,
   });
-  const url = `${apiPath(kv.mount, 'subkeys', path)}?version=${version}`;
+  const url = `${apiPath(kv.mount, 'subkeys', path)}${version === 'current' ? '' : `?version=${version}`}`;
   const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
   if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
   return keyPaths(parseAnswer(attempt, Subkeys, answer).data.subkeys);

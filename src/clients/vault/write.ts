@@ -1,7 +1,8 @@
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isFault } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
-import type { SecretValues, StaticRole, WrittenVersion } from '../../ports/vault.ts';
+import { SecretValue } from '../../core/secret-value.ts';
+import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../ports/vault.ts';
 import type { Answer } from '../http.ts';
 import { describeAttempt, getMetadata, type Kv, notFoundFault, parseAnswer } from './read.ts';
 import { type Attempt, answerFault, apiPath, missingFault, Refusal, Written } from './request.ts';
@@ -30,8 +31,13 @@ export async function createSecret(
   return readWrittenVersion(attempt, answer);
 }
 
-function openValues(values: SecretValues): Record<string, string> {
-  return Object.fromEntries([...values].map(([name, value]) => [name, value.open()]));
+function openValues(values: Tree<SecretValue>): Record<string, unknown> {
+  return Object.fromEntries(
+    [...values].map(([name, value]) => [
+      name,
+      value instanceof SecretValue ? value.open() : openValues(value),
+    ]),
+  );
 }
 
 /**
@@ -74,7 +80,7 @@ function readWrittenVersion(attempt: Attempt, answer: Answer): WrittenVersion {
 export async function patchSecret(
   kv: Kv,
   path: VaultPath,
-  change: { readonly values: SecretValues; readonly cas: number },
+  change: { readonly values: Tree<SecretValue>; readonly cas: number },
   call: Call,
 ): Promise<WrittenVersion> {
   const attempt = describeAttempt(kv, 'data', path, {

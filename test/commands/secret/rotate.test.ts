@@ -106,10 +106,12 @@ describe('secret rotate', () => {
     expect(shownText(asked)).toMatchInlineSnapshot(`
       "· Before media/sonarr is rotated: who has token?
         An app’s own API key is usually the first: the app takes the new one from its Secret. A database’s password is the second: changed in Vault alone, it would lock the app out.
+        If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.
         Nothing changed yet. The answer is remembered with the secret.
         Only apps, from their Secrets: rotate: /secret rotate media/sonarr token --location vault-only
         It must also be changed somewhere else: /secret policy media/sonarr token --location shared
         A vendor gave it to us: /secret policy media/sonarr token --location external
+        An app keeps it or encrypts stored data with it: /secret policy media/sonarr token --location encryption-key
         Request ID
       "
     `);

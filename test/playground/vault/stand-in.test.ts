@@ -1,7 +1,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { homelab } from '../../../playground/vault/seed.ts';
 import { startVault, type VaultStandIn } from '../../../playground/vault/stand-in.ts';
-import { readLocations, readVersionRecords } from '../../../src/secrets/metadata.ts';
+import { PropertyName } from '../../../src/core/names.ts';
+import { readLocations } from '../../../src/secrets/locations.ts';
+import { readVersionRecords } from '../../../src/secrets/metadata.ts';
 
 let standIn: VaultStandIn;
 beforeEach(async () => {
@@ -33,7 +35,8 @@ const replica = (index: number): string => standIn.replicas[index]?.url ?? '';
 test('begins with a homelab whose facts the bot can read', () => {
   expect(standIn.list()).toHaveLength(homelab.length);
   expect(standIn.read('media/jellyfin')?.version).toBe(7);
-  expect([...readLocations(standIn.custom('home/paperless'))]).toEqual([
+  const keys = PropertyName.array().parse(['db-password', 'secret-key']);
+  expect([...readLocations(standIn.custom('home/paperless'), keys)]).toEqual([
     ['db-password', 'shared'],
     ['secret-key', 'vault-only'],
   ]);

@@ -1,0 +1,64 @@
+/** Recognises keys that probably protect stored data, by their names and by the images of their workloads. */
+import type { PropertyName, VaultPath } from '../core/names.ts';
+import type { Cluster } from '../ports/cluster.ts';
+
+interface Rule {
+  /** Matched against the name in upper snake case. */
+  readonly name: RegExp;
+  /** For names that are too common to mean anything on their own. */
+  readonly image?: RegExp;
+}
+
+const rules: readonly Rule[] = [
+  // n8n, Authelia, Homarr, Rails Active Record and many others. Cookies and sessions are not stored data.
+  {
+    name: /(?:^|_)(?<!(?:COOKIE|SESSION)_)ENC(?:RYPT(?:ION)?)?_?(?:[A-Z]+_)?(?:KEY|SECRET|PASS(?:WORD|PHRASE))S?$/,
+  },
+  { name: /(?:^|_)FERNET_KEY$/ },
+  // Laravel. With a prefix, it is usually a vendor's API key.
+  { name: /^APP_KEY$/ },
+  { name: /_APP_KEY$/, image: /bookstack|firefly|invoiceninja|monica|pixelfed|snipe-it|speedtest-tracker/ },
+  // Rails and GitLab.
+  { name: /(?:^|_)(?:(?:SECRET|DB|OTP)_KEY_BASE|RAILS_MASTER_KEY)$/ },
+  // Backup repositories.
+  { name: /(?:^|_)(?:RESTIC|BORG|KOPIA)_(?:REPO(?:SITORY)?_)?PASS(?:WORD|PHRASE)$/ },
+  { name: /^(?:REPO(?:SITORY)?_)?PASS(?:WORD|PHRASE)$/, image: /restic|borg|kopia/ },
+  // Stored hashes depend on these. WordPress salts only sign cookies.
+  { name: /(?:^|_)(?<!(?:AUTH|LOGGED_IN|NONCE|COOKIE|SESSION)_)(?:SALT|PEPPER)S?(?:_KEY)?$/ },
+  { name: /(?:^|_)STORAGE_KEY$/, image: /authelia/ },
+  { name: /^KEY$/, image: /n8n/ },
+  // These apps encrypt stored credentials with their general-purpose secret key.
+  {
+    name: /^(?:(?:[A-Z]+_)?SECURITY_|SUPERSET_)?SECRET_KEY$/,
+    image: /awx|forgejo|gitea|grafana\/grafana|outline|superset/,
+  },
+];
+
+/** Those of these keys that look like encryption keys, under their names in Vault or in a Secret. */
+export function findSuspectedEncryptionKeys(
+  cluster: Pick<Cluster, 'readersOf' | 'workloadsUsing'>,
+  path: VaultPath,
+  names: readonly PropertyName[],
+): readonly PropertyName[] {
+  const readers = cluster.readersOf(path);
+  const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
+  const images = readers
+    .flatMap(({ namespace, targetSecret }) => cluster.workloadsUsing(namespace, targetSecret))
+    .flatMap((workload) => workload.images ?? []);
+  return names.filter((name) => {
+    const secretKeys = reads.flatMap((read) => (read.property === name ? (read.secretKey ?? []) : []));
+    return [name, ...secretKeys].some((each) => looksLikeEncryptionKey(each, images));
+  });
+}
+
+export function looksLikeEncryptionKey(name: string, images: readonly string[]): boolean {
+  const normalised = name
+    .replace(/([a-z0-9])([A-Z])/g, '$1_$2')
+    .replace(/[._-]+/g, '_')
+    .toUpperCase();
+  return rules.some(
+    (rule) =>
+      rule.name.test(normalised) &&
+      (rule.image === undefined || images.some((each) => rule.image?.test(each))),
+  );
+}

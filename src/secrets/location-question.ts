@@ -1,0 +1,67 @@
+/** The questions that are asked before a key is rotated for the first time. Each answer is a command. */
+import { type Card, capitalise } from '../core/card.ts';
+import { type Location, locations, locationWords } from './locations.ts';
+
+/** `requested`: the keys that the user asked to rotate, if they named any. */
+export function locationQuestion(
+  target: string,
+  unknown: readonly string[],
+  requested: readonly string[],
+): Card {
+  const rotate = `secret rotate ${target} ${(requested.length > 0 ? requested : unknown).join(' ')}`;
+  return {
+    state: 'info',
+    title: `Before ${target} is rotated: who has ${unknown.join(', ')}?`,
+    lines: [
+      'An app’s own API key is usually the first: the app takes the new one from its Secret. A database’s password is the second: changed in Vault alone, it would lock the app out.',
+      'If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.',
+      'Nothing changed yet. The answer is remembered with the secret.',
+    ],
+    actions: locations.map((location) =>
+      location === 'vault-only'
+        ? {
+            label: `${capitalise(locationWords[location])}: rotate`,
+            command: `${rotate} --location ${location}`,
+            style: 'primary' as const,
+          }
+        : { label: capitalise(locationWords[location]), command: policyCommand(target, unknown, location) },
+    ),
+  };
+}
+
+export interface EncryptionKeyQuestion {
+  readonly target: string;
+  readonly names: readonly string[];
+  /** Whether the keys are marked as encryption keys, rather than suspected. */
+  readonly isMarked: boolean;
+  /** The command that confirms they are not. */
+  readonly confirmCommand: string;
+}
+
+export function encryptionKeyQuestion({
+  target,
+  names,
+  isMarked,
+  confirmCommand,
+}: EncryptionKeyQuestion): Card {
+  return {
+    state: 'warning',
+    title: `Does ${target} encrypt stored data with ${names.join(', ')}?`,
+    lines: [
+      `${isMarked ? 'It is marked as an encryption key' : 'Its name or the workload’s image suggests that it does'}. Rotating an encryption key, salt or backup passphrase makes existing data unreadable, even if only the app has the value.`,
+      'Nothing changed. The answer is remembered with the secret.',
+    ],
+    actions: [
+      {
+        label: 'Mark as encryption key',
+        command: policyCommand(target, names, 'encryption-key'),
+        style: 'primary',
+      },
+      { label: 'Confirm that no data depends on it', command: confirmCommand, style: 'danger' },
+    ],
+  };
+}
+
+export function policyCommand(target: string, names: readonly string[], location: Location): string {
+  return `secret policy ${target} ${names.join(' ')} --location ${location}`;
+}

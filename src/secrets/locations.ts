@@ -1,0 +1,151 @@
+/** Reads and writes a key's location: what else depends on its value, which decides whether it can be rotated. */
+import { PropertyName } from '../core/names.ts';
+import { type CustomMetadata, listPatch, type MetadataPatch, readList, splitEntry } from './metadata.ts';
+
+/** The answers that `secret rotate` accepts and journals store. Older releases can't read any others there. */
+export const rotationLocations = ['vault-only', 'shared', 'external'] as const;
+
+export type RotationLocation = (typeof rotationLocations)[number];
+
+/**
+ * From least to most restrictive. vault-only: nothing depends on the old value. shared: a database or an API has it
+ * too. external: someone else issued it. encryption-key: stored data can't be read without it.
+ */
+export const locations = [...rotationLocations, 'encryption-key'] as const;
+
+export type Location = (typeof locations)[number];
+
+/** unreadable: something is stored that this release can't interpret, so the value must not be overwritten. */
+export type StoredLocation = Location | 'unreadable';
+
+/** As shown in messages. */
+export const locationWords: Readonly<Record<StoredLocation, string>> = {
+  'vault-only': 'only apps, from their Secrets',
+  shared: 'it must also be changed somewhere else',
+  external: 'a vendor gave it to us',
+  'encryption-key': 'an app keeps it or encrypts stored data with it',
+  unreadable: 'the stored location is not recognised',
+};
+
+interface LocationList {
+  readonly key: string;
+  /** How this list spells each location. */
+  readonly words: Readonly<Record<Location, string>>;
+}
+
+/**
+ * Older releases treat a word they don't know as unanswered, and would overwrite the value. So an encryption key is
+ * stored as `external`, which they refuse to rotate, and is marked in a list of its own.
+ */
+const currentList: LocationList = {
+  key: 'chatelaine-locations',
+  words: { 'vault-only': 'vault-only', shared: 'shared', external: 'external', 'encryption-key': 'external' },
+};
+
+/** Written by early releases. Its entries are kept up to date, but none are added. */
+const legacyList: LocationList = {
+  key: 'chatelaine-natures',
+  words: {
+    'vault-only': 'self-contained',
+    shared: 'two-sided',
+    external: 'external',
+    'encryption-key': 'external',
+  },
+};
+
+/** `NAME=yes` for an encryption key, `NAME=no` if someone has confirmed that a suspected one is safe to rotate. */
+const encryptionKeysKey = 'chatelaine-encryption-keys';
+
+const byRestriction: readonly StoredLocation[] = [...rotationLocations, 'unreadable', 'encryption-key'];
+
+/**
+ * The locations of these keys. A key that is missing from the map has not been answered for.
+ *
+ * If entries disagree, the most restrictive one wins: a release that ignored the legacy list may have stored
+ * `vault-only` for a key that is `external` there.
+ */
+export function readLocations(
+  custom: CustomMetadata,
+  names: readonly PropertyName[],
+): ReadonlyMap<string, StoredLocation> {
+  const entries = [
+    ...readLocationList(custom, currentList),
+    ...readLocationList(custom, legacyList),
+    ...readEncryptionKeys(custom),
+  ];
+  return new Map(
+    names.flatMap((name): [string, StoredLocation][] => {
+      const own = entries.filter((entry) => entry.name === name);
+      const relevant = own.length > 0 ? own : entries.filter((entry) => mayCover(entry, name));
+      const location = byRestriction.findLast((each) => relevant.some((entry) => entry.location === each));
+      return location === undefined ? [] : [[name, location]];
+    }),
+  );
+}
+
+interface LocationEntry {
+  /** Absent if the entry is too damaged to tell which keys it is about. */
+  readonly name: string | undefined;
+  readonly location: StoredLocation;
+}
+
+/** A damaged entry may be about any key, and an object's restrictions apply to the keys inside it. */
+function mayCover({ name, location }: LocationEntry, key: string): boolean {
+  return name === undefined || (location !== 'vault-only' && key.startsWith(`${name}.`));
+}
+
+function readLocationList(custom: CustomMetadata, { key, words }: LocationList): readonly LocationEntry[] {
+  return readList(custom, key).map((item) => {
+    const { name, text } = parseItem(item);
+    return { name, location: rotationLocations.find((each) => words[each] === text) ?? 'unreadable' };
+  });
+}
+
+function readEncryptionKeys(custom: CustomMetadata): readonly LocationEntry[] {
+  return readList(custom, encryptionKeysKey)
+    .map(parseItem)
+    .filter(({ text }) => text !== 'no')
+    .map(({ name, text }) => ({ name, location: text === 'yes' ? 'encryption-key' : 'unreadable' }));
+}
+
+function parseItem(item: string): { readonly name: string | undefined; readonly text: string } {
+  const [name, text = ''] = splitEntry(item);
+  // A second `=` means that entries were joined by something other than a comma.
+  const isIntact = PropertyName.safeParse(name).success && !text.includes('=');
+  return isIntact ? { name, text } : { name: undefined, text: '' };
+}
+
+/** Whether someone has confirmed that no stored data depends on this key. */
+export function isConfirmedRotatable(custom: CustomMetadata, name: PropertyName): boolean {
+  return readList(custom, encryptionKeysKey).includes(`${name}=no`);
+}
+
+/**
+ * Sets these locations in every list that could contradict them, and leaves all other entries as they are.
+ * `confirmed`: keys that someone has confirmed are not encryption keys.
+ */
+export function locationsPatch(
+  custom: CustomMetadata,
+  changes: ReadonlyMap<PropertyName, Location>,
+  confirmed: readonly PropertyName[] = [],
+): MetadataPatch {
+  const replace = (key: string, textOf: (name: PropertyName, location: Location) => string | undefined) => {
+    const kept = readList(custom, key).filter((item) => !changes.has(parseItem(item).name as PropertyName));
+    const added = [...changes].flatMap(([name, location]) => {
+      const text = textOf(name, location);
+      return text === undefined ? [] : `${name}=${text}`;
+    });
+    return listPatch(custom, key, [...kept, ...added]);
+  };
+  const legacyNames = new Set(readLocationList(custom, legacyList).map(({ name }) => name));
+  return {
+    ...replace(currentList.key, (_name, location) => currentList.words[location]),
+    ...replace(legacyList.key, (name, location) =>
+      legacyNames.has(name) ? legacyList.words[location] : undefined,
+    ),
+    ...replace(encryptionKeysKey, (name, location) => {
+      if (location === 'encryption-key') return 'yes';
+      return confirmed.includes(name) || isConfirmedRotatable(custom, name) ? 'no' : undefined;
+    }),
+  };
+}

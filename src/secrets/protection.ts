@@ -1,0 +1,86 @@
+/** Finds the keys that no generated value may replace, whatever location the request claims for them. */
+import { ChatelaineError } from '../core/errors.ts';
+import type { PropertyName, VaultPath } from '../core/names.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
+import { isConfirmedRotatable, locations, readLocations } from './locations.ts';
+import { type CustomMetadata, hasUnreadableRecipe } from './metadata.ts';
+
+/** Why a key is left alone, and what to do about it. */
+export type Protection = Pick<ChatelaineError, 'code' | 'wrong' | 'next'>;
+
+export interface ProtectionQuery {
+  /** `media/jellyfin` */
+  readonly target: string;
+  readonly path: VaultPath;
+  readonly custom: CustomMetadata;
+  readonly properties: readonly PropertyName[];
+  /** The keys that Vault has. Default: all of `properties`. */
+  readonly existing?: readonly PropertyName[];
+  /** Whether the request says what to generate, so that the stored format isn't needed. */
+  readonly hasFormat?: boolean;
+}
+
+export function findProtections(
+  cluster: Pick<Cluster, 'readersOf' | 'workloadsUsing'>,
+  { target, path, custom, properties, existing = properties, hasFormat = false }: ProtectionQuery,
+): ReadonlyMap<PropertyName, Protection> {
+  const stored = readLocations(custom, properties);
+  const suspected = findSuspectedEncryptionKeys(cluster, path, existing);
+  const protectionOf = (name: PropertyName): Protection | undefined => {
+    const location = stored.get(name);
+    if (location === 'encryption-key') return encryptionKey(target, name);
+    if (location === 'unreadable') return unreadableLocation(target, name);
+    // An external key is never rotated anyway, and its own refusal says more.
+    if (location === 'external') return undefined;
+    // A stored `vault-only` is not enough: it is the honest answer for a key that only the app has.
+    if (suspected.includes(name) && !isConfirmedRotatable(custom, name)) return suspectedKey(target, name);
+    return !hasFormat && hasUnreadableRecipe(custom, name) ? unreadableRecipe(target, name) : undefined;
+  };
+  return new Map(
+    properties.flatMap((name): [PropertyName, Protection][] => {
+      const protection = protectionOf(name);
+      return protection === undefined ? [] : [[name, protection]];
+    }),
+  );
+}
+
+/** Throws the first of these protections. */
+export function assertUnprotected(doing: string, protections: ReadonlyMap<PropertyName, Protection>): void {
+  for (const [name, protection] of protections) {
+    const candidates = protection.code === 'location-unknown' ? { candidates: [name] } : {};
+    throw new ChatelaineError({ ...protection, ...candidates, doing, state: 'Nothing changed.' });
+  }
+}
+
+export function encryptionKey(target: string, name: PropertyName): Protection {
+  return {
+    code: 'not-rotatable',
+    wrong: `\`${name}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
+    next: `Change it with the app’s own procedure, then enter the new key: \`/secret set ${target} ${name} --replace-encryption-key\`.`,
+  };
+}
+
+export function unreadableLocation(target: string, name: PropertyName): Protection {
+  return {
+    code: 'not-rotatable',
+    wrong: `the location stored for \`${name}\` is not recognised`,
+    next: `A newer release or a manual edit may have written it. Check the path’s custom metadata, then set it again with \`/secret policy ${target} ${name} --location LOCATION\` (${locations.join(', ')}).`,
+  };
+}
+
+function suspectedKey(target: string, name: PropertyName): Protection {
+  return {
+    code: 'location-unknown',
+    wrong: `\`${name}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
+    next: `Run \`/secret rotate ${target} ${name}\` to say whether it is one.`,
+  };
+}
+
+function unreadableRecipe(target: string, name: PropertyName): Protection {
+  return {
+    code: 'not-rotatable',
+    wrong: `the format stored for \`${name}\` is not recognised, so the app might reject a new value`,
+    next: `Choose the format with \`/secret rotate ${target} ${name} --kind KIND\`.`,
+  };
+}

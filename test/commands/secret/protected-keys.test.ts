@@ -1,0 +1,132 @@
+import { describe, expect, test } from 'vitest';
+import { PropertyName } from '../../../src/core/names.ts';
+import { SecretValue } from '../../../src/core/secret-value.ts';
+import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
+import { canary, type House, openHouse } from '../../support/house.ts';
+import { wordsOf } from '../../support/read-card.ts';
+
+const call = { signal: new AbortController().signal, requestId: 'test' };
+
+/** The secret flows/app, with one key. */
+function houseWith(key: string, custom: Record<string, string> = {}): House {
+  const house = openHouse({ page: true });
+  house.vault.put('flows/app', { [key]: canary }, custom);
+  house.cluster.add(externalSecret('flows/app', ['flows/app']));
+  house.cluster.run(workload('flows/app'));
+  return house;
+}
+
+function isUnchanged(house: House, key: string): boolean {
+  return house.vault.secrets.get('flows/app')?.versions.at(-1)?.get(key) === canary;
+}
+
+const marked = { 'chatelaine-locations': 'key=external', 'chatelaine-encryption-keys': 'key=yes' };
+
+describe.each<[string, string, Record<string, string>, string]>([
+  ['a marked encryption key', 'key', marked, 'marked as an encryption key'],
+  ['a suspected encryption key', 'APP_KEY', {}, 'unreadable'],
+  [
+    'a suspected key stored as vault-only',
+    'APP_KEY',
+    { 'chatelaine-locations': 'APP_KEY=vault-only' },
+    'unreadable',
+  ],
+  ['a key with an unknown location', 'key', { 'chatelaine-locations': 'key=in-hsm' }, 'is not recognised'],
+  [
+    'a key that is external in the legacy list',
+    'key',
+    { 'chatelaine-natures': 'key=external' },
+    'whoever issue',
+  ],
+  ['a key with an unknown format', 'key', { 'chatelaine-recipes': 'key=base32:52:alphanumeric' }, '--kind'],
+  ['half of an unknown kind of key pair', 'id.pub', { 'chatelaine-key-pairs': 'id=ml-dsa' }, 'key pair'],
+])('%s', (_title, key, custom, reason) => {
+  test.each([
+    `secret rotate flows/app ${key} --location vault-only`,
+    'secret rotate flows/* --location vault-only --confirm',
+    'secret leaked flows --location vault-only --confirm',
+  ])('is left alone by %s', async (line) => {
+    const house = houseWith(key, custom);
+    expect(wordsOf(await house.ask(line))).toContain(reason);
+    expect(house.vault.writes).toEqual([]);
+  });
+
+  test('can’t be scheduled for automatic rotation', async () => {
+    const house = houseWith(key, custom);
+    expect((await house.ask('secret policy flows/app every 30d --auto')).state).toBe('failure');
+    expect(house.vault.writes).toEqual([]);
+  });
+});
+
+describe('encryption keys', () => {
+  test('the location question covers them for any name, and the answer is enforced', async () => {
+    const house = houseWith('key');
+    const question = await house.ask('secret rotate flows/app key');
+    expect(wordsOf(question)).toContain('encrypts stored data');
+    await house.ask(question.actions?.at(-1)?.command ?? '');
+    expect(house.vault.secrets.get('flows/app')?.custom).toEqual(marked);
+  });
+
+  test('a key is suspected by its name in the Secret', async () => {
+    const house = houseWith('key');
+    const read = { ...reads('flows/app#key'), secretKey: 'N8N_ENCRYPTION_KEY' };
+    house.cluster.add(externalSecret('flows/app', [], { reads: [read] }));
+    await house.ask('secret rotate flows/app key --location vault-only');
+    expect(house.vault.writes).toEqual([]);
+  });
+
+  test('a key is suspected by its workload’s image', async () => {
+    const house = houseWith('password');
+    house.cluster.run(workload('flows/backup', { images: ['restic/restic:0.18.0'] }), 'app');
+    await house.ask('secret rotate flows/app password --location vault-only');
+    expect(house.vault.writes).toEqual([]);
+  });
+
+  test.each([
+    ['suspected', 'APP_KEY', {}],
+    ['marked', 'key', marked],
+  ])(
+    'a %s key is rotated only after someone confirms that no data depends on it',
+    async (_title, key, custom) => {
+      const house = houseWith(key, custom);
+      const question = await house.ask(`secret policy flows/app ${key} --location vault-only`);
+      expect(house.vault.writes).toEqual([]);
+      await house.ask(question.actions?.at(-1)?.command ?? '');
+      expect((await house.ask(`secret rotate flows/app ${key}`)).state).toBe('success');
+      expect(isUnchanged(house, key)).toBe(false);
+    },
+  );
+
+  test('set replaces a marked key only with --replace-encryption-key, and the mark stays', async () => {
+    const house = houseWith('key', marked);
+    expect((await house.ask('secret set flows/app key')).state).toBe('failure');
+    const card = await house.ask('secret set flows/app key --replace-encryption-key');
+    const found = await house.store.find(card.links?.[0]?.url.split('/').at(-1) ?? '', call);
+    if (found === undefined) throw new Error('no link');
+    const values = new Map([[PropertyName.parse('key'), new SecretValue('the-re-encrypted-key')]]);
+    await house.take({ request: found.request, values }, call);
+    expect(isUnchanged(house, 'key')).toBe(false);
+    expect(house.vault.secrets.get('flows/app')?.custom).toMatchObject(marked);
+  });
+
+  test('set warns about a suspected key', async () => {
+    const card = await houseWith('APP_KEY').ask('secret set flows/app APP_KEY');
+    expect(wordsOf(card)).toContain('APP_KEY looks like an encryption key');
+  });
+});
+
+describe('unreadable metadata', () => {
+  test('set refuses a key with an unknown location until the location is set again', async () => {
+    const house = houseWith('key', { 'chatelaine-locations': 'key=in-hsm' });
+    expect((await house.ask('secret set flows/app key')).state).toBe('failure');
+    await house.ask('secret policy flows/app key --location external');
+    expect((await house.ask('secret set flows/app key')).links).toHaveLength(1);
+  });
+
+  test('--kind replaces an unknown format', async () => {
+    const house = houseWith('key', { 'chatelaine-recipes': 'key=base32:52:alphanumeric' });
+    expect((await house.ask('secret rotate flows/app key --kind hex --location vault-only')).state).toBe(
+      'success',
+    );
+  });
+});

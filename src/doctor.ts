@@ -13,6 +13,8 @@ import { isFault } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
 import { createRecordInspector, RecordStore } from './engine/records.ts';
+import { createOldRecordInspector } from './migration/inspect.ts';
+import { permissionsFrom } from './permissions/permissions.ts';
 import { type Area, type Finding, findingsFor, type Inspector, inspectAll } from './ports/inspector.ts';
 import { proposalRecords, secretsAwaitingValues } from './proposals/proposal.ts';
 import { createSlackInspector } from './slack/inspect.ts';
@@ -182,6 +184,9 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
       ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
     }) ?? []),
     ...(records === undefined ? [] : [createRecordInspector(records)]),
+    ...(records === undefined || kubernetes === undefined
+      ? []
+      : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.cluster))]),
     ...(git === undefined ? [] : [git.inspector(webhookInspection(loaded, connectionCount !== undefined))]),
   ];
 }

@@ -7,6 +7,7 @@ import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
+import { migrateUsage, migrationInterrupted, runMigrate } from './migrate.ts';
 import {
   answerWithoutConfiguration,
   createTerminalSurface,
@@ -38,6 +39,11 @@ async function main(): Promise<number> {
   }
   if (words[0] === 'init') return install(words.slice(1));
   if (words[0] === 'mcp') return serveAgent(config, words.slice(1));
+  if (words[0] === 'migrate') return migrateRecords(config, output, words.slice(1));
+  return dispatch(config, output, words);
+}
+
+async function dispatch(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
   const doctorArgs = doctorArguments(words);
   const answer = answerWithoutConfiguration(commands, words);
   // `doctor` without `vault` only exists in a terminal.
@@ -64,6 +70,24 @@ function install(words: readonly string[]): Promise<number> {
   const common = { clock: systemClock, log: terminalLog(), version, signal: stop.signal };
   const script = process.argv[1] ?? '';
   return runInit({ ...common, env, input, write, folder, script, slackApiUrl: env['SLACK_API_URL'] }, words);
+}
+
+async function migrateRecords(
+  config: string,
+  output: 'text' | 'json',
+  words: readonly string[],
+): Promise<number> {
+  if (words.includes('--help') || words.includes('help')) {
+    write(migrateUsage);
+    return exitCodes.done;
+  }
+  if (output === 'json' || words.some((word) => word !== '--dry-run'))
+    return printError(`migrate accepts only --config and --dry-run\n\n${migrateUsage}`, exitCodes.usage);
+  const stop = new AbortController();
+  void stopSignal().then(() => stop.abort(migrationInterrupted()));
+  const loaded = loadConfiguration(config, { terminal: true });
+  const terminal = { input: process.stdin, write, signal: stop.signal, isDryRun: words.length > 0 };
+  return runMigrate({ loaded, clock: systemClock, log: terminalLog(), version }, terminal);
 }
 
 /** Runs until the agent closes standard input. Standard output is for the protocol alone. */

@@ -173,6 +173,7 @@ const ownCommands: readonly Field[] = [
   { label: 'init', value: 'Look at your cluster, and write the files that have Flux install Chatelaine' },
   { label: 'init vault', value: 'Let Vault know the bot' },
   { label: 'doctor', value: 'The same as /vault doctor, also before the bot starts' },
+  { label: 'migrate', value: 'Review and sign the records of an older release' },
   { label: 'mcp', value: 'Serve the commands to a coding agent, as tools' },
 ];
 

@@ -1,0 +1,85 @@
+import { randomUUID } from 'node:crypto';
+import type { LoadedConfiguration } from './config/load.ts';
+import { createGitOps, openGit, openKubernetes, readSigningKeys, type StartOptions } from './connect.ts';
+import { ChatelaineError, isFault } from './core/errors.ts';
+import { RecordStore, type SigningKeys } from './engine/records.ts';
+import { migrate } from './migration/migrate.ts';
+import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
+
+/* Connects `chatelaine migrate` to the cluster and the Git host. */
+
+export const migrateUsage = `Usage: chatelaine migrate [--dry-run]
+
+Review the unsigned records of an older release, then sign or delete each one.
+Nothing changes until you confirm at the end. Requires the bot's signing key,
+so run it in a bot pod: see docs/upgrading.md.
+
+  --dry-run   Show the records without changing anything
+`;
+
+export interface MigrateTerminal {
+  readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
+  readonly write: (text: string) => void;
+  readonly signal: AbortSignal;
+  readonly isDryRun: boolean;
+}
+
+/**
+ * Returns the exit code. Needs no grant, because anyone with the bot's key can already sign any record. Throws if it can't
+ * start; nothing has changed then.
+ */
+export async function runMigrate(options: StartOptions, terminal: MigrateTerminal): Promise<number> {
+  const { loaded, log } = options;
+  const keys = readBotKeys(loaded);
+  if (!terminal.isDryRun && terminal.input.isTTY !== true) throw notATerminal();
+  const git = openGit(options);
+  const kubernetes = await openKubernetes(options);
+  try {
+    const { leases, clock } = kubernetes;
+    const storeOptions = { leases, clock, log, keys };
+    const store = new RecordStore(storeOptions);
+    const settings = createGitOps(options, { git, kubernetes, records: store });
+    return await migrate(
+      {
+        ...terminal,
+        store,
+        clock,
+        git: git && settings && { host: git.gitHost, settings },
+        mount: loaded.configuration.vault.mount,
+        assertKey: (call) => assertBotKey(storeOptions, call),
+      },
+      { signal: terminal.signal, requestId: randomUUID().slice(0, 8) },
+    );
+  } finally {
+    await Promise.all([kubernetes.close(), git?.close()]);
+  }
+}
+
+function readBotKeys(loaded: LoadedConfiguration): SigningKeys {
+  try {
+    return readSigningKeys(loaded, 'bot');
+  } catch (error) {
+    if (!isFault(error, 'config-invalid')) throw error;
+    throw wrongKey(`only the bot’s own key can sign old records (${error.message})`, runInBotPod);
+  }
+}
+
+export function migrationInterrupted(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'stopping',
+    doing: 'migrating old records',
+    wrong: 'interrupted',
+    state: 'No record was lost.',
+    next: 'Run `chatelaine migrate` again to see what is left.',
+  });
+}
+
+function notATerminal(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: 'starting the migration',
+    wrong: 'standard input is not a terminal',
+    state: 'Nothing was changed.',
+    next: 'Pass `-it` to kubectl, or use `--dry-run` to list the records.',
+  });
+}

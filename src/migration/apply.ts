@@ -1,0 +1,147 @@
+import type { Call } from '../core/call.ts';
+import { ChatelaineError, isFault } from '../core/errors.ts';
+import { journalName } from '../engine/journal.ts';
+import type { RecordStore } from '../engine/records.ts';
+import { type Freeze, type FreezeState, freezeRecord, maxFreezes, withFreeze } from '../freeze/freeze.ts';
+import type { Lease } from '../ports/cluster.ts';
+import {
+  type DeletedPath,
+  deletedPathRecords,
+  type ProposalRecord,
+  proposalRecords,
+} from '../proposals/proposal.ts';
+import { type Confirmation, confirmationRecords } from '../recovery/readiness.ts';
+import { isOldFormat, type OldLease, type OldRecord, oldFreezesAnnotation } from './old-leases.ts';
+
+/*
+ * Applies an admin's answers to one old Lease. The signed record is always saved before the old one is removed, so an
+ * interrupted run loses nothing. Every change to the old Lease names the resourceVersion that was shown.
+ */
+
+/** A record in the current format, exactly as it was shown. */
+export type Signable =
+  | { readonly kind: 'freeze'; readonly freeze: Freeze }
+  | { readonly kind: 'confirmation'; readonly confirmation: Confirmation }
+  | { readonly kind: 'proposal'; readonly proposal: ProposalRecord }
+  | { readonly kind: 'deleted-path'; readonly deletedPath: DeletedPath };
+
+export interface Decision {
+  readonly old: OldLease;
+  readonly sign: readonly Signable[];
+  /** Records to leave as they are. Each has its own annotation. The rest of the Lease is deleted. */
+  readonly skipped: readonly OldRecord[];
+}
+
+/** Throws kubernetes-conflict if the Lease changed after it was shown, record-rejected, and the API server's errors. */
+export async function applyDecision(store: RecordStore, decision: Decision, call: Call): Promise<void> {
+  const { old, sign } = decision;
+  const current = await store.leases.get(old.lease.name, call);
+  if (current?.resourceVersion !== old.lease.resourceVersion) throw changedMeanwhile(old.lease.name);
+  const [first] = sign;
+  // These two kinds keep their Lease.
+  if (first?.kind === 'proposal') return signProposal(store, old.lease, first.proposal, call);
+  if (first?.kind === 'freeze' || old.hasSignedFreezes) return signFreezes(store, decision, call);
+  for (const record of sign) await signInNewLease(store, record, call);
+  await removeOld(store, decision, call);
+}
+
+async function signInNewLease(store: RecordStore, record: Signable, call: Call): Promise<void> {
+  if (record.kind === 'confirmation') await signConfirmation(store, record.confirmation, call);
+  if (record.kind === 'deleted-path') await signDeletedPath(store, record.deletedPath, call);
+}
+
+async function removeOld({ leases }: RecordStore, { old, skipped }: Decision, call: Call): Promise<void> {
+  if (skipped.length > 0) {
+    const answered = old.records.filter((record) => !skipped.includes(record));
+    await leases.replace(without(old.lease, ...answered.map(({ annotation }) => annotation)), call);
+    return;
+  }
+  // Locks go first: once the journal is gone, a later run can't tell that they are old.
+  for (const lock of old.locks) {
+    await leases.remove(lock, call).catch((error: unknown) => {
+      // A new operation has taken over the lock.
+      if (!isFault(error, 'kubernetes-conflict')) throw error;
+    });
+  }
+  await leases.remove(old.lease, call);
+}
+
+function without(lease: Lease, ...keys: readonly (string | undefined)[]): Lease {
+  const kept = Object.entries(lease.annotations).filter(([key]) => !keys.includes(key));
+  return { ...lease, annotations: Object.fromEntries(kept) };
+}
+
+/** If a scope has both a signed and an old freeze, the signed one stays. */
+async function signFreezes(store: RecordStore, { old, sign }: Decision, call: Call): Promise<void> {
+  let state: FreezeState = old.hasSignedFreezes
+    ? store.decode(freezeRecord, old.lease)
+    : { freezes: [], thawed: [] };
+  for (const record of sign) if (record.kind === 'freeze') state = withFreeze(state, record.freeze) ?? state;
+  if (state.freezes.length > maxFreezes)
+    throw refused(`there would be more than ${maxFreezes} freezes`, 'Thaw some scopes first.');
+  const lease = without(old.lease, oldFreezesAnnotation);
+  const saved = await store.of(freezeRecord).change({ lease, record: undefined }, state, call);
+  if (saved === undefined) throw changedMeanwhile(lease.name);
+}
+
+async function signProposal(
+  store: RecordStore,
+  old: Lease,
+  proposal: ProposalRecord,
+  call: Call,
+): Promise<void> {
+  // The bot reuses these journal names for the proposal, and can't start its work while an old journal has one.
+  for (const name of [proposal.id, `${proposal.id}a`].map(journalName)) {
+    const journal = await store.leases.get(name, call);
+    if (journal !== undefined && isOldFormat(journal))
+      throw refused(`its old journal ${name} still exists`, 'Delete that record first.');
+  }
+  const lease = without(old, 'chatelaine.dev/proposal');
+  const saved = await proposalRecords(store).change({ lease, record: undefined }, proposal, call);
+  if (saved === undefined) throw changedMeanwhile(lease.name);
+}
+
+/** If the same person has confirmed the item since, the newer confirmation stays. */
+async function signConfirmation(store: RecordStore, confirmation: Confirmation, call: Call): Promise<void> {
+  const records = store.of(confirmationRecords);
+  const existing = await records.get(call, confirmationRecords.id?.(confirmation));
+  if (existing !== undefined) {
+    if (existing.record === undefined) throw unreadableDestination(existing.lease);
+    if (Date.parse(existing.record.at) >= Date.parse(confirmation.at)) return;
+  }
+  if ((await records.save(existing, confirmation, call)) === undefined) throw savedByOther();
+}
+
+async function signDeletedPath(store: RecordStore, deletedPath: DeletedPath, call: Call): Promise<void> {
+  const records = deletedPathRecords(store);
+  const existing = await records.get(call, deletedPath.id);
+  if (existing === undefined) {
+    if ((await records.keep(deletedPath, call)) === undefined) throw savedByOther();
+  } else if (existing.record?.path !== deletedPath.path) throw unreadableDestination(existing.lease);
+}
+
+function unreadableDestination({ name }: Lease): ChatelaineError {
+  return refused(
+    `the Lease ${name} already exists, and holds something else`,
+    'Run `chatelaine doctor` to see what is wrong with it.',
+  );
+}
+
+function savedByOther(): ChatelaineError {
+  return refused('another process saved the same record at the same time', 'Run the command again.');
+}
+
+function refused(wrong: string, next: string): ChatelaineError {
+  const state = 'The old record is unchanged.';
+  return new ChatelaineError({ code: 'record-rejected', doing: 'signing an old record', wrong, state, next });
+}
+
+function changedMeanwhile(name: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'kubernetes-conflict',
+    doing: `migrating the Lease ${name}`,
+    wrong: 'it changed after it was shown',
+    state: 'It was left as it is now.',
+    next: 'Make sure that no pod of the old release is running, then run the command again.',
+  });
+}

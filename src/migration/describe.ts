@@ -1,0 +1,188 @@
+import type { Actor } from '../core/names.ts';
+import { describeWrites } from '../permissions/scope.ts';
+import type { Proposal } from '../ports/git-host.ts';
+import type { ProposalRecord } from '../proposals/proposal.ts';
+import { confirmationTexts } from '../recovery/readiness.ts';
+import { describeValueSources } from '../secrets/sources.ts';
+import type { OldJournal, OldProposal } from './old-formats.ts';
+import type { OldContent, OldLease } from './old-leases.ts';
+
+/* The wording for old records. Everything is a plain string, so no surface renders a mention or a link from it. */
+
+/** One sentence without a full stop. */
+export function summarise(record: OldContent): string {
+  switch (record.kind) {
+    case 'freeze': {
+      const { scope, by, since, reason } = record.freeze;
+      return `Freeze of ${describeWrites(scope)}, set by ${describeActor(by)} at ${since}: “${reason}”`;
+    }
+    case 'confirmation': {
+      const { item, by, at, note } = record.confirmation;
+      const quoted = note === undefined ? '' : `: “${note}”`;
+      return `Confirmation of “${confirmationTexts[item].title}” by ${describeActor(by)} at ${at}${quoted}`;
+    }
+    case 'proposal':
+      return summariseProposal(record.proposal);
+    case 'deleted-path': {
+      const { target, path, version, until } = record.deletedPath;
+      return `Reminder for the removed secret ${target}: destroy the Vault path ${path} (version ${version}) after ${until}`;
+    }
+    case 'operation': {
+      const { kind, actor, startedAt } = record.journal;
+      const what = [operations.get(kind)?.noun ?? 'operation', targetOf(record.journal)].filter(Boolean);
+      return `Unfinished ${what.join(' of ')}, started by ${describeActor(actor)} at ${startedAt}`;
+    }
+    case 'invalid':
+      return 'Record in an unrecognised format';
+  }
+}
+
+function describeActor({ id, name }: Actor): string {
+  return `${name} (${id})`;
+}
+
+const proposalVerbs = { new: 'create', add: 'add keys to', remove: 'remove', edit: 'edit' } as const;
+
+function summariseProposal({ story, branch, actor }: OldProposal): string {
+  const subject =
+    story.proposal === undefined ? `Branch ${branch}` : `Pull request #${story.proposal.number}`;
+  const isPartial = story.change === 'remove' && story.properties.length > 0;
+  const verb = isPartial ? 'remove keys from' : proposalVerbs[story.change];
+  return `${subject} to ${verb} ${story.target}, requested by ${describeActor(actor)}`;
+}
+
+/** The fields that the summary leaves out, and what each answer means. Proposals have `describeConvertedProposal`. */
+export function describeDetails(
+  record: OldContent,
+  { lease, hasSignedFreezes }: OldLease,
+): readonly string[] {
+  switch (record.kind) {
+    case 'freeze':
+      return hasSignedFreezes
+        ? ['This freeze is not in effect: someone has thawed it since the upgrade. Signing it restores it.']
+        : ['Signing keeps this freeze. Deleting ends it.'];
+    case 'confirmation':
+      return [`It claims that ${confirmationTexts[record.confirmation.item].claim}.`];
+    case 'proposal':
+      return ['If you delete the record, the pull request stays as it is, and the bot no longer follows it.'];
+    case 'deleted-path': {
+      const { actor, at, requestId, replyTo } = record.deletedPath;
+      return [
+        `Removed by ${describeActor(actor)} at ${at} (request ${requestId}). Remind: ${describePlace(replyTo)}.`,
+        'Neither answer changes anything in Vault.',
+      ];
+    }
+    case 'operation':
+      return describeOperation(record.journal);
+    case 'invalid':
+      return [`Inspect the annotations of the Lease ${lease.name} before you delete it.`];
+  }
+}
+
+function describePlace(place: Readonly<Record<string, string>>): string {
+  return Object.entries(place)
+    .map((entry) => entry.join(' '))
+    .join(', ');
+}
+
+/** Every stored field of the record that would be signed, except those in the summary and those from the configuration. */
+export function describeConvertedProposal(
+  record: ProposalRecord,
+  state?: Proposal['state'],
+): readonly string[] {
+  const { progress, object, messageRef } = record;
+  const fields: readonly (readonly [string, string | undefined])[] = [
+    ['Pull request', progress.proposal && `${progress.proposal.url} (${state})`],
+    ['Branch', record.branch],
+    ['File', `${object.path} (${object.kind}, ${progress.category})`],
+    ['Vault path', progress.where],
+    ['Keys', progress.properties.join(', ')],
+    ['Reason', progress.reason],
+    ...progress.notes.map((note) => ['Note', note] as const),
+    ...(progress.keys ?? []).map(({ name, text }) => ['Public key', `${name}: ${text}`] as const),
+    ['Requested', `${record.openedAt} (request ${record.requestId}, ${describePlace(record.replyTo)})`],
+    ['Message', messageRef && describePlace(messageRef)],
+    ['Expires', record.expiresAt],
+    ...effectsOnVault(record).map((effect) => ['After approval', effect] as const),
+  ];
+  return fields.flatMap(([label, value = '']) => (value === '' ? [] : [`${`${label}:`.padEnd(16)}${value}`]));
+}
+
+function effectsOnVault({ progress, sources }: ProposalRecord): readonly string[] {
+  if (progress.change === 'remove' && progress.where !== undefined)
+    return [`delete all versions of ${progress.where}`];
+  if (sources.length === 0) return ['no value is written to Vault'];
+  return sources.flatMap((source) => {
+    const comment = source.by === 'pair' ? `, comment ${source.recipe.comment}` : '';
+    return describeValueSources([source]).map(({ property, made }) => `write ${property}: ${made}${comment}`);
+  });
+}
+
+interface OperationWords {
+  readonly noun: string;
+  readonly howToFinish: (target: string) => string;
+}
+
+function finishWrite(target: string): string {
+  return `Run \`chatelaine secret sync ${target}\` to deliver the latest version to its workloads.`;
+}
+
+function checkPullRequest(): string {
+  return 'Look for its pull request on the Git host. If the bot has no record of it, close it and request the change again.';
+}
+
+/** By the journal's kind. */
+const operations: ReadonlyMap<string, OperationWords> = new Map<string, OperationWords>([
+  ['rotate', { noun: 'rotation', howToFinish: finishWrite }],
+  ['set', { noun: 'value change', howToFinish: finishWrite }],
+  ['set-by-hand', { noun: 'value change', howToFinish: finishWrite }],
+  ['sync', { noun: 'sync', howToFinish: finishWrite }],
+  [
+    'renew',
+    {
+      noun: 'certificate renewal',
+      howToFinish: (target) => `Run \`chatelaine secret status ${target}\` to see whether it was renewed.`,
+    },
+  ],
+  ['snapshot', { noun: 'snapshot', howToFinish: () => 'Run `chatelaine vault snapshot` to take a new one.' }],
+  ['propose', { noun: 'proposal', howToFinish: checkPullRequest }],
+  ['propose-by-hand', { noun: 'proposal', howToFinish: checkPullRequest }],
+  [
+    'land',
+    {
+      noun: 'rollout after the merge',
+      howToFinish: (target) =>
+        `Sign its pull request's record if there is one. Otherwise check \`chatelaine secret status ${target}\`.`,
+    },
+  ],
+  [
+    'withdraw',
+    {
+      noun: 'cleanup after the closed pull request',
+      howToFinish: () =>
+        'Its branch, and any value written for it, may remain. Delete them if nothing uses them.',
+    },
+  ],
+]);
+
+export function targetOf({ state }: OldJournal): string | undefined {
+  const { target, story, namespace, name } = state;
+  return target ?? story?.target ?? (namespace && name && `${namespace}/${name}`);
+}
+
+function describeOperation(journal: OldJournal): readonly string[] {
+  const advice = operations.get(journal.kind)?.howToFinish(targetOf(journal) ?? 'NAMESPACE/NAME');
+  return [
+    ...describeWrite(journal),
+    'The bot will not resume this operation. Deleting the record also releases its locks.',
+    ...(advice === undefined ? [] : [advice]),
+  ];
+}
+
+function describeWrite({ state: { write, path } }: OldJournal): readonly string[] {
+  if (write === undefined || path === undefined) return [];
+  if (write.state === 'waiting') return [`It had not written to the Vault path ${path} yet.`];
+  return write.state === 'written' && write.version !== undefined
+    ? [`It wrote version ${write.version} of the Vault path ${path}. Workloads may still have the old value.`]
+    : [`It may have written a new version of the Vault path ${path}.`];
+}

@@ -1,0 +1,158 @@
+import { gunzipSync } from 'node:zlib';
+import type { z } from 'zod';
+import type { Call } from '../core/call.ts';
+import { isFault } from '../core/errors.ts';
+import { journalName } from '../engine/journal.ts';
+import type { RecordKind, RecordStore } from '../engine/records.ts';
+import { type Freeze, freezeRecord } from '../freeze/freeze.ts';
+import type { Lease } from '../ports/cluster.ts';
+import type { DeletedPath } from '../proposals/proposal.ts';
+import type { Confirmation } from '../recovery/readiness.ts';
+import { OldAttestation, OldFreezes, OldJournal, OldProposal, OldRetiredPath } from './old-formats.ts';
+
+/* Finds and parses the Leases that release d520297 left unsigned. Nothing that this file returns is trusted. */
+
+export type OldContent =
+  | { readonly kind: 'freeze'; readonly freeze: Freeze }
+  | { readonly kind: 'confirmation'; readonly confirmation: Confirmation }
+  | { readonly kind: 'proposal'; readonly proposal: OldProposal }
+  | { readonly kind: 'deleted-path'; readonly deletedPath: DeletedPath }
+  | { readonly kind: 'operation'; readonly journal: OldJournal }
+  | { readonly kind: 'invalid' };
+
+/** `annotation` is set if the record can be removed without the other records in its Lease. */
+export type OldRecord = OldContent & { readonly annotation?: string };
+
+export interface OldLease {
+  readonly lease: Lease;
+  /** Empty for bookkeeping, which holds nothing that a user stored. */
+  readonly records: readonly OldRecord[];
+  /** The locks that a journal's operation holds. */
+  readonly locks: readonly Lease[];
+  /** Whether the Lease also holds signed freezes, which must be kept. */
+  readonly hasSignedFreezes: boolean;
+}
+
+export const signatureAnnotation = 'chatelaine.dev/signature';
+
+const recordAnnotation = 'chatelaine.dev/record';
+
+export const oldFreezesAnnotation = 'chatelaine.dev/freezes';
+
+const attestationPrefix = 'attested.chatelaine.dev/';
+
+const invalid: OldRecord = { kind: 'invalid' };
+
+type Reader = (lease: Lease, now: number) => readonly OldRecord[];
+
+const bookkeeping: Reader = () => [];
+
+/** By the role label. Journals come first: an old one must be gone before its proposal can be signed. */
+const readers: ReadonlyMap<string, Reader> = new Map([
+  ['journal', readJournal],
+  ['freeze', readFreezes],
+  ['attestations', readAttestations],
+  ['proposal', readProposal],
+  ['retired', readRetiredPath],
+  ['value-request', bookkeeping],
+  ['incident', bookkeeping],
+  ['reminders', bookkeeping],
+  ['freeze-told', bookkeeping],
+]);
+
+/** Throws the API server's errors. */
+export async function findOldLeases(store: RecordStore, call: Call): Promise<readonly OldLease[]> {
+  const all = await store.listAll(call);
+  const now = Date.parse(store.timestamp());
+  const withRole = (role: string): readonly Lease[] => all.filter((lease) => store.roleOf(lease) === role);
+  return [...readers].flatMap(([role, read]) =>
+    withRole(role).flatMap((lease): readonly OldLease[] => {
+      const hasSignedFreezes = isSignedOverOldFreezes(store, lease);
+      if (!hasSignedFreezes && !isOldFormat(lease)) return [];
+      const locks = withRole('lock').filter(({ holder }) => journalName(holder) === lease.name);
+      return [{ lease, records: read(lease, now), locks, hasSignedFreezes }];
+    }),
+  );
+}
+
+/** A Lease with a signature or a record annotation belongs to a later release, even if this one can't read it. */
+export function isOldFormat({ annotations }: Lease): boolean {
+  return annotations[signatureAnnotation] === undefined && annotations[recordAnnotation] === undefined;
+}
+
+/** Both releases use the same Lease for freezes, so the old annotation can survive next to a signed record. */
+function isSignedOverOldFreezes(store: RecordStore, lease: Lease): boolean {
+  return (
+    lease.annotations[oldFreezesAnnotation] !== undefined &&
+    !isOldFormat(lease) &&
+    store.roleOf(lease) === freezeRecord.role &&
+    isReadable(store, freezeRecord, lease)
+  );
+}
+
+export function isReadable<T>(store: RecordStore, kind: RecordKind<T>, lease: Lease): boolean {
+  try {
+    store.decode(kind, lease);
+    return true;
+  } catch (error) {
+    if (!isFault(error, 'record-rejected')) throw error;
+    return false;
+  }
+}
+
+function parseRecordText<T>(schema: z.ZodType<T>, text: string): T | undefined {
+  try {
+    const plain = text.startsWith('gzip:')
+      ? gunzipSync(Buffer.from(text.slice(5), 'base64'), { maxOutputLength: 8 * 1024 * 1024 }).toString()
+      : text;
+    return schema.parse(JSON.parse(plain));
+  } catch {
+    return undefined;
+  }
+}
+
+function parseAnnotation<T>(schema: z.ZodType<T>, lease: Lease, annotation: string): T | undefined {
+  return parseRecordText(schema, lease.annotations[annotation] ?? '');
+}
+
+function readFreezes(lease: Lease): readonly OldRecord[] {
+  const state = parseAnnotation(OldFreezes, lease, oldFreezesAnnotation);
+  if (state === undefined || lease.name !== freezeRecord.role) return [invalid];
+  return state.freezes.map((freeze) => ({ kind: 'freeze', freeze }));
+}
+
+/** Allows for clocks that differ. */
+const maxSkewMs = 10 * 60_000;
+
+function readAttestations(lease: Lease, now: number): readonly OldRecord[] {
+  const annotations = Object.keys(lease.annotations).filter((key) => key.startsWith(attestationPrefix));
+  return annotations.toSorted().map((annotation) => {
+    const confirmation = parseAnnotation(OldAttestation, lease, annotation);
+    // Threat: a confirmation that is dated in the future never expires.
+    return confirmation === undefined || Date.parse(confirmation.at) > now + maxSkewMs
+      ? { ...invalid, annotation }
+      : { kind: 'confirmation', confirmation, annotation };
+  });
+}
+
+function readProposal(lease: Lease): readonly OldRecord[] {
+  const proposal = parseAnnotation(OldProposal, lease, 'chatelaine.dev/proposal');
+  if (proposal === undefined || lease.name !== `proposal-${proposal.id}`) return [invalid];
+  return [{ kind: 'proposal', proposal }];
+}
+
+function readRetiredPath(lease: Lease): readonly OldRecord[] {
+  const deletedPath = parseAnnotation(OldRetiredPath, lease, 'chatelaine.dev/retired');
+  if (deletedPath === undefined || lease.name !== `retired-${deletedPath.id}`) return [invalid];
+  return [{ kind: 'deleted-path', deletedPath }];
+}
+
+function readJournal(lease: Lease): readonly OldRecord[] {
+  const compressed = lease.annotations['chatelaine.dev/journal-gzip'];
+  const journal =
+    compressed === undefined
+      ? parseAnnotation(OldJournal, lease, 'chatelaine.dev/journal')
+      : parseRecordText(OldJournal, `gzip:${compressed}`);
+  if (journal === undefined) return [invalid];
+  return journal.phase === 'working' ? [{ kind: 'operation', journal }] : [];
+}

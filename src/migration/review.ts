@@ -1,0 +1,92 @@
+import type { Call } from '../core/call.ts';
+import { count } from '../core/text.ts';
+import type { Decision, Signable } from './apply.ts';
+import { convertProposal, type ProposalSources } from './convert-proposal.ts';
+import { describeConvertedProposal, describeDetails, summarise } from './describe.ts';
+import type { OldLease, OldRecord } from './old-leases.ts';
+
+/* Shows the old records to an admin and collects the answers. Changes nothing. */
+
+export type Choice = 'sign' | 'delete' | 'skip';
+
+export interface Reviewer {
+  /** Prints lines, followed by an empty one. */
+  show(lines: readonly string[]): void;
+  choose(choices: readonly Choice[]): Promise<Choice>;
+}
+
+/** Returns no decision for a Lease that stays as it is. Throws what the reviewer throws. */
+export async function reviewOldLeases(
+  all: readonly OldLease[],
+  reviewer: Reviewer,
+  sources: ProposalSources,
+  call: Call,
+): Promise<readonly Decision[]> {
+  const decisions: Decision[] = [];
+  for (const old of all.filter(({ records }) => records.length > 0)) {
+    const decision = await reviewLease(old, reviewer, sources, call);
+    if (decision !== undefined) decisions.push(decision);
+  }
+  const bookkeeping = all.filter(({ records }) => records.length === 0);
+  // Bookkeeping is applied first, because it includes the finished journals of proposals.
+  return [...(await reviewBookkeeping(bookkeeping, reviewer)), ...decisions];
+}
+
+async function reviewLease(
+  old: OldLease,
+  reviewer: Reviewer,
+  sources: ProposalSources,
+  call: Call,
+): Promise<Decision | undefined> {
+  const sign: Signable[] = [];
+  const skipped: OldRecord[] = [];
+  for (const record of old.records) {
+    const { signable, lines } = await prepare(record, sources, call);
+    const details = [...lines, ...describeDetails(record, old), ...warnings(old)];
+    reviewer.show([`${summarise(record)} [${old.lease.name}]`, ...details.map((line) => `  ${line}`)]);
+    const choice = await reviewer.choose(signable ? ['sign', 'delete', 'skip'] : ['delete', 'skip']);
+    if (choice === 'sign' && signable !== undefined) sign.push(signable);
+    if (choice === 'skip') skipped.push(record);
+  }
+  // All freezes share one annotation. Signing only some would silently end the skipped ones.
+  const isUnchanged =
+    skipped.length === old.records.length || skipped.some(({ annotation }) => annotation === undefined);
+  return isUnchanged ? undefined : { old, sign, skipped };
+}
+
+function warnings({ lease, records, hasSignedFreezes }: OldLease): readonly string[] {
+  if (lease.name !== 'freeze') return [];
+  return [
+    ...(hasSignedFreezes ? [] : ['All secret changes stay frozen until this Lease is signed or deleted.']),
+    ...(records.length > 1 ? ['If you skip one freeze, all old freezes stay as they are.'] : []),
+  ];
+}
+
+async function prepare(
+  record: OldRecord,
+  sources: ProposalSources,
+  call: Call,
+): Promise<{ readonly signable?: Signable; readonly lines: readonly string[] }> {
+  if (record.kind === 'operation' || record.kind === 'invalid') return { lines: [] };
+  if (record.kind !== 'proposal') return { signable: record, lines: [] };
+  const result = await convertProposal(record.proposal, sources, call);
+  if ('problem' in result) return { lines: [`This record can't be signed: ${result.problem}.`] };
+  return {
+    signable: { kind: 'proposal', proposal: result.converted },
+    lines: [
+      ...describeConvertedProposal(result.converted, result.state),
+      'Signing does not approve the change.',
+    ],
+  };
+}
+
+async function reviewBookkeeping(all: readonly OldLease[], reviewer: Reviewer): Promise<readonly Decision[]> {
+  if (all.length === 0) return [];
+  reviewer.show([
+    `Bookkeeping of the old release (${count(all.length, 'Lease')})`,
+    ...all.map(({ lease }) => `  ${lease.name}`),
+    '  These hold finished operations, one-time links, alert state and thawed freezes. The bot no longer uses them.',
+  ]);
+  const choice = await reviewer.choose(['delete', 'skip']);
+  return choice === 'delete' ? all.map((old) => ({ old, sign: [], skipped: [] })) : [];
+}

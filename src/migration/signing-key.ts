@@ -1,0 +1,52 @@
+import { z } from 'zod';
+import type { Call } from '../core/call.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { silentLog } from '../core/log.ts';
+import { RecordStore, type RecordStoreOptions } from '../engine/records.ts';
+import type { Lease } from '../ports/cluster.ts';
+import { isReadable, signatureAnnotation } from './old-leases.ts';
+
+/*
+ * Checks that the configured key is the running bot's own. The bot would ignore records signed with any other key, and
+ * their originals would be gone by then.
+ */
+
+export const runInBotPod =
+  'Run this command in a bot pod, where the key is mounted. docs/upgrading.md shows how.';
+
+/**
+ * The bot signs each record with its own key first, then with the terminal key and the agent key. So the bot's key made
+ * the first signature of some record, and never a later one. Throws config-invalid.
+ */
+export async function assertBotKey(options: RecordStoreOptions, call: Call): Promise<void> {
+  const keys = { bot: options.keys.bot, terminal: [], agent: [] };
+  const store = new RecordStore({ ...options, keys, log: silentLog });
+  const signed = (await store.listAll(call)).filter((lease) => signaturesOf(lease).length > 0);
+  const verifies = (lease: Lease, signatures: readonly string[]): boolean => {
+    const annotations = { ...lease.annotations, [signatureAnnotation]: signatures.join(' ') };
+    const kind = { role: store.roleOf(lease) ?? '', schema: z.unknown() };
+    return isReadable(store, kind, { ...lease, annotations });
+  };
+  if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(1))))
+    throw wrongKey('signing.keys holds a terminal key or an agent key, not the bot’s key', runInBotPod);
+  if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(0, 1)))) return;
+  throw wrongKey(
+    'can’t confirm that signing.keys holds the bot’s key, because no existing record is signed with it',
+    `${runInBotPod} If you are in one, open the app’s Home tab in Slack, which creates a signed record, and try again.`,
+  );
+}
+
+function signaturesOf({ annotations }: Lease): readonly string[] {
+  return annotations[signatureAnnotation]?.split(' ') ?? [];
+}
+
+export function wrongKey(wrong: string, next: string): ChatelaineError {
+  const state = 'Nothing was changed.';
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'checking the signing key',
+    wrong,
+    state,
+    next,
+  });
+}

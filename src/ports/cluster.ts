@@ -86,9 +86,9 @@ export interface Cluster extends Databases {
   /**
    * Every ExternalSecret whose reference could mean this path, whatever its store: the store may be the same
    * Vault under another address, or missing. Finds more than readersOf, so check it before anything is
-   * deleted.
+   * deleted. With `other-stores`, only references through a store that isn't known to be the bot's Vault count.
    */
-  possibleReadersOf(path: VaultPath): readonly ObjectName[];
+  possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[];
   /** Workloads that use a Secret, each listed once with all the ways it does. */
   workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
   /** The stores that point at the bot's Vault mount. */

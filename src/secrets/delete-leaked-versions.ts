@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { isFault, isTransient } from '../core/errors.ts';
-import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
+import { PropertyName, type VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { KeyPath } from '../ports/vault.ts';
@@ -29,8 +29,7 @@ export async function deleteLeakedVersions(
   // Listing keys takes one request per version, so everything that can change is read afterwards.
   const metadata = await vault.metadata(path, call);
   const readers = cluster.readersOf(path);
-  const known = new Set(readers.map(formatObjectName));
-  const otherReaders = cluster.possibleReadersOf(path).filter((each) => !known.has(formatObjectName(each)));
+  const otherReaders = cluster.possibleReadersOf(path, 'other-stores');
   const isClusterVisible = cluster.health().ready;
   const facts = { ...rotation, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention(facts);

@@ -183,8 +183,8 @@ export class FakeCluster implements Cluster {
     return this.changedByHand.has(formatObjectName(secret)) ? [] : [Namespace.parse('flux-system')];
   }
 
-  possibleReadersOf(path: VaultPath) {
-    return [...this.readersOf(path), ...this.otherReaders];
+  possibleReadersOf(path: VaultPath, through?: 'other-stores') {
+    return [...(through === undefined ? this.readersOf(path) : []), ...this.otherReaders];
   }
 
   workloadsUsing(namespace: Namespace, secret: ResourceName) {

@@ -499,12 +499,13 @@ export class SecretIndex {
   }
 
   /** The ExternalSecrets that might refer to a path, whichever store they name. */
-  possibleReadersOf(path: VaultPath): readonly ObjectName[] {
+  possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
     return [...this.#summaries.values()]
       .filter(({ name, references, choice }) =>
         // Threat: who may switch the login that others have.
         [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = this.#stores.get(storeKey(reference.store, name.namespace));
+          if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
           return couldMean(reference, store, { mount: this.#identity.mount, path });
         }),
       )

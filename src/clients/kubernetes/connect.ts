@@ -277,7 +277,7 @@ function createCluster(context: DeliveryContext): Omit<Cluster, 'namespaces' | k
       cache.requireLogins();
       return cache.secrets.readersOfRole(role);
     },
-    possibleReadersOf: (path) => secrets().possibleReadersOf(path),
+    possibleReadersOf: (path, through) => secrets().possibleReadersOf(path, through),
     sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
     workloadsUsing: (namespace, secret) => workloads().using(namespace, secret),
     stores: () => secrets().stores(),

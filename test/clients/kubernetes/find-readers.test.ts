@@ -324,6 +324,13 @@ test('before a path is deleted, everybody counts who could mean it, whatever the
   all.putStore(store('mount', { path: 'secret' }));
   const aws = { metadata: { name: 'aws' }, spec: { provider: { aws: { service: 'SecretsManager' } } } };
   all.putStore(readStore('ClusterSecretStore', aws));
+  expect(all.possibleReadersOf(path('media/x'), 'other-stores').map(formatObjectName)).toEqual([
+    'a/no-store',
+    'a/other-address',
+    'a/other-provider',
+    'a/searches',
+    'a/with-namespace',
+  ]);
   expect(all.possibleReadersOf(path('media/x')).map(formatObjectName)).toEqual([
     'a/no-store',
     'a/other-address',

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { PropertyName, RoleName, VaultMount, VaultPath } from '../../../src/core/names.ts';
 import { renderCard, splitWords } from '../../../src/slack/render.ts';
 import { expire } from '../../crash/tales.ts';
-import { externalSecret, workload } from '../../support/fake-cluster.ts';
+import { externalSecret, objectName, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { canary, type House, mediaPerson, openHouse, shownText } from '../../support/house.ts';
 import { type CallPoint, Mortal } from '../../support/mortal.ts';
@@ -246,6 +246,14 @@ describe('secret leaked', () => {
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card.state).not.toBe('success');
     expect(shownText(card)).toContain('They still have their leaked values');
+  });
+
+  test('deletes nothing if a known reader also reads the path through another store', async () => {
+    const house = openHouse();
+    house.cluster.otherReaders.push(objectName('home/homarr'));
+    const card = await house.ask('secret leaked media/jellyfin --confirm');
+    expect(shownText(card)).toContain('home/homarr may read it through another store');
+    expect(versionsOf(house, 'media/jellyfin')).not.toContain('deleted');
   });
 
   test('deletes old versions that have not expired yet', async () => {

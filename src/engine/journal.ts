@@ -6,6 +6,7 @@ import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
 import { StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/text.ts';
 import type { Lease, NewLease } from '../ports/cluster.ts';
+import { isAbandoned } from './abandoned-journal.ts';
 import { isFromTerminal, labelsFor, type ReadRecord, type RecordKind, type RecordStore } from './records.ts';
 import { describeRejected, type RejectedRecord, remedyFor } from './rejected-record.ts';
 
@@ -501,14 +502,17 @@ async function assertFree(
   const journal = await records.leases.get(journalName(current.holder), call);
   if (journal === undefined) return;
   const read = records.read(journals, journal);
-  if (read.rejected !== undefined && phaseOf(read) === undefined) throw lockedByRejected(lock, read.rejected);
   if (read.record?.phase === 'working') throw atWork(lock, read.record, silentWords(journal, clock));
+  if (read.rejected === undefined || phaseOf(read) !== undefined) return;
+  if (read.rejected.problem === 'unsigned' && (await isAbandoned(journal, records.leases, clock, call)))
+    return;
+  throw lockedByRejected(lock, read.rejected);
 }
 
 function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError {
   const wait =
     rejected.problem === 'unsigned'
-      ? 'A running bot releases the lock shortly after that operation stops. Try again in a minute.'
+      ? 'An older release may still be working on it, so try again in a few minutes.'
       : 'If an upgrade is in progress, try again when it has finished.';
   return new ChatelaineError({
     code: 'record-rejected',

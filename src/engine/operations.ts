@@ -473,25 +473,9 @@ export class Resumer {
     const { records } = this.#options;
     for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
       const journal = all.find(({ name }) => name === journalName(lock.holder));
-      const isHeld = journal !== undefined && this.#holdsLocks(journal);
+      const isHeld = journal !== undefined && phaseOf(records.readAndLog(journals, journal)) !== 'closed';
       if (!isHeld) await records.leases.remove(lock, call).catch(() => undefined);
     }
-  }
-
-  /**
-   * Nobody resumes an unsigned journal, so it holds its locks only while a pod of an older release keeps
-   * renewing it. Waiting twice the duration lets a pod that can verify the journal take it over first.
-   */
-  #holdsLocks(journal: Lease): boolean {
-    const { records, clock } = this.#options;
-    const read = records.readAndLog(journals, journal);
-    if (read.rejected?.problem !== 'unsigned') return phaseOf(read) !== 'closed';
-    return clock.monotonic() - this.#observe(journal).since < 2 * this.#durationMs(journal);
-  }
-
-  /** Threat: a duration of 0, which would take the operation from a healthy replica. */
-  #durationMs({ durationSeconds }: Lease): number {
-    return (durationSeconds > 0 ? durationSeconds : this.#options.durationSeconds) * 1000;
   }
 
   #observe({ name, resourceVersion }: Lease): Observation {
@@ -510,7 +494,9 @@ export class Resumer {
       if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
-    const left = lease.holder === '' || silentMs >= this.#durationMs(lease);
+    // Threat: a duration of 0, which would take it from a healthy replica.
+    const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
+    const left = lease.holder === '' || silentMs >= seconds * 1000;
     if (!left || this.#takenOver.has(lease.name)) return;
     await this.#takeOver(lease, call);
   }

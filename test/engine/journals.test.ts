@@ -63,22 +63,28 @@ it('a journal keeps the fields of a newer release until it is closed', async () 
 });
 
 describe('a journal that a replica can’t continue', () => {
-  it('because it is unsigned keeps its lock only while somebody renews it', async () => {
+  it.each([
+    ['long ago', { durationSeconds: 3600, renewTime: '2020-01-01T00:00:00.000000Z' }],
+    ['a moment ago', { durationSeconds: 0.05, renewTime: new Date().toISOString() }],
+  ])('because it is unsigned, and was last renewed %s, loses its lock and is kept', async (_, spec) => {
     const world = new World();
     const [lockLease] = await lockOf(world);
-    const old = leaveLease(world, 'op-old', { 'chatelaine.dev/journal': '{}' }, { durationSeconds: 0.05 });
-    leaveLease(world, 'op-renewed', {}, { durationSeconds: 3600 });
-    leaveJournal(world, { takenOver: 'another form' }, 'newer');
-    const newer = { ...world.leases.get('op-newer')!, durationSeconds: 0.05 };
-    world.leases.set(newer.name, newer);
+    const old = leaveLease(world, 'op-old', { 'chatelaine.dev/journal': '{}' }, spec);
     world.leases.set(lockLease.name, { ...lockLease, holder: 'old' });
-    for (const holder of ['renewed', 'newer'])
-      world.leases.set(`lock-${holder}`, { ...lockLease, name: `lock-${holder}`, holder });
-    const a = replica(world, 'a');
-    await until('the lock is released', () => !world.leases.has(lockLease.name));
-    expect((await startRotation(a))?.state).toBe('success');
-    expect([...world.leases.keys()]).toEqual(expect.arrayContaining(['lock-renewed', 'lock-newer']));
-    expect([world.leases.get(old.name), world.leases.get(newer.name)]).toEqual([old, newer]);
+    const card = await startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false }));
+    expect(card?.state).toBe('success');
+    expect(world.leases.get(old.name)).toEqual(old);
+  });
+
+  it('because it is unsigned keeps its lock while an older release renews it', async () => {
+    const world = new World();
+    const [lockLease] = await lockOf(world);
+    const renew = () => leaveLease(world, 'op-old', {}, { renewTime: new Date().toISOString() });
+    renew();
+    world.leases.set(lockLease.name, { ...lockLease, holder: 'old' });
+    const a = replica(world, 'a', { leaseSeconds: 30, resumes: false, hooks: { at: () => void renew() } });
+    await expect(startRotation(a)).rejects.toMatchObject({ code: 'record-rejected' });
+    expect(world.versions).toHaveLength(7);
   });
 
   it.each([
@@ -143,7 +149,7 @@ describe('a journal that a replica can’t continue', () => {
     const world = new World();
     const a = replica(world, 'a', { leaseSeconds: 30, resumes: false });
     const [lockLease] = await lockOf(world);
-    leaveLease(world, 'op-odd', {});
+    leaveLease(world, 'op-odd', {}, { durationSeconds: 3600, renewTime: new Date().toISOString() });
     world.leases.set(lockLease.name, { ...lockLease, holder: 'odd' });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'record-rejected',

@@ -1,0 +1,39 @@
+import type { Call, Clock } from '../core/call.ts';
+import type { Lease, Leases } from '../ports/cluster.ts';
+
+/*
+ * Decides whether the operation behind an unsigned journal has stopped. This release never resumes one, so its
+ * locks would be held for ever. But during an upgrade, a pod of the older release may still be working on it.
+ */
+
+/** The clocks of two machines differ by less than this. */
+const maxClockSkewMs = 10 * 60_000;
+
+/** A person is waiting for the answer. */
+const maxWaitMs = 60_000;
+
+const pollMs = 500;
+
+/**
+ * Whether nobody has renewed the Lease for its duration, by which time its pod has given up. If the last
+ * renewal is recent, this watches the Lease for that long. Throws what Leases throw.
+ */
+export async function isAbandoned(
+  journal: Lease,
+  leases: Leases,
+  clock: Clock,
+  call: Call,
+): Promise<boolean> {
+  const durationMs = journal.durationSeconds * 1000;
+  if (clock.now() - Date.parse(journal.renewTime) > durationMs + maxClockSkewMs) return true;
+  if (durationMs > maxWaitMs) return false;
+  const until = clock.monotonic() + durationMs;
+  for (;;) {
+    const isLastCheck = clock.monotonic() >= until;
+    const current = await leases.get(journal.name, call);
+    if (current === undefined) return true;
+    if (current.resourceVersion !== journal.resourceVersion) return false;
+    if (isLastCheck) return true;
+    await clock.sleep(Math.min(pollMs, durationMs), call.signal);
+  }
+}

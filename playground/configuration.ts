@@ -1,3 +1,5 @@
+/** Builds the bot's configuration for the playground's homelab. */
+
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';
@@ -6,12 +8,12 @@ import { rights } from '../src/permissions/permissions.ts';
 import { accounts } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
 
-/** Where a homelab's servers are, and the files that a pod of the bot would find mounted. */
+/** The addresses of the homelab's servers, and the paths of the files that a bot pod would have mounted. */
 interface Places {
   readonly slackApiUrl: string;
   readonly vault: {
     readonly address: string;
-    /** The name that the SecretStores use, if it isn't the address. */
+    /** Other URLs under which the SecretStores refer to this Vault. */
     readonly knownAs?: readonly string[];
     readonly replicas: readonly { readonly name: string; readonly address: string }[];
   };
@@ -19,7 +21,7 @@ interface Places {
   readonly vaultTokenFile: string;
 }
 
-/** Who may do what in the homelab. */
+/** The permissions of the homelab's users. */
 export const grants = [
   {
     to: ['platform-admins'],
@@ -39,16 +41,16 @@ export const grants = [
   },
 ];
 
-/** What the bot signs its records with, and what a terminal signs with. */
+/** The keys with which the bot and the CLI sign their records. */
 export const signingKeys = {
   SIGNING_KEYS: 'a-key-of-the-playgrounds-bot-that-nobody-guesses',
   TERMINAL_KEYS: 'a-key-of-the-playgrounds-terminal-that-nobody-guesses',
 };
 
-/** The part of the configuration that refers to these variables. */
+/** The `signing` section of the configuration, which refers to the variables in `signingKeys`. */
 export const signing = { keys: { env: 'SIGNING_KEYS' }, terminalKeys: { env: 'TERMINAL_KEYS' } };
 
-/** The configuration that a person would write for this homelab. Its environment has the tokens and keys. */
+/** Returns a typical configuration for this homelab. Tokens and signing keys come from environment variables. */
 export function usualConfiguration({ slackApiUrl, vault, kubernetes, vaultTokenFile }: Places): object {
   return {
     slack: {
@@ -74,31 +76,32 @@ export function usualConfiguration({ slackApiUrl, vault, kubernetes, vaultTokenF
   };
 }
 
-/** Which accounts of the Git host belong to whom. */
+/** Maps Slack users to their Git host accounts. */
 export const peopleOnHost = {
   [people.requester]: [accounts.requester],
   [people.admin]: [accounts.admin],
   [people.viewer]: [accounts.viewer],
 };
 
-/** Overrides for the section git, for a single person whose merge is the approval. */
+/** Overrides for the `git` section in a one-person homelab, where merging counts as approval. */
 export const aloneOnHost = {
   approval: 'anybody',
   people: { [people.requester]: [accounts.requester] },
 };
 
-/** The part of the configuration that makes the bot serve its one-time page on a free local port. */
+/** Returns the `web` section that makes the bot serve its one-time page on a free local port. */
 export async function pageOnLoopback(): Promise<{ readonly web: object }> {
   const [health, page] = [await freePort(), await freePort()];
   return { web: { port: health, page: { port: page, publicUrl: `http://127.0.0.1:${page}` } } };
 }
 
-/** Below the ephemeral ports of Linux, macOS and Windows. */
+/** This range lies below the ephemeral ports of Linux, macOS and Windows. */
 const usualRange = { first: 16_000, end: 30_000 };
 
 /**
- * A port for a server that starts later, or starts again. No process gets it from here a second time while this one
- * lives: the UDP port of the same number is held as its lock. It is even, since a Vault takes the next one as well.
+ * Reserves a port for a server that starts later or restarts. This process holds the UDP port with the same number as
+ * a lock, so no other caller gets the port until this process exits. The port is even, because Vault also uses the
+ * next one.
  */
 export async function freePort({ first, end } = usualRange): Promise<number> {
   const count = (end - first) / 2;

@@ -1,3 +1,5 @@
+/** The HTTP server that every mock is built on. It can record, delay, pause and drop requests. */
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
@@ -12,13 +14,13 @@ export interface Received {
   readonly body: string;
 }
 
-/** The faults that every stand-in has, besides its own. They can be switched at runtime. */
+/** The faults that every mock supports. They can be switched at runtime. */
 export interface CommonFaults {
-  /** Delay before each answer, in milliseconds. */
+  /** The delay before each response, in milliseconds. */
   slow: number;
-  /** Every connection is cut without an answer. */
+  /** Every connection is closed without a response. */
   down: boolean;
-  /** A proxy in front answers every request with this status (429, 500, 503). 0: there is no proxy. */
+  /** Simulates a proxy that answers every request with this status (429, 500, 503). 0 turns the fault off. */
   status: number;
   /** Every request is accepted, but none is answered. */
   silent: boolean;
@@ -29,20 +31,19 @@ export function noFaults(): CommonFaults {
 }
 
 export interface StandInOptions {
-  /** 0 or absent: a free port. */
+  /** If 0 or absent, a free port is used. */
   readonly port?: number;
   readonly record?: (received: Received) => void;
   /**
-   * Called when a request has arrived, before anything is done, and again when it was carried out but not
-   * answered. A test can hold either moment with a promise, or end the process that asked: a crash at every
-   * step.
+   * Called twice per request: before it is handled, and after it is handled but before the response is sent. A test
+   * can pause either moment by returning a promise, or kill the calling process to simulate a crash at that step.
    */
   readonly gate?: (moment: 'received' | 'done', received: Received) => Promise<void> | void;
-  /** The object from which faults are read, for stand-ins with faults of their own. */
+  /** The object to read faults from. Mocks that have additional faults pass their own. */
   readonly faults?: CommonFaults;
 }
 
-/** A handler's answer: a body, or a function that takes over the response (a watch, a redirect, a cut). */
+/** A handler's response: a body, or a function that takes over the connection (to stream, redirect or drop it). */
 export type Reply =
   | { readonly status: number; readonly body?: unknown; readonly headers?: Readonly<Record<string, string>> }
   | { readonly take: (response: ServerResponse, request: IncomingMessage) => void };
@@ -54,12 +55,12 @@ export interface HttpStandIn {
   readonly port: number;
   readonly server: Server;
   readonly faults: CommonFaults;
-  /** Cuts all open connections, like a restart of the server. */
+  /** Closes all open connections, as a server restart would. */
   dropConnections(): void;
   close(): Promise<void>;
 }
 
-/** An HTTP server on 127.0.0.1 that can record, delay, hold and cut. `name`: the transcript's `server`. */
+/** Starts a mock server on 127.0.0.1. `name` appears as `server` in the transcript. */
 export async function startHttpStandIn(
   name: string,
   handler: Handler,

@@ -1,3 +1,8 @@
+/**
+ * The entry point of `npm run playground`, which runs the real bot against mocks of Slack, Vault, Kubernetes and the
+ * Git host. It serves a web page, or prints a text conversation with --say. With --real, only Slack is mocked.
+ */
+
 import { createWriteStream } from 'node:fs';
 import { type Bot, startBot, version } from '../src/app.ts';
 import { loadConfiguration } from '../src/config/load.ts';
@@ -14,11 +19,6 @@ import { channels, people } from './slack/seed.ts';
 import { openStandInScene } from './stand-in-scene.ts';
 import { actByLine, type Conversation, converse, findPerson } from './text-client.ts';
 import { waitFor } from './wait-for.ts';
-
-/*
- * `npm run playground`: runs the real bot against stand-ins for Slack, Vault, Kubernetes and the Git host,
- * with a page to use it on, or with --say as a conversation in text. With --real, only Slack is a stand-in.
- */
 
 function tell(line: string): void {
   process.stderr.write(`${line}\n`);
@@ -54,7 +54,7 @@ async function startBotIn({ config, env }: Scene): Promise<Bot> {
   return bot;
 }
 
-/** Runs the playground until it ends, and shuts everything down in any case. */
+/** Runs the playground and returns its exit code. Always shuts everything down. */
 async function play(options: PlaygroundOptions): Promise<number> {
   const transcript = openTranscript(options.transcript);
   const { record } = transcript;
@@ -94,7 +94,7 @@ const roles: Readonly<Record<string, string>> = {
 
 const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/secret list', '/vault status'];
 
-/** Serves the page until the person ends it. Throws if the port is taken. */
+/** Serves the page until the process is interrupted. Throws if the port is in use. */
 async function serve(scene: Scene, port: number): Promise<void> {
   const { slack, git, panels, switches } = scene;
   const page = await startPage({
@@ -115,7 +115,7 @@ async function serve(scene: Scene, port: number): Promise<void> {
   await page.close();
 }
 
-/** Runs all lines, one after another. Resolves with whether the last card is a success or an answer. */
+/** Runs the --say and --git lines in order. Returns whether the last message is a success or is informational. */
 async function speak({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
   const { id: user } = findPerson(slack.seed, as);
   const write = (text: string): void => void process.stdout.write(`${text}\n`);

@@ -1,22 +1,24 @@
+/** Parses the playground's command-line options. */
+
 import { parseArgs } from 'node:util';
 import { accounts } from './git-host/seed.ts';
 import { type PullAct, pullActs } from './git-host/website.ts';
 
-/** Something to say in Slack, or to do on the Git host. */
+/** A message to send in Slack, or an action to perform on the Git host. */
 type Line =
   | { readonly kind: 'say'; readonly text: string }
   | { readonly kind: 'git'; readonly line: GitLine };
 
 export interface PlaygroundOptions {
   readonly port: number;
-  /** What to say and do, in order. Without any lines, the page is served. */
+  /** The messages and actions to run, in order. If there are none, the page is served. */
   readonly lines: readonly Line[];
-  /** Who is speaking. */
+  /** The Slack user who sends the messages. */
   readonly as: string;
   readonly transcript?: string;
-  /** Runs real servers behind the bot, except for Slack. */
+  /** Runs real servers instead of mocks, except for Slack. */
   readonly real: boolean;
-  /** The merge counts as the approval, and the configuration has only one person: robin. */
+  /** Configures a single user, robin, whose merge counts as approval. */
   readonly alone: boolean;
   readonly help: boolean;
 }
@@ -36,7 +38,7 @@ export const usage = `npm run playground -- [options]
 With --say the exit code is 0 when the last card is a success or an answer, and 1 when it is not.
 `;
 
-/** Parses the playground's options. Throws a TypeError that says what is wrong. */
+/** Parses the playground's options. Throws a TypeError that describes an invalid option. */
 export function readOptions(argv: readonly string[]): PlaygroundOptions {
   const { values, tokens } = parseArgs({
     args: [...argv],
@@ -60,16 +62,16 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
   return { port, lines, as, help, real, alone, transcript };
 }
 
-/** Keeps the order in which they were given. */
+/** Converts one --say or --git option to a line. Other options yield no line. */
 function lineOf(option: string, text = ''): readonly Line[] {
   if (option === 'say') return [{ kind: 'say', text }];
   return option === 'git' ? [{ kind: 'git', line: readGitLine(text) }] : [];
 }
 
-/** An action on the Git host from a terminal: `approve`, `merge #3 as sam`, `show`. */
+/** A Git host action given on the command line, such as `approve`, `merge #3 as sam` or `show`. */
 export interface GitLine {
   readonly act: PullAct | 'show';
-  /** By default, the newest open pull request. */
+  /** The pull request number. Default: the newest open pull request. */
   readonly number?: number;
   readonly login: string;
 }

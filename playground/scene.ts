@@ -1,17 +1,19 @@
+/** Defines the environment that the playground runs the bot in. */
+
 import type { GitHostWebsite } from './git-host/website.ts';
 import type { KubeObject } from './kubernetes/api/kube-object.ts';
 import type { PagePanel, PageSwitch, PanelRow, Tone } from './page/panels.ts';
 import type { SlackStandIn } from './slack/stand-in.ts';
 
-/** Everything around the bot: the Slack stand-in, and servers that are either stand-ins or real. */
+/** The bot's environment: the mock Slack, and other servers that are either mocked or real. */
 export interface Scene {
   readonly slack: SlackStandIn;
   readonly git: GitHostWebsite;
   /** The bot's configuration file. */
   readonly config: string;
-  /** The environment that the bot needs. */
+  /** The environment variables that the bot needs. */
   readonly env: Readonly<Record<string, string>>;
-  /** What the page shows beside the conversation. Never a value. */
+  /** The panels that the page shows next to the conversation. They never contain secret values. */
   readonly panels: readonly PagePanel[];
   readonly switches: readonly PageSwitch[];
   close(): Promise<void>;
@@ -28,7 +30,7 @@ function conditionsOf(object: KubeObject): readonly Condition[] {
   return status?.conditions ?? [];
 }
 
-/** ExternalSecrets: whether each is Ready, and when it was last read. */
+/** Returns one row per ExternalSecret, with its Ready status and the time of its last sync. */
 export function externalSecretRows(objects: readonly KubeObject[]): readonly PanelRow[] {
   return objects.map((object) => {
     const ready = conditionsOf(object).find(({ type }) => type === 'Ready');
@@ -57,7 +59,7 @@ interface Replicas {
 /** The kinds of workloads that a rotation may restart. */
 export const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
 
-/** Workloads, with the progress of their rollouts. */
+/** Returns one row per workload, with the progress of its rollout. */
 export function workloadRows(objects: readonly KubeObject[]): readonly PanelRow[] {
   return objects.map((object) => ({
     id: `${object.kind}/${nameOf(object)}`,
@@ -74,7 +76,7 @@ function rolloutBadge(object: KubeObject): { readonly text: string; readonly ton
     : { text: `rolling: ${Math.min(updated, wanted)} of ${wanted} new`, tone: 'busy' };
 }
 
-/** The status of a DaemonSet has different names than that of Deployments and StatefulSets. */
+/** Counts a workload's pods. A DaemonSet uses different status fields than Deployments and StatefulSets do. */
 function countPods(object: KubeObject): Record<'wanted' | 'updated' | 'available' | 'old', number> {
   const status = (object['status'] ?? {}) as Replicas;
   const spec = (object['spec'] ?? {}) as { readonly replicas?: number };

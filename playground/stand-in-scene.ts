@@ -1,3 +1,5 @@
+/** Sets up the default playground scene, in which every server is a mock. */
+
 import { pageOnLoopback } from './configuration.ts';
 import { standInHost } from './git-host/stand-in-website.ts';
 import { type JsonObject, type Manifest, valueAt } from './kubernetes/api/kube-object.ts';
@@ -5,14 +7,14 @@ import { type PagePanel, type PageSwitch, type PanelRow, slackPanel, slackSwitch
 import { externalSecretRows, type Scene, workloadKinds, workloadRows } from './scene.ts';
 import { startWorld, type World, type WorldOptions } from './world.ts';
 
-/** The scene that needs nothing but Node, because all servers are stand-ins. */
+/** Starts a scene of mocks, which needs nothing but Node. */
 export async function openStandInScene(options: WorldOptions): Promise<Scene> {
   const world = await startWorld({
     ...options,
     configuration: { ...(await pageOnLoopback()), ...options.configuration },
   });
   await addLoginsInTurn(world);
-  // What its first `/secret sync home/wallabag --restart` has noted: every app has this user.
+  // Record what a first `/secret sync home/wallabag --restart` would have verified: every workload uses login a.
   const lastRotation = world.vault.database.credentials('wallabag-a')?.['last_vault_rotation'];
   const known = ['a', '7f3a9c2e', new Date().toISOString(), lastRotation, 'proven'].join('|');
   await setActiveLogin(world, 'a', 'home/wallabag', { 'chatelaine-login': known });
@@ -28,7 +30,7 @@ export async function openStandInScene(options: WorldOptions): Promise<Scene> {
   };
 }
 
-/** What the page shows beside the conversation. Never a value. */
+/** Returns the panels that the page shows next to the conversation. They never contain secret values. */
 function panelsOf(world: World): readonly PagePanel[] {
   const { kubernetes } = world;
   return [
@@ -66,7 +68,7 @@ function replicaRows({ vault }: World): readonly PanelRow[] {
   });
 }
 
-/** What people do with their own logins to Vault. */
+/** Returns one row per access request, with the actions that people perform with their own Vault logins. */
 function accessRows({ vault: { access } }: World): readonly PanelRow[] {
   return access.all().map((each) => {
     const acts = {
@@ -96,7 +98,7 @@ function secretRows({ vault }: World): readonly PanelRow[] {
   });
 }
 
-/** Faults that can be switched on at runtime. */
+/** Returns the page's switches, each of which turns a fault on or off at runtime. */
 function switchesOf({ slack, vault, kubernetes, gitHost }: World): readonly PageSwitch[] {
   return [
     ...slackSwitches(slack),
@@ -225,7 +227,7 @@ function member(id: string, label: string, names: Set<string>): PageSwitch {
   };
 }
 
-/** The store that reads the database engine of the Vault that the homelab's own store reads. */
+/** Adds a ClusterSecretStore for the database engine of the homelab's Vault. */
 function addEngineStore({ kubernetes }: Pick<World, 'kubernetes'>): void {
   const kv = kubernetes.object('ClusterSecretStore', undefined, 'vault');
   const vault = valueAt(kv, 'spec', 'provider', 'vault') as JsonObject;
@@ -238,12 +240,12 @@ function addEngineStore({ kubernetes }: Pick<World, 'kubernetes'>): void {
 }
 
 interface Stores {
-  /** The store of Vault's database engine, and that of its KV engine. */
+  /** The names of the stores for the Vault database engine and the KV engine. */
   readonly engine: string;
   readonly kv: string;
 }
 
-/** An app's ExternalSecret that has one of two database users at a time, as docs/databases.md has it. */
+/** Returns an ExternalSecret that provides one of two alternating database users, as described in docs/databases.md. */
 export function externalSecretInTurn(
   app: string,
   { engine, kv }: Stores = { engine: 'vault-database', kv: 'vault' },
@@ -297,7 +299,7 @@ const wallabag: Manifest = {
   },
 };
 
-/** Adds an app whose two database users take turns, all that a Vault administrator does for it included. */
+/** Adds an app with two alternating database users, including the setup that a Vault admin would do. */
 export async function addLoginsInTurn(world: Pick<World, 'kubernetes' | 'vault'>): Promise<void> {
   const { kubernetes, vault } = world;
   const year = 365 * 86_400;
@@ -307,7 +309,7 @@ export async function addLoginsInTurn(world: Pick<World, 'kubernetes' | 'vault'>
   for (const each of [externalSecretInTurn('wallabag'), wallabag]) kubernetes.put(each);
 }
 
-/** What an administrator does with `bao kv metadata patch`. */
+/** Sets the active login, as an admin would with `bao kv metadata patch`. */
 export async function setActiveLogin(
   { vault }: Pick<World, 'vault'>,
   active: string,

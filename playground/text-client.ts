@@ -1,3 +1,5 @@
+/** Talks to the bot through the mock Slack, printing its replies as text. */
+
 import { inflateRawSync } from 'node:zlib';
 import type { GitHostWebsite, PullShown } from './git-host/website.ts';
 import type { GitLine } from './options.ts';
@@ -9,21 +11,21 @@ import { waitFor } from './wait-for.ts';
 
 export interface Conversation {
   readonly slack: SlackStandIn;
-  /** Ids of the person who speaks and of the channel. */
+  /** The IDs of the user who sends the messages and of the channel. */
   readonly user: string;
   readonly channel: string;
   readonly write: (text: string) => void;
-  /** How long an answer may take, in milliseconds. Default: 2 minutes. */
+  /** How long to wait for a reply, in milliseconds. Default: 2 minutes. */
   readonly patience?: number;
-  /** Milliseconds without a change after the last final card, because a second card can follow it. */
+  /** How long nothing must change after the last final message, in milliseconds. A second message may follow it. */
   readonly quiet?: number;
 }
 
 const usualQuiet = 300;
-/** After an action elsewhere, because the bot polls the Git host every half second. */
+/** The quiet period after a Git host action. It is longer because the bot polls the Git host every half second. */
 const quietElsewhere = 1_000;
 
-/** Finds a person by a name as people type it. Throws, with the known names, if nobody has it. */
+/** Finds a user by ID, name or real name. Throws an error that lists the known names if there is no match. */
 export function findPerson(seed: SlackSeed, name: string): SeedUser {
   const wanted = name.replace(/^@/, '').toLowerCase();
   const found = seed.users.find((user) =>
@@ -35,8 +37,8 @@ export function findPerson(seed: SlackSeed, name: string): SeedUser {
 }
 
 /**
- * Says one line and writes each card that the person gets, once it is final. Resolves with whether the last
- * card is a success or an answer. A form that opens is shown and closed, and counts as neither.
+ * Sends one line and prints each reply once it is final. Returns whether the last reply is a success or is
+ * informational. If a modal opens, it is printed and closed, and the result is false.
  */
 export async function converse(conversation: Conversation, line: string): Promise<boolean> {
   const { slack, user, channel, write } = conversation;
@@ -54,15 +56,15 @@ export async function converse(conversation: Conversation, line: string): Promis
   }
 }
 
-/** Whether a message is a card that is still going to change. */
+/** Returns true for a message that the bot is still going to update. */
 type IsOutdated = (entry: Entry) => boolean;
 
-/** How long to wait for any reaction, in milliseconds, because some actions on a Git host change no card. */
+/** How long to wait for any reaction, in milliseconds. Some Git host actions don't change any message. */
 const toldWithin = 5_000;
 
 /**
- * Does something elsewhere, and writes what the person sees change. If a card will change, `act` returns how to tell
- * that the bot hasn't noticed the action yet. Resolves like `converse`.
+ * Performs an action outside Slack and prints the resulting changes in Slack. If the bot is expected to update a
+ * message, `act` returns a predicate that matches the message until then. The result is the same as for `converse`.
  */
 export async function hear(
   conversation: Conversation,
@@ -88,7 +90,7 @@ async function showForm({ slack, user, write }: Conversation, names: Names): Pro
   return false;
 }
 
-/** Watches everything new that the person sees, and writes what is final. */
+/** Watches the new and updated messages that the user can see, and prints each once it is final. */
 class Follow {
   readonly names: Names;
   unseen: IsOutdated | undefined;
@@ -115,7 +117,9 @@ class Follow {
     this.#stop();
   }
 
-  /** Whether the answer that changed last is a success. Alerts in the meantime aren't answers. */
+  /**
+   * Whether the most recently changed reply is a success. Alerts that arrive in the meantime don't count as replies.
+   */
   succeeded(): boolean {
     const all = this.#answers().toSorted((a, b) => a.changedAt - b.changedAt || a.ts.localeCompare(b.ts));
     const last = all.findLast((each) => each.notice !== undefined || hasRequest(each)) ?? all.at(-1);
@@ -127,8 +131,9 @@ class Follow {
   }
 
   /**
-   * final: there was an answer, and nothing is still working. form: a modal opened instead. late: neither
-   * happened in time. nothing: no answer began within `beginsWithin`.
+   * Waits until the conversation settles, and returns how it ended. `final`: there is a reply and nothing is in
+   * progress. `form`: a modal opened instead. `late`: neither happened before the timeout. `nothing`: no reply
+   * appeared within `beginsWithin` milliseconds.
    */
   async untilQuiet(beginsWithin = Infinity): Promise<'final' | 'form' | 'late' | 'nothing'> {
     const began = performance.now();
@@ -155,18 +160,18 @@ class Follow {
 
   #isFinal(): boolean {
     const answers = this.#answers();
-    // A reply in a thread tells of something that was asked for before.
+    // A thread reply reports on an earlier request, so it doesn't count.
     const hasAnswer = answers.some(({ threadTs }) => threadTs === undefined);
     return hasAnswer && !answers.some(isWorking) && !this.#isUnseen();
   }
 
-  /** Checks the card itself, because no other change says anything about it. */
+  /** Whether a message still awaits its update. Changes to other messages prove nothing about it. */
   #isUnseen(): boolean {
     const { unseen } = this;
     return unseen !== undefined && this.#all().some(unseen);
   }
 
-  /** Resolves at the next change, or after a while. */
+  /** Resolves at the next change, or after a quarter of the quiet period. */
   #nextChange(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, this.#quietMs / 4);
@@ -197,13 +202,13 @@ class Follow {
   }
 }
 
-/** Whether a message names its request, like every card of the bot that somebody asked for. */
+/** Whether a message shows a request ID, as every reply to a command does. */
 function hasRequest({ blocks }: Entry): boolean {
   const details = blocks.flatMap(detailsIn).join('\n');
   return /\bRequest [0-9a-f]{8}\b/.test(JSON.stringify(blocks) + details);
 }
 
-/** What is behind a card's [Details], which nobody can press here: the button's value holds it. */
+/** Returns the text behind a message's Details button, which can't be clicked here. The button's value contains it. */
 export function detailsIn(block: Block): readonly string[] {
   if (block.type !== 'actions') return [];
   const button = elementsOf(block).find((element) => element['action_id'] === 'details');
@@ -225,13 +230,13 @@ const states = {
   '🔴': 'failure',
 } as const;
 
-/** The state of a card by its text, as a person sees it. */
+/** Returns a message's state, based on the emoji that its text starts with. */
 export function stateOf(text: string): (typeof states)[keyof typeof states] | 'info' {
   const [, state] = Object.entries(states).find(([sign]) => text.startsWith(sign)) ?? [];
   return state ?? 'info';
 }
 
-/** The names of people and channels, for showing mentions. */
+/** Returns lookups for user and channel names, which are needed to show mentions. */
 export function namesOf(slack: SlackStandIn): Names {
   const { users, channels } = slack.seed;
   return {
@@ -240,10 +245,7 @@ export function namesOf(slack: SlackStandIn): Names {
   };
 }
 
-/**
- * Carries out an action on the Git host, and writes what changes in Slack because of it. Resolves with
- * whether all went well.
- */
+/** Performs an action on the Git host and prints the resulting changes in Slack. Returns whether it succeeded. */
 export async function actByLine(
   host: GitHostWebsite,
   conversation: Conversation,
@@ -272,15 +274,18 @@ export async function actByLine(
   }
 }
 
-/** How long the bot may take to notice an approval. One that doesn't count changes nothing. */
+/** How long the bot may take to notice an approval. An approval that doesn't count changes nothing. */
 const checkedWithin = 5_000;
 
-/** Finds a proposal's card until the bot has noticed the action. Undefined if the card need not change. */
+/**
+ * Returns a predicate that matches a pull request's Slack message until the bot has noticed the action. Returns
+ * undefined if the action doesn't have to change the message.
+ */
 function unseen(act: GitLine['act'], number: number, counts: boolean): IsOutdated | undefined {
   if (act !== 'merge' && act !== 'close' && !(act === 'approve' && counts)) return undefined;
   const before =
     act === 'approve' ? /: waits for approval/ : /: waits for approval|can be merged|can’t be merged/;
-  // A reply in its thread has the same button, and never changes.
+  // A reply in the message's thread has the same button but never changes, so the request ID is checked too.
   return (entry) =>
     before.test(entry.text) &&
     hasRequest(entry) &&
@@ -288,8 +293,8 @@ function unseen(act: GitLine['act'], number: number, counts: boolean): IsOutdate
 }
 
 /**
- * Waits until the bot shows on the Git host that it counts an approval, but only for some time, in case it
- * doesn't. Resolves with whether it does.
+ * Waits until the bot's status checks on the pull request pass, which shows that it counts an approval. Returns false
+ * on timeout.
  */
 async function checked(host: GitHostWebsite, number: number): Promise<boolean> {
   const havePassed = async (): Promise<boolean> => {
@@ -330,7 +335,7 @@ interface Names {
 
 const indent = '  ';
 
-/** A message as readable lines: its title, then the rest, indented. */
+/** Renders a message as text: the title, followed by the remaining lines, indented. */
 export function showEntry(entry: Entry, names: Names): string {
   const lines =
     entry.blocks.length === 0 ? showMrkdwn(entry.text, names).split('\n') : showBlocks(entry.blocks, names);
@@ -338,7 +343,7 @@ export function showEntry(entry: Entry, names: Names): string {
   return [title, ...rest.map((line) => (line === '' ? '' : indent + line))].join('\n');
 }
 
-/** A form as lines: its fields and their values. */
+/** Renders a modal as text, with its fields and their values. */
 export function showModal(view: OpenView, names: Names): string {
   const title = view.definition.title?.text ?? 'a form';
   const lines = view.definition.blocks.flatMap((block) => showFormBlock(block, view, names));
@@ -387,7 +392,7 @@ function showBlock(block: Block, names: Names): readonly string[] {
   }
 }
 
-/** `[Details]`; a link with its address, since nobody can press it here. */
+/** Renders a button as `[Details]`. A link button also shows its URL, because it can't be clicked here. */
 function showButton(element: Readonly<Record<string, unknown>>, names: Names): string {
   const label = `[${showText(element['text'], names)}]`;
   const url = stringOf(element['url']);
@@ -406,7 +411,7 @@ function showText(text: unknown, names: Names): string {
   return text['type'] === 'mrkdwn' ? showMrkdwn(content, names) : content;
 }
 
-/** Slack's markup as plain text: mentions by name, dates by their fallback, links with their address. */
+/** Converts Slack markup to plain text: mentions become names, dates use their fallback, and links show their URL. */
 export function showMrkdwn(text: string, names: Names): string {
   return text
     .replace(/```\n?/g, '')

@@ -1,4 +1,6 @@
-/** Resolves once a condition holds, checked every 20 ms. Throws after the deadline, naming `what`. */
+/** Polls until a condition is met. */
+
+/** Checks a condition every 20 ms until it is true. On timeout, throws an error that mentions `what`. */
 export async function waitFor(
   holds: () => boolean | Promise<boolean>,
   what: string,

@@ -1,3 +1,5 @@
+/** Starts a complete simulated homelab on loopback, for the playground and for tests. */
+
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -20,20 +22,20 @@ import { waitFor } from './wait-for.ts';
 export interface WorldOptions {
   readonly record?: (received: Received) => void;
   readonly gate?: StandInOptions['gate'];
-  /** Default: the homelab that Flux runs from the Git host. */
+  /** The cluster's initial objects. Default: the homelab that Flux deploys from the Git host. */
   readonly seed?: KubernetesSeed;
   readonly vaultSeed?: VaultSeed;
   readonly slackSeed?: SlackSeed;
   readonly timing?: Partial<Timing>;
-  /** Whether to apply Slack's rate limits. Off for tests that say a lot. */
+  /** Whether to apply Slack rate limits. Turn this off in tests that send many messages. */
   readonly rateLimits?: boolean;
-  /** Overrides for the section git, which every world has. */
+  /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
-  /** Additions to what every world has: limits, lease seconds. */
+  /** Additional top-level configuration sections, such as limits. */
   readonly configuration?: object;
 }
 
-/** A homelab on loopback: Slack, Vault, Kubernetes, a Git host, and the bot's configuration for them. */
+/** The mocks of Slack, Vault, Kubernetes and a Git host, with a bot configuration that points to them. */
 export interface World {
   readonly slack: SlackStandIn;
   readonly vault: VaultStandIn;
@@ -43,12 +45,12 @@ export interface World {
   readonly config: string;
   /** The same configuration as an object. */
   readonly configuration: object;
-  /** The environment that the bot needs. */
+  /** The environment variables that the bot needs. */
   readonly env: Readonly<Record<string, string>>;
   close(): Promise<void>;
 }
 
-/** Starts the stand-ins, and writes the files that the bot needs to use them into a temporary folder. */
+/** Starts the mocks, and writes the bot's configuration and token files to a temporary directory. */
 export async function startWorld(options: WorldOptions = {}): Promise<World> {
   const common: StandInOptions = {
     record: options.record,
@@ -124,7 +126,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   };
 }
 
-/** The address that Flux and people know. Only the API is on loopback. */
+/** Returns the repository URL that Flux and users see. Only the API is served on loopback. */
 function addressOf({ repository }: GitHostStandIn): string {
   return `https://github.com/${repository}`;
 }
@@ -137,7 +139,7 @@ function treesOf(gitHost: GitHostStandIn): ReadTree {
   };
 }
 
-/** Whether all objects of a kind are Ready, including Kustomizations that others have applied. */
+/** Whether all objects of a kind are Ready. This includes Kustomizations created by other Kustomizations. */
 function isReady(kubernetes: KubernetesStandIn, kind: string): boolean {
   return kubernetes
     .objects(kind)

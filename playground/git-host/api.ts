@@ -1,3 +1,5 @@
+/** Authenticates and routes requests to the mock GitHub API. */
+
 import { createHash, createVerify } from 'node:crypto';
 import type { Received, Reply } from '../http-stand-in.ts';
 import { gitRoutes } from './git-routes.ts';
@@ -14,7 +16,7 @@ import {
 } from './request.ts';
 import { type GitHostState, type GitHostToken, headOf, type Permission } from './state.ts';
 
-/** Answers a request as GitHub does, with the faults that are switched on. */
+/** Responds to a request as GitHub would, applying the faults that are switched on. */
 export async function serveGitHost(state: GitHostState, received: Received): Promise<Reply> {
   const { faults } = state;
   if (faults.limitedUntil > state.now()) {
@@ -98,7 +100,7 @@ function asSomebody(state: GitHostState, pathname: string, request: GitHostReque
     return { status: 200, body: { login: owner, type: ownedByPerson ? 'User' : 'Organization' } };
   }
   const [, name = '', path = ''] = /^\/api\/v3\/repos\/([^/]+\/[^/]+)(\/.*)?$/.exec(pathname) ?? [];
-  // GitHub takes upper and lower case for the same.
+  // GitHub repository names are case-insensitive.
   const isHere = name.toLowerCase() === state.repository.toLowerCase();
   if (!isHere || !isReached(who, owner, ownedByPerson)) return notFound;
   return below(state, { ...request, path: decodeURIComponent(path) });
@@ -109,7 +111,7 @@ function getAccount({ login, scopes }: GitHostToken): Reply {
   return { status: 200, body: { login, type: 'User' }, headers };
 }
 
-/** A private repository isn't there for a token that may not see it. */
+/** Whether a token can see the private repository. If it can't, GitHub responds as if the repository didn't exist. */
 function isReached({ login, scopes }: GitHostToken, owner: string, ownedByPerson: boolean): boolean {
   if (scopes !== undefined) return scopes.includes('repo');
   return !ownedByPerson || login === owner || login.endsWith('[bot]');
@@ -124,7 +126,7 @@ function whyRefused({ faults }: GitHostState, who: GitHostToken, needs: Permissi
   return faults.archived ? refuse(403, 'Repository was archived so is read-only.') : undefined;
 }
 
-/** The repository itself, its branches, and the rules that hold for them. */
+/** The routes for the repository itself, its branches, its webhooks and its rules. */
 const repositoryRoutes: readonly Route[] = [
   { method: 'GET', path: /^$/, answer: getRepository },
   { method: 'GET', path: /^\/branches\/(.+)$/, answer: getBranch },
@@ -166,7 +168,7 @@ async function getBranch(
   return { status: 200, body: { name: branch, commit: { sha }, protected: contexts.length > 0, protection } };
 }
 
-/** Of these an account that does not administer the repository is told nothing, not even that they are there. */
+/** Lists webhooks. An account that isn't a repository admin gets a 404, so it can't tell whether any exist. */
 function listHooks({ hooks }: GitHostState, { who, query }: GitHostRequest): Reply {
   if (who.role !== 'admin') return notFound;
   const body = pageOf(hooks, query).map(({ url, active, events, contentType, lastCode }, index) => ({

@@ -1,3 +1,5 @@
+/** The mock GitHub API's routes for Git objects, references and file contents. */
+
 import type { Reply } from '../http-stand-in.ts';
 import type { TreeChange } from './repository.ts';
 import { type GitHostRequest, notFound, type Route, refuse, textOf } from './request.ts';
@@ -5,7 +7,6 @@ import { type GitHostState, headOf, settleBranch } from './state.ts';
 
 const invalid = (message: string): Reply => refuse(422, message);
 
-/** Git's own objects and references, and the files of a commit. */
 export const gitRoutes: readonly Route[] = [
   { method: 'GET', path: /^\/git\/ref\/heads\/(.+)$/, answer: getRef },
   { method: 'POST', path: /^\/git\/refs$/, needs: 'contents', answer: createRef },
@@ -111,7 +112,7 @@ async function createTree(state: GitHostState, { body }: GitHostRequest): Promis
   return sha === undefined ? invalid('GitRPC::BadObjectState') : { status: 201, body: { sha } };
 }
 
-/** One level, or with `recursive` the whole; cut where there is more than is told at once, without a way to the rest. */
+/** Lists one level of a tree, or all levels with `recursive`. A long list is truncated, and there is no next page. */
 async function getTree(
   state: GitHostState,
   { query }: GitHostRequest,
@@ -142,7 +143,7 @@ async function getContents(
   if (file === undefined) return notFound;
   const bytes = Buffer.from(file);
   const size = bytes.length;
-  // Above a megabyte there is no content in it, as on GitHub.
+  // GitHub omits the content of files larger than one megabyte.
   const content = size > 1024 * 1024 ? '' : (bytes.toString('base64').match(/.{1,60}/g) ?? []).join('\n');
   const encoding = content === '' && size > 0 ? 'none' : 'base64';
   return { status: 200, body: { type: 'file', size, encoding, content } };

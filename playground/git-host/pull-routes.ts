@@ -1,8 +1,9 @@
+/** The mock GitHub API's routes for pull requests, including their reviews, comments, labels and commit statuses. */
+
 import type { Reply } from '../http-stand-in.ts';
 import { type GitHostRequest, notFound, pageOf, type Route, refuse, textOf, time } from './request.ts';
 import { close, type GitHostState, headOf, open, type PullRequest } from './state.ts';
 
-/** Pull requests, what is said below them, and the statuses of commits. */
 export const pullRoutes: readonly Route[] = [
   { method: 'GET', path: /^\/pulls$/, answer: listPulls },
   { method: 'POST', path: /^\/pulls$/, needs: 'pull_requests', answer: createPull },
@@ -30,7 +31,7 @@ function pullOf(state: GitHostState, number: string | undefined): PullRequest | 
   return state.pulls.get(Number(number));
 }
 
-/** As in a list; what GitHub works out for one alone isn't in it. */
+/** Returns a pull request as it appears in a list, without the fields that GitHub only computes for a single one. */
 function briefBody(state: GitHostState, pull: PullRequest): object {
   const { number, title, body, branch, base, head, merged, closedAt } = pull;
   const [owner = ''] = state.repository.split('/');
@@ -147,7 +148,7 @@ function createComment(
   return { status: 201, body: { id: said.id, user: user(said.by), body: said.body } };
 }
 
-/** Refuses all of them for one that can't review it, as GitHub does. */
+/** Requests reviews. Like GitHub, rejects the whole request if one of the reviewers isn't eligible. */
 function requestReviews(state: GitHostState, { body }: GitHostRequest, [number]: readonly string[]): Reply {
   const pull = pullOf(state, number);
   if (pull === undefined) return notFound;
@@ -158,7 +159,7 @@ function requestReviews(state: GitHostState, { body }: GitHostRequest, [number]:
   return { status: 201, body: briefBody(state, pull) };
 }
 
-/** Creates labels that the repository lacks, which takes a right of its own. */
+/** Adds labels to a pull request. Missing labels are created, which requires the `issues` permission. */
 function addLabels(state: GitHostState, request: GitHostRequest, [number]: readonly string[]): Reply {
   const { body, who } = request;
   const pull = pullOf(state, number);

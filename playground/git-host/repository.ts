@@ -1,3 +1,5 @@
+/** An in-memory Git repository for the mock Git host. */
+
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -10,15 +12,15 @@ const folderMode = '040000';
 
 type Files = ReadonlyMap<string, Entry>;
 
-/** What a tree holds by a path: a file, or a folder. */
+/** A file or directory in a tree. */
 interface Entry {
   readonly mode: string;
   readonly sha: string;
 }
 
 /**
- * A Git repository in memory, whose objects have the names that git gives them. Starting git costs more than all the rest
- * of a world, so it is asked only what it alone can do: merge two changes of one file, and write a diff.
+ * Objects get the same hashes that git would give them. Starting git takes longer than starting all the mocks, so git
+ * is only run for two tasks: merging two changes to the same file, and producing a diff.
  */
 export class Repository {
   readonly #folder: string;
@@ -27,20 +29,20 @@ export class Repository {
   readonly #commits = new Map<string, CommitObject>();
   readonly #trees = new Map<string, ReadonlyMap<string, Entry>>();
   readonly #blobs = new Map<string, string>();
-  /** Objects that git on disk has not seen yet, as it keeps them. */
+  /** Objects that haven't been written to disk yet, in git's uncompressed object format. */
   readonly #unwritten = new Map<string, Buffer>();
   #written: Promise<void> = Promise.resolve();
   readonly #files = new Map<string, ReadonlyMap<string, string>>();
   readonly #entries = new Map<string, readonly PathEntry[]>();
   readonly #merged = new Map<string, Promise<string | undefined>>();
 
-  /** `folder` is where git finds it, when it is needed. */
+  /** `folder` is the directory that the repository is written to when git has to run. */
   constructor(folder: string, now: () => number) {
     this.#folder = folder;
     this.#now = now;
   }
 
-  /** The commit that a branch names, or the object that an id does; undefined where there is none. */
+  /** Resolves a branch name to its commit, or checks that an object ID exists. Returns undefined if not found. */
   resolve(revision: string): string | undefined {
     if (!/^[0-9a-f]{40}$/.test(revision)) return this.#branches.get(revision.replace(/^refs\/heads\//, ''));
     const known = [this.#commits, this.#trees, this.#blobs].some((objects) => objects.has(revision));
@@ -55,12 +57,12 @@ export class Repository {
     return this.#commits.get(sha);
   }
 
-  /** A file's text; undefined where there is none, or a folder. */
+  /** Returns a file's text, or undefined if the path doesn't exist or is a directory. */
   read(revision: string, path: string): string | undefined {
     return this.files(revision).get(path);
   }
 
-  /** What a folder holds; undefined where there is none. */
+  /** Lists a directory. Returns undefined if it doesn't exist. */
   list(revision: string, path: string): readonly TreeEntry[] | undefined {
     const below = path === '' ? '' : `${path}/`;
     const entries = this.entries(revision)
@@ -69,7 +71,7 @@ export class Repository {
     return entries.length === 0 ? undefined : entries;
   }
 
-  /** Every file of a commit, by its path. */
+  /** Returns the text of every file in a commit, by path. */
   files(revision: string): ReadonlyMap<string, string> {
     const known = this.#files.get(revision);
     if (known !== undefined) return known;
@@ -79,7 +81,7 @@ export class Repository {
     return files;
   }
 
-  /** Every file and folder of a commit or a tree, in git's order. */
+  /** Lists every file and directory of a commit or tree, in git's order. */
   entries(revision: string): readonly PathEntry[] {
     const tree = this.commit(revision)?.tree ?? revision;
     const entries = this.#entries.get(tree) ?? this.#below(tree, '');
@@ -95,7 +97,10 @@ export class Repository {
     });
   }
 
-  /** A tree with changes on another one; undefined where a file is to go that isn't there, or a path is none. */
+  /**
+   * Creates a tree by applying changes to `base`. Returns undefined if a path is invalid or a deleted file is
+   * missing.
+   */
   makeTree(base: string | undefined, changes: readonly TreeChange[]): string | undefined {
     const files = base === undefined ? new Map<string, Entry>() : this.#entriesOf(base);
     if (files === undefined) return undefined;
@@ -107,7 +112,7 @@ export class Repository {
     return this.#writeTree(files);
   }
 
-  /** Each file of a commit or a tree; undefined where there is none. */
+  /** Returns the files of a commit or tree, or undefined if the revision doesn't exist. */
   #entriesOf(revision: string): Map<string, Entry> | undefined {
     if (this.resolve(revision) === undefined) return undefined;
     const files = this.entries(revision).filter(({ type }) => type === 'file');
@@ -163,12 +168,15 @@ export class Repository {
     return sha;
   }
 
-  /** Moves a branch if it is at `old` still (undefined: if there is none); to undefined deletes it. */
+  /**
+   * Moves a branch if it still points to `old` (undefined: if it doesn't exist). An undefined `to` deletes the
+   * branch.
+   */
   moveBranch(branch: string, to: string | undefined, old: string | undefined): boolean {
     if (this.#branches.get(branch) !== old || !isPath(branch)) return false;
     if (to === undefined) return this.#branches.delete(branch);
     if (!this.#commits.has(to)) return false;
-    // A branch `a` and a branch `a/b` can't both be: git keeps them as a file and a folder.
+    // Branches `a` and `a/b` can't coexist, because git would store `a` as both a file and a directory.
     const others = [...this.#branches.keys()];
     if (others.some((other) => other.startsWith(`${branch}/`) || branch.startsWith(`${other}/`)))
       return false;
@@ -180,26 +188,29 @@ export class Repository {
     return this.#history(of).has(ancestor);
   }
 
-  /** Commits of `head` that `base` lacks, oldest first. */
+  /** Returns the commits in `head` that aren't in `base`, oldest first. */
   between(base: string, head: string): readonly string[] {
     const known = this.#history(base);
     return [...this.#history(head)].filter((sha) => !known.has(sha));
   }
 
-  /** A commit and all before it, each after its parents. */
+  /** Returns a commit and all its ancestors, with parents before their children. */
   #history(sha: string, found = new Set<string>()): Set<string> {
     if (found.has(sha)) return found;
     for (const parent of this.commit(sha)?.parents ?? []) this.#history(parent, found);
     return found.add(sha);
   }
 
-  /** What `head` changes since it left `base`, as `git diff` writes it. */
+  /** Returns the `git diff` output for the changes in `head` since it diverged from `base`. */
   async diff(base: string, head: string): Promise<string> {
     const { out } = await this.#git(['diff', '--no-color', '--no-renames', `${base}...${head}`]);
     return out.toString('utf8');
   }
 
-  /** The tree of a merge of the two; undefined where they conflict. Every look at a pull request asks for it. */
+  /**
+   * Returns the merged tree of two commits, or undefined on conflict. Cached, because each read of a pull request
+   * needs it.
+   */
   mergeTree(ours: string, theirs: string): Promise<string | undefined> {
     const both = `${ours} ${theirs}`;
     const merged = this.#merged.get(both) ?? this.#merge(ours, theirs);
@@ -217,7 +228,7 @@ export class Repository {
     return merged.code === 0 ? this.#takeTree(merged.out.toString('utf8').trim()) : undefined;
   }
 
-  /** Reads a tree that git made. */
+  /** Loads a tree that git created on disk. */
   async #takeTree(tree: string): Promise<string> {
     const { code, out } = await this.#git(['ls-tree', '-r', '-z', tree]);
     if (code !== 0) throw new Error(`git can't read the tree ${tree}`);
@@ -229,7 +240,7 @@ export class Repository {
     return this.#writeTree(files);
   }
 
-  /** Runs git on the repository as it is now. */
+  /** Writes pending objects to disk, then runs git. */
   async #git(args: readonly string[]): Promise<GitResult> {
     const objects = [...this.#unwritten];
     this.#unwritten.clear();
@@ -257,25 +268,25 @@ interface PathEntry extends Omit<TreeEntry, 'name'> {
   readonly mode: string;
 }
 
-/** A file of a tree, or with `text: null` one that goes. */
+/** A file to write to a tree. `text: null` deletes the file. */
 export interface TreeChange {
   readonly path: string;
   readonly text: string | null;
 }
 
-/** As git takes it into its index. */
+/** Whether git would accept this path in its index. */
 function isPath(path: string): boolean {
   return path.split('/').every((name) => name !== '' && !/^(?:\.|\.\.|\.git)$/i.test(name));
 }
 
-/** A file takes the place of a folder, and a folder that of a file. */
+/** Removes the entries that conflict with `path`, so that a file can replace a directory and vice versa. */
 function makeRoom(files: Map<string, Entry>, path: string): void {
   for (const other of files.keys()) {
     if (`${other}/`.startsWith(`${path}/`) || path.startsWith(`${other}/`)) files.delete(other);
   }
 }
 
-/** Git sorts by bytes, and a folder as if its name ended in a slash. */
+/** Git sorts entries by their bytes, and treats a directory name as if it ended in a slash. */
 function sortedAs(name: string, mode: string): Buffer {
   return Buffer.from(mode === folderMode ? `${name}/` : name);
 }
@@ -287,7 +298,7 @@ interface NewCommit {
   readonly author: string;
 }
 
-/** Takes each file from the side that changed it; undefined where both did. */
+/** Takes each file from the side that changed it. Returns undefined if both sides changed the same file. */
 function mergeFiles(before: Files, ours: Files, theirs: Files): Files | undefined {
   const merged = new Map(ours);
   for (const path of new Set([...before.keys(), ...theirs.keys()])) {
@@ -314,7 +325,7 @@ interface GitResult {
 
 const squeeze = promisify(deflate);
 
-/** Writes objects where git looks for them: it needs no more of a repository than this. */
+/** Writes loose objects, along with the minimum that git needs to recognize a repository. */
 async function writeObjects(folder: string, objects: readonly (readonly [string, Buffer])[]): Promise<void> {
   await mkdir(join(folder, 'refs'), { recursive: true });
   await writeWhole(join(folder, 'HEAD'), 'ref: refs/heads/main\n');
@@ -327,7 +338,7 @@ async function writeObjects(folder: string, objects: readonly (readonly [string,
   );
 }
 
-/** Another git may be reading it: without a whole HEAD it finds no repository, and answers nothing. */
+/** Writes a file atomically. Another git process may be reading it, and finds no repository if HEAD is incomplete. */
 async function writeWhole(file: string, content: string | Buffer): Promise<void> {
   await writeFile(`${file}.new`, content);
   await rename(`${file}.new`, file);
@@ -335,10 +346,13 @@ async function writeWhole(file: string, content: string | Buffer): Promise<void>
 
 const ofNobody = { GIT_CONFIG_GLOBAL: '/dev/null', GIT_CONFIG_NOSYSTEM: '1', GIT_TERMINAL_PROMPT: '0' };
 
-/** What a hook that runs all this would hand on. */
+/** Unsets the variables that would be inherited when this code runs inside a Git hook. */
 const unset = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_WORK_TREE'].flatMap((name) => ['-u', name]);
 
-/** Runs git on a bare repository, with nobody's own configuration. By `env`, which finds it where the shell would. */
+/**
+ * Runs git on a bare repository, ignoring user and system configuration. `env` finds git on the PATH as a shell
+ * would.
+ */
 async function runGit(folder: string, args: readonly string[]): Promise<GitResult> {
   const variables = Object.entries(ofNobody).map(([name, text]) => `${name}=${text}`);
   const child = spawn('env', [...unset, ...variables, 'git', '--git-dir', folder, ...args], {

@@ -1,7 +1,9 @@
+/** Request and response helpers for the routes of the mock GitHub API. */
+
 import type { Received, Reply } from '../http-stand-in.ts';
 import type { GitHostState, GitHostToken, Permission } from './state.ts';
 
-/** A request of somebody who is known, below `/repos/owner/name`. */
+/** An authenticated request to a path under `/repos/owner/name`. */
 export interface GitHostRequest {
   readonly method: string;
   readonly path: string;
@@ -13,7 +15,7 @@ export interface GitHostRequest {
 export interface Route {
   readonly method: string;
   readonly path: RegExp;
-  /** What a token needs for it; absent for what everybody may who may read. */
+  /** The write permission that the token needs. Absent if read access is enough. */
   readonly needs?: Permission;
   readonly answer: (
     state: GitHostState,
@@ -22,7 +24,7 @@ export interface Route {
   ) => Promise<Reply> | Reply;
 }
 
-/** A refusal as GitHub words it. */
+/** Returns an error response in GitHub's format. */
 export function refuse(status: number, message: string, headers?: Readonly<Record<string, string>>): Reply {
   return {
     status,
@@ -38,7 +40,7 @@ export const notInPlan: Reply = refuse(
   'Upgrade to GitHub Pro or make this repository public to enable this feature.',
 );
 
-/** The body of a request, if it is a JSON object. */
+/** Parses a request body. Returns undefined if it isn't a JSON object. */
 export function readBody({ body }: Received): Readonly<Record<string, unknown>> | undefined {
   if (body === '') return {};
   try {
@@ -51,20 +53,20 @@ export function readBody({ body }: Received): Readonly<Record<string, unknown>> 
   }
 }
 
-/** A string of a body; '' where it is none. */
+/** Returns a string field of a body, or '' if the field isn't a string. */
 export function textOf(body: Readonly<Record<string, unknown>>, key: string): string {
   const value = body[key];
   return typeof value === 'string' ? value : '';
 }
 
-/** One page of a list, as the query asks. */
+/** Returns the page of a list that the query selects. */
 export function pageOf<Entry>(all: readonly Entry[], query: URLSearchParams): readonly Entry[] {
   const size = Math.min(Number(query.get('per_page') ?? '30') || 30, 100);
   const page = Math.max(Number(query.get('page') ?? '1') || 1, 1);
   return all.slice((page - 1) * size, page * size);
 }
 
-/** A moment as GitHub writes it, to the second. */
+/** Formats a time as GitHub does, in whole seconds. */
 export function time(milliseconds: number): string {
   return `${new Date(milliseconds).toISOString().slice(0, 19)}Z`;
 }

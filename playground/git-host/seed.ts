@@ -1,20 +1,20 @@
+/**
+ * The initial contents of the homelab's Git repository. It follows the usual conventions of such repositories:
+ * manifests have no namespace, files start with a schema comment, and resources are sorted.
+ */
+
 import { stringify } from 'yaml';
 import type { JsonObject, Manifest } from '../kubernetes/api/kube-object.ts';
 import { seedHomelab } from '../kubernetes/seed.ts';
-
-/*
- * The repository of the homelab that the Kubernetes stand-in runs, in the layout that such repositories share: no
- * namespace in a manifest, the kustomization's comment, resources sorted.
- */
 
 const repository = 'homelab/cluster';
 
 const schema = 'https://kubernetes-schemas.pages.dev';
 
-/** Of a key that nobody kept: what is encrypted to it stays so. */
+/** An age recipient whose private key was discarded, so nothing encrypted to it can be decrypted. */
 const nobody = 'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg';
 
-/** Who signs the homelab's certificates. */
+/** The ClusterIssuer that signs the homelab's certificates. */
 export const issuer = 'letsencrypt-production';
 
 const decryption = { provider: 'sops', secretRef: { name: 'sops-age' } };
@@ -50,14 +50,14 @@ const gatewayCertificate = {
   },
 };
 
-/** A folder of an app: the manifests beside its kustomization.yaml and its HelmRelease, by the name of their file. */
+/** An app's directory. `manifests` has the files other than kustomization.yaml and the HelmRelease, by file name. */
 interface App {
   readonly namespace: string;
   readonly name: string;
   readonly manifests: Readonly<Record<string, string>>;
 }
 
-/** Apps that read nothing from Vault: one that waits for its first secret, and what certificates take. */
+/** The apps that don't read from Vault: one that has no secret yet, and those needed for certificates. */
 const othersOf = (signer: object): readonly App[] => [
   { namespace: 'media', name: 'jellyseerr', manifests: {} },
   {
@@ -97,7 +97,7 @@ stores:
     indent: 2
 `;
 
-/** Without it Flux would wait for a whole interval after any failure, such as a webhook that wasn't up yet. */
+/** Without this, Flux would wait a whole interval after any failure, such as a webhook that isn't ready yet. */
 const retryInterval = '5s';
 
 const clusterApps = {
@@ -115,20 +115,23 @@ const clusterApps = {
   },
 };
 
-/** What Flux fills in of a Secret that an ExternalSecret makes. The same Kustomization brings that, so at first there is none. */
+/**
+ * Flux substitutes variables from this Secret. It is optional because the same Kustomization applies the
+ * ExternalSecret that creates it, so it is missing at first.
+ */
 const substituteFrom = [{ kind: 'Secret', name: 'external-dns-secret', optional: true }];
 
-/** Accounts of the people of the playground's Slack. */
+/** The Git host accounts of the playground's Slack users. */
 export const accounts = { requester: 'robin', admin: 'ada', viewer: 'sam' } as const;
 
-/** What a Git host begins with. */
+/** The initial state of a Git host. */
 export interface GitHostSeed {
   readonly repository: string;
   readonly files: Readonly<Record<string, string>>;
   readonly bot: { readonly login: string; readonly token: string };
-  /** Checks that the base branch requires. */
+  /** The status checks that the base branch requires. */
   readonly required: readonly string[];
-  /** Who made the first commit. */
+  /** The author of the first commit. */
   readonly author: string;
 }
 
@@ -142,11 +145,11 @@ export const gitHostSeed: GitHostSeed = {
 };
 
 interface HomelabFilesOptions {
-  /** Of the age key that bootstrap secrets are encrypted to: nobody's unless told. */
+  /** The age recipient for bootstrap secrets. Default: one whose private key was discarded. */
   readonly recipient?: string;
-  /** What the issuer's spec says: Let's Encrypt unless told. */
+  /** The ClusterIssuer's spec. Default: Let's Encrypt. */
   readonly signer?: object;
-  /** Whether the cluster knows the kinds of CloudNativePG; it does unless told. */
+  /** Whether the cluster has the CloudNativePG CRDs. Default: true. */
   readonly hasDatabases?: boolean;
 }
 
@@ -270,7 +273,7 @@ function namespaceFiles(namespace: string, apps: readonly App[]): Readonly<Recor
   };
 }
 
-/** What a homelab's Flux begins with: it fetches the repository from this address, and applies all apps in it. */
+/** Returns the objects that bootstrap Flux, which then fetches the repository from `url` and applies all its apps. */
 export function seedFlux(url: string): readonly Manifest[] {
   return [
     {

@@ -1,3 +1,5 @@
+/** Implements `GitHostWebsite` for the mock Git host. */
+
 import type { GitHostStandIn } from './stand-in.ts';
 import type { PullRequest } from './state.ts';
 import {
@@ -8,7 +10,6 @@ import {
   type StatusShown,
 } from './website.ts';
 
-/** The stand-in as people use it. */
 export function standInHost(gitHost: GitHostStandIn): GitHostWebsite {
   return {
     pulls: () => describePulls(gitHost),
@@ -43,7 +44,7 @@ async function describePull(gitHost: GitHostStandIn, pull: PullRequest): Promise
   };
 }
 
-/** The newest of each context, and those that are required and not there yet. */
+/** Returns the latest status of each context, plus placeholders for required checks that have no status yet. */
 function newestStatuses(gitHost: GitHostStandIn, commit: string): readonly StatusShown[] {
   const { required } = gitHost;
   const newest = new Map(gitHost.statusesOf(commit).map((each) => [each.context, each]));
@@ -54,7 +55,7 @@ function newestStatuses(gitHost: GitHostStandIn, commit: string): readonly Statu
   });
 }
 
-/** Does it as the host does: throws, in its words, what it refuses. */
+/** Performs an action on a pull request. Throws the Git host's error message if the action is rejected. */
 async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAction): Promise<void> {
   const pull = gitHost.pulls().find((each) => each.number === number);
   if (pull === undefined) throw new Error(`there is no pull request #${number}`);
@@ -75,7 +76,7 @@ async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAc
   }
 }
 
-/** One more commit that changes nothing of what is asked for: an approval counts for the commit before it. */
+/** Pushes an unrelated commit, so that earlier approvals no longer apply to the head commit. */
 async function pushMore(gitHost: GitHostStandIn, { branch }: PullRequest, login: string): Promise<void> {
   const { files } = await gitHost.tree(branch);
   const path = 'README.md';

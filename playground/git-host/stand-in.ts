@@ -1,3 +1,5 @@
+/** Starts the mock Git host, which imitates GitHub. */
+
 import { generateKeyPairSync } from 'node:crypto';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -29,39 +31,39 @@ interface GitHostStandInOptions extends Omit<StandInOptions, 'faults'> {
   readonly now?: () => number;
 }
 
-/** A GitHub-shaped Git host with one repository, which is a real bare one on disk. */
+/** A mock GitHub with a single repository. */
 export interface GitHostStandIn {
-  /** As git.address names it: the API is below `/api/v3`, as on an Enterprise Server. */
+  /** The value for `git.address`. The API is served under `/api/v3`, as on GitHub Enterprise Server. */
   readonly url: string;
   readonly repository: string;
   readonly faults: GitHostFaults;
-  /** The bot's token, and the key of its app. */
+  /** The bot's token, and the credentials of its GitHub App. */
   readonly botToken: string;
   readonly app: { readonly id: string; readonly installation: string; readonly privateKey: () => string };
-  /** A token of any account, for tests. */
+  /** Issues a token for any account, for tests. */
   issueToken(token: GitHostToken): string;
-  /** Ends every token that was given out by the app, before its time. */
+  /** Expires all installation tokens of the GitHub App early. */
   expireInstallationTokens(): void;
-  /** What somebody does on the pages of the Git host. */
+  /** Returns the actions that this user can perform on the Git host's website. */
   as(login: string): GitHostUser;
-  /** Proposals, newest first. */
+  /** Returns all pull requests, newest first. */
   pulls(): readonly PullRequest[];
   branches(): readonly string[];
-  /** Of a commit, oldest first. */
+  /** Returns a commit's statuses, oldest first. */
   statusesOf(commit: string): readonly CommitStatus[];
-  /** What a proposal changes, as `git diff` writes it; of one that was merged, what it changed. */
+  /** Returns the `git diff` output for a pull request. This also works after it has been merged. */
   diff(number: number): Promise<string>;
-  /** Checks without which nothing is merged; change it as an administrator would. */
+  /** The status checks required for merging. Tests can change the set, as an admin would. */
   readonly required: Set<string>;
-  /** What rulesets ask of the base. */
+  /** The ruleset rules that apply to the base branch. */
   readonly rules: Rule[];
-  /** Labels that the repository has. */
+  /** The labels defined in the repository. */
   readonly labels: Set<string>;
-  /** Its webhooks; nothing is delivered by itself. */
+  /** The repository's webhooks. The mock never delivers events to them. */
   readonly hooks: Webhook[];
-  /** A commit and all files in it, for whoever runs a cluster from this. Throws where there is no such branch. */
+  /** Returns a branch's commit and all its files, for the simulated Flux. Throws if the branch doesn't exist. */
   tree(ref: string): Promise<{ readonly revision: string; readonly files: ReadonlyMap<string, string> }>;
-  /** Calls back after each change that people see; answers how to stop. */
+  /** Calls the listener after each visible change. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
   close(): Promise<void>;
 }
@@ -69,7 +71,7 @@ export interface GitHostStandIn {
 const appId = '7001';
 const installation = '7002';
 
-/** Starts it on loopback. Needs the program `git` on the PATH. */
+/** Starts the mock on loopback. Requires `git` on the PATH. */
 export async function startGitHost(options: GitHostStandInOptions = {}): Promise<GitHostStandIn> {
   const { seed = gitHostSeed, now = Date.now, ...common } = options;
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-git-host-'));
@@ -134,7 +136,7 @@ export async function startGitHost(options: GitHostStandInOptions = {}): Promise
   };
 }
 
-/** Made when they are first asked for: it takes a while, and most worlds have no app. */
+/** Generates the key pair on first use, because that is slow and most tests don't use the GitHub App. */
 function appKeys(): () => { readonly publicKey: string; readonly privateKey: string } {
   let made: { readonly publicKey: string; readonly privateKey: string } | undefined;
   return () => {
@@ -177,19 +179,19 @@ function plant(git: Repository, { files, author }: GitHostSeed): void {
   }
 }
 
-/** What a person does on the Git host, by hand. Each throws, in the Git host's words, what it refuses. */
+/** The manual actions of a Git host user. Each throws the Git host's error message if it is rejected. */
 interface GitHostUser {
   review(number: number, verdict: 'approve' | 'request-changes' | 'comment'): void;
   comment(number: number, body: string): void;
-  /** Changes the newest comment, whoever wrote it. */
+  /** Edits the newest comment, regardless of its author. */
   editComment(number: number, body: string): void;
-  /** Takes back the newest review of somebody. */
+  /** Dismisses a user's newest review. */
   dismiss(number: number, by: string): void;
   merge(number: number, method?: MergeMethod): Promise<string>;
   close(number: number): void;
-  /** Opens a proposal of a branch to the base. Answers its number. */
+  /** Opens a pull request from a branch to the base branch, and returns its number. */
   open(branch: string, title: string): Promise<number>;
-  /** Commits to a branch, which is made from the base where it is missing; null takes a file away. */
+  /** Commits to a branch, creating it from the base branch if needed. A null value deletes the file. */
   push(branch: string, files: Readonly<Record<string, string | null>>, message?: string): Promise<string>;
   setStatus(commit: string, context: string, state: string): void;
 }
@@ -200,7 +202,7 @@ const verdicts = {
   comment: 'COMMENTED',
 } as const;
 
-/** Somebody with an account that may write, on the pages of the Git host. */
+/** Returns the actions of a user who has write access. */
 function personOn(state: GitHostState, login: string): GitHostUser {
   const pullOf = (number: number): PullRequest => {
     const pull = state.pulls.get(number);

@@ -1,15 +1,17 @@
+/** The state of the mock Git host. */
+
 import type { CommonFaults } from '../http-stand-in.ts';
 import type { Repository } from './repository.ts';
 
 export type Permission = 'contents' | 'pull_requests' | 'statuses' | 'issues' | 'administration';
 
-/** A token and what it may; beside these it may read everything, as a token of somebody with the repository does. */
+/** A token and its write permissions. It can also read everything, like any token with access to the repository. */
 export interface GitHostToken {
   readonly login: string;
   readonly writes: ReadonlySet<Permission>;
-  /** What its account is in the repository, whatever the token was narrowed to. */
+  /** The account's role in the repository, regardless of the token's own restrictions. */
   readonly role: 'admin' | 'write' | 'read';
-  /** Of a classic token; a fine-grained one has none. */
+  /** The scopes of a classic token. Fine-grained tokens have none. */
   readonly scopes?: readonly string[];
 }
 
@@ -21,15 +23,15 @@ export interface PullRequest {
   readonly author: string;
   readonly branch: string;
   readonly base: string;
-  /** While open that of the branch. */
+  /** The head commit. It follows the branch while the pull request is open. */
   head: string;
   readonly labels: Set<string>;
-  /** Whose review was requested. */
+  /** The users whose review was requested. */
   readonly reviewers: Set<string>;
   readonly createdAt: number;
   updatedAt: number;
   closedAt?: number;
-  /** `onto`: where the base was before. */
+  /** `onto` is the commit that the base branch pointed to before the merge. */
   merged?: { readonly commit: string; readonly by: string; readonly onto: string };
   readonly reviews: Review[];
   readonly comments: {
@@ -59,13 +61,13 @@ export interface CommitStatus {
   readonly at: number;
 }
 
-/** A webhook of the repository, as its administrator made it. */
+/** A repository webhook, as configured by an admin. */
 export interface Webhook {
   readonly url: string;
   readonly active: boolean;
   readonly events: readonly string[];
   readonly contentType: 'json' | 'form';
-  /** How its last delivery was answered; absent before the first. */
+  /** The HTTP status of the last delivery. Absent if nothing has been delivered yet. */
   readonly lastCode?: number;
 }
 
@@ -73,39 +75,39 @@ export interface GitHostFaults extends CommonFaults {
   archived: boolean;
   /** Permissions that the bot's token lacks. */
   readonly lacks: Set<Permission>;
-  /** Milliseconds since 1970 until which every request is refused; 0: none. */
+  /** Every request is rate-limited until this time, in epoch milliseconds. 0 turns the fault off. */
   limitedUntil: number;
-  /** Too many requests at a time: refused by a message alone, without a header that says so. */
+  /** The secondary rate limit: requests are rejected with a message, but no header indicates the limit. */
   tooFast: boolean;
-  /** GitHub Free, where a private repository has no rules, no protection and no drafts. */
+  /** Simulates GitHub Free, where private repositories have no rulesets, branch protection or drafts. */
   freePlan: boolean;
-  /** The repository's owner is a person, and no organisation: fine-grained tokens of collaborators don't reach it. */
+  /** A user owns the repository instead of an organization, so collaborators' fine-grained tokens can't access it. */
   ownedByPerson: boolean;
-  /** Writes whose answer is lost after they were done. */
+  /** The number of upcoming writes that succeed but lose their response. */
   loseAnswer: number;
-  /** Entries of a tree above which only so many are told at once. */
+  /** The maximum number of tree entries in one response. */
   mostEntries: number;
 }
 
-/** A repository with all that is kept about its pull requests. */
+/** A repository with its pull requests and commit statuses. */
 export interface RepositoryState {
   /** `owner/name`. */
   readonly repository: string;
   readonly git: Repository;
   readonly pulls: Map<number, PullRequest>;
   readonly statuses: Map<string, CommitStatus[]>;
-  /** Contexts without whose success nothing is merged into the base. */
+  /** The status contexts that must succeed before a merge into the base branch. */
   readonly required: Set<string>;
-  /** Rules of the base's rulesets, of which only the merge queue has an effect. */
+  /** The ruleset rules of the base branch. Only the merge queue rule has an effect. */
   readonly rules: Rule[];
   readonly now: () => number;
-  /** A number for whatever needs one. */
+  /** Returns a new unique ID. */
   readonly next: () => number;
-  /** Something that people see has changed. */
+  /** Notifies listeners of a visible change. */
   readonly changed: () => void;
 }
 
-/** As GitHub tells it. */
+/** A ruleset rule in GitHub's format. */
 export interface Rule {
   readonly type: string;
   readonly parameters?: object;
@@ -125,12 +127,12 @@ export function newRepositoryState(
   };
 }
 
-/** The same behind an API, with those who may use it. */
+/** The repository state plus what only the API needs, such as tokens and faults. */
 export interface GitHostState extends RepositoryState {
   readonly tokens: Map<string, GitHostToken>;
   readonly faults: GitHostFaults;
   readonly hooks: Webhook[];
-  /** Those that the repository has, whether or not a proposal has them. */
+  /** The labels defined in the repository, whether or not a pull request uses them. */
   readonly labels: Set<string>;
   readonly app: {
     readonly slug: string;
@@ -140,12 +142,12 @@ export interface GitHostState extends RepositoryState {
   };
 }
 
-/** The commit that a branch is at; undefined where there is none. */
+/** Returns the commit that a branch points to, or undefined if the branch doesn't exist. */
 export function headOf(state: RepositoryState, branch: string): string | undefined {
   return state.git.resolve(`refs/heads/${branch}`);
 }
 
-/** Proposals of a branch take note of what it is now: a push is a new head, a deleted branch closes them. */
+/** Updates a branch's open pull requests: a push moves their head, and deleting the branch closes them. */
 export function settleBranch(state: RepositoryState, branch: string): void {
   const head = headOf(state, branch);
   for (const pull of state.pulls.values()) {
@@ -166,7 +168,7 @@ interface NewPull {
   readonly body: string;
 }
 
-/** Opens a proposal as somebody with the right. Answers why not, in GitHub's words, where it can't be done. */
+/** Opens a pull request without checking permissions. Returns GitHub's error message if it can't be opened. */
 export function open(state: RepositoryState, wanted: NewPull, author: string): PullRequest | string {
   const { branch, base } = wanted;
   const [head, onto] = [headOf(state, branch), headOf(state, base)];
@@ -193,7 +195,6 @@ export function open(state: RepositoryState, wanted: NewPull, author: string): P
   return pull;
 }
 
-/** Closes a proposal, now. */
 export function close(state: RepositoryState, pull: PullRequest): void {
   pull.state = 'closed';
   pull.closedAt = state.now();
@@ -201,14 +202,14 @@ export function close(state: RepositoryState, pull: PullRequest): void {
   state.changed();
 }
 
-/** The newest status of each context on a commit. */
+/** Returns the state of a commit's latest status for a context. */
 export function newestStatus(state: RepositoryState, commit: string, context: string): string | undefined {
   return (state.statuses.get(commit) ?? []).findLast((each) => each.context === context)?.state;
 }
 
 export type MergeMethod = 'merge' | 'squash' | 'rebase';
 
-/** Merges as somebody with the right. Answers why not, in GitHub's words, where it can't be done. */
+/** Merges a pull request without checking permissions. Returns GitHub's error message if it can't be merged. */
 export async function merge(
   state: RepositoryState,
   pull: PullRequest,
@@ -259,7 +260,9 @@ async function commitOf(
   return git.makeCommit({ tree, parents: squash ? [base] : [base, pull.head], message, author: by });
 }
 
-/** Each commit once more, on the base: its tree is that of a merge of the base with it. */
+/**
+ * Recreates each commit on top of the base. The new commit's tree is the merge of the base with the original commit.
+ */
 async function rebase(
   { git }: RepositoryState,
   pull: PullRequest,

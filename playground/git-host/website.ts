@@ -1,21 +1,22 @@
-/** What a person may do to a pull request on its page. */
+/** The interface through which the playground uses the website of a mock or real Git host. */
+
+/** The actions that a user can perform on a pull request's page. */
 export const pullActs = ['approve', 'push', 'merge', 'close'] as const;
 export type PullAct = (typeof pullActs)[number];
 
 export interface PullAction {
   readonly act: PullAct;
   readonly number: number;
-  /** The account that does it. */
+  /** The account that performs the action. */
   readonly login: string;
 }
 
-/** A Git host as people use it by its pages, whichever it is. */
 export interface GitHostWebsite {
   /** Every pull request, newest first. */
   pulls(): Promise<readonly PullShown[]>;
-  /** Does it as the host does: throws, in its words, what it refuses. */
+  /** Performs an action. Throws the Git host's error message if the action is rejected. */
   act(action: PullAction): Promise<void>;
-  /** Calls back when what `pulls` answers may have changed; answers how to stop. */
+  /** Calls the listener when the result of `pulls` may have changed. Returns a function that unsubscribes. */
   onChange(listener: () => void): () => void;
 }
 
@@ -30,7 +31,7 @@ export interface PullShown {
   readonly author: string;
   readonly branch: string;
   readonly base: string;
-  /** The first eight digits of its newest commit. */
+  /** The first eight characters of the head commit's hash. */
   readonly head: string;
   readonly labels: readonly string[];
   readonly mergedBy?: string;
@@ -51,7 +52,7 @@ export interface StatusShown {
 export interface ReviewShown {
   readonly by: string;
   readonly verdict: 'APPROVED' | 'CHANGES_REQUESTED' | 'COMMENTED' | 'DISMISSED';
-  /** Of an earlier commit than the newest. */
+  /** Whether the review applies to a commit before the current head. */
   readonly old: boolean;
 }
 
@@ -62,7 +63,7 @@ interface FileShown {
   readonly lines: readonly LineShown[];
 }
 
-/** place: where in the file the next lines are. */
+/** A line of a diff. The kind `place` is a hunk header. */
 interface LineShown {
   readonly kind: 'place' | 'same' | 'added' | 'removed';
   readonly text: string;
@@ -75,7 +76,7 @@ const kinds: Readonly<Record<string, LineShown['kind']>> = {
   '-': 'removed',
 };
 
-/** The files of what `git diff` wrote, each with the lines that a page shows of it. */
+/** Parses `git diff` output into files, each with the lines to display. */
 export function readDiff(text: string): readonly FileShown[] {
   return text
     .split(/^diff --git .*\n/m)

@@ -1,3 +1,5 @@
+/** Simulates cert-manager. */
+
 import { randomBytes } from 'node:crypto';
 import { type JsonObject, type KubeObject, keyOf, objectsAt, textAt } from './api/kube-object.ts';
 import { type Caller, type ObjectApi, wholeSeconds } from './api/object-api.ts';
@@ -9,7 +11,7 @@ const caller: Caller = {
   groups: ['system:masters'],
 };
 const day = 86_400_000;
-/** Like cert-manager's defaults: valid for three months, and renewed when a third of that is left. */
+/** These match cert-manager's defaults: a certificate is valid for three months, and is renewed with a third left. */
 const validMs = 90 * day;
 const renewBeforeMs = 30 * day;
 
@@ -24,7 +26,7 @@ const missing = {
   message: 'Issuing certificate as Secret does not exist',
 };
 
-/** Issues Certificates that have no Secret, and those that somebody asks to be issued again. */
+/** Issues Certificates that have no Secret yet or whose renewal was requested. */
 export function startCertManager(parts: ControllerParts): Controller {
   const { api, timing, faults, now } = parts;
 
@@ -35,7 +37,7 @@ export function startCertManager(parts: ControllerParts): Controller {
     const certificate = read();
     if (certificate === undefined || !isDue(api, certificate)) return;
     begin(api, certificate, wholeSeconds(now()));
-    // Leaves some time in which the Certificate can be seen as being issued.
+    // Pause so that clients can observe the Issuing state.
     await pause(timing.reconcileMs);
     const current = read();
     if (current === undefined) return;
@@ -73,7 +75,7 @@ function conditionOf(object: KubeObject | undefined, type: string): JsonObject |
   return objectsAt(object, 'status', 'conditions').find((each) => each['type'] === type);
 }
 
-/** cert-manager retries a failed Certificate after an hour. Here it is retried only when somebody asks. */
+/** The real cert-manager retries a failed Certificate after an hour. This one only retries on request. */
 function isDue(api: ObjectApi, certificate: KubeObject): boolean {
   if (isIssuing(certificate)) return true;
   if (conditionOf(certificate, 'Issuing') !== undefined) return false;
@@ -114,7 +116,7 @@ function issue(api: ObjectApi, certificate: KubeObject, now: Date): void {
   });
 }
 
-/** These aren't real certificates or keys, which nothing that only checks the Secret's form can tell. */
+/** Writes the TLS Secret. It has the right keys, but contains random data instead of real certificates. */
 function putSecret(api: ObjectApi, namespace: string, name: string, certificate: string): void {
   const type = typeOfKind('Secret');
   const made = (): string => Buffer.from(`stand-in ${randomBytes(24).toString('base64')}`).toString('base64');
@@ -144,7 +146,7 @@ function fail(api: ObjectApi, certificate: KubeObject, now: Date): void {
   });
 }
 
-/** Makes a request for each revision, and keeps the newest. One that failed is replaced. */
+/** Creates or updates the CertificateRequest for the next revision. Older and failed requests are removed. */
 function request(
   api: ObjectApi,
   { metadata, spec, status }: KubeObject,
@@ -179,7 +181,7 @@ function request(
   });
 }
 
-/** Removes the requests of a Certificate but for one that hasn't failed. */
+/** Removes a Certificate's requests. The one named `except` is kept unless it has failed. */
 function removeRequests(
   api: ObjectApi,
   { uid, except }: { readonly uid: string | undefined; readonly except: string },
@@ -192,7 +194,7 @@ function removeRequests(
   }
 }
 
-/** Why the issuer can't issue, in cert-manager's words. Undefined if it can. */
+/** Returns cert-manager's message if the issuer is missing or not ready, and otherwise undefined. */
 function issuerTrouble(api: ObjectApi, { metadata, spec }: KubeObject): string | undefined {
   const kind = textAt(spec, 'issuerRef', 'kind') ?? 'Issuer';
   const name = textAt(spec, 'issuerRef', 'name') ?? '';

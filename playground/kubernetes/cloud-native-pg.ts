@@ -1,3 +1,5 @@
+/** Simulates the managed roles of CloudNativePG. */
+
 import { type JsonObject, type KubeObject, keyOf, objectsAt, textAt } from './api/kube-object.ts';
 import type { Caller, ObjectApi } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
@@ -8,10 +10,10 @@ const caller: Caller = {
   groups: ['system:masters'],
 };
 
-/** Without this label on a Secret, nobody tells CloudNativePG that it changed. */
+/** CloudNativePG only notices changes to Secrets that have this label. */
 const reloadLabel = 'cnpg.io/reload';
 
-/** PostgreSQL, as far as it can be logged in to. */
+/** Simulates PostgreSQL's password check. */
 export class Passwords {
   readonly #byUser = new Map<string, string>();
 
@@ -19,15 +21,15 @@ export class Passwords {
     this.#byUser.set(`${cluster} ${user}`, password);
   }
 
-  /** `cluster`: `home/paperless-db`. */
+  /** `cluster` is a namespace and name, such as `home/paperless-db`. */
   accepts(cluster: string, user: string, password: string | undefined): boolean {
     return password !== undefined && this.#byUser.get(`${cluster} ${user}`) === password;
   }
 }
 
 /**
- * CloudNativePG's managed roles: their passwords follow their Secrets, and the status says so in the order in which 1.30
- * was seen to write it.
+ * Keeps the passwords of managed roles in sync with their Secrets. Status fields are written in the order observed
+ * with CloudNativePG 1.30.
  */
 export function startCloudNativePg(parts: ControllerParts, passwords: Passwords): Controller {
   const { api, timing, faults } = parts;

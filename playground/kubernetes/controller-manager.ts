@@ -1,3 +1,5 @@
+/** Simulates the rollouts of Deployments, StatefulSets and DaemonSets. */
+
 import { createHash } from 'node:crypto';
 import {
   type Json,
@@ -18,7 +20,10 @@ import { administrator } from './put-object.ts';
 /** Kinds whose pods come from a template that can be rolled out. */
 const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
 
-/** Rolls out workloads. Those that exist at the start are ready, and each new template takes some time. */
+/**
+ * Starts the rollout controller. Existing workloads start out ready, and each new pod template takes time to roll
+ * out.
+ */
 export function startRollouts(parts: ControllerParts): Controller {
   const { api, timing } = parts;
   const rollouts = new Rollouts(parts);
@@ -39,7 +44,7 @@ export function startRollouts(parts: ControllerParts): Controller {
     for (const [phase, share] of steps) {
       await pause(timing.rolloutMs * share);
       const current = read();
-      // A later change starts over: the key is back in the queue.
+      // A newer change restarts the rollout. Its key is already back in the queue.
       if (current === undefined || current.metadata.generation !== object.metadata.generation) return;
       if (phase === 'done' && rollouts.isStuck(current)) {
         rollouts.sayStuck(current);
@@ -64,7 +69,7 @@ export function startRollouts(parts: ControllerParts): Controller {
   return controllerOf(queue, stops);
 }
 
-/** The phases of a rollout, and the share of its time before each. */
+/** Returns the phases of a rollout, each with the fraction of the rollout time that precedes it. */
 function stepsOf(object: KubeObject): readonly (readonly [Phase, number])[] {
   const paused = object.kind === 'Deployment' && object.spec?.['paused'] === true;
   // New pods appear only when somebody deletes the old ones or resumes the Deployment.
@@ -84,7 +89,7 @@ const revisionAnnotation = 'deployment.kubernetes.io/revision';
 interface TemplateRollout {
   readonly revision: string;
   readonly formerRevision: string;
-  /** The number of the Deployment's templates so far. */
+  /** How many templates the Deployment has had so far. */
   readonly count: number;
   readonly startedAt: number;
   readonly phase?: Phase;
@@ -117,7 +122,7 @@ class Rollouts {
     api.patch(typeOfKind(object.kind), { namespace, name }, change, { caller, subresource: 'status' });
   }
 
-  /** Whether somebody has switched on this fault. */
+  /** Whether the `stuckRollouts` fault is on for this workload. */
   isStuck({ metadata }: KubeObject): boolean {
     return this.#parts.faults.stuckRollouts.has(keyOf(metadata.namespace, metadata.name));
   }
@@ -163,10 +168,10 @@ function templateHash(object: KubeObject): string {
   return createHash('sha256').update(template).digest('hex').slice(0, 10);
 }
 
-/** How far a rollout has got. It stays `stuck` if its new pods never become ready. */
+/** The progress of a rollout. It stays `stuck` if its new pods never become ready. */
 type Phase = 'observed' | 'first pod' | 'done' | 'stuck' | 'deadline exceeded';
 
-/** What the status says about a rollout. */
+/** The rollout state that a workload's status is built from. */
 interface Rollout {
   readonly phase: Phase;
   /** Names of the ReplicaSets or ControllerRevisions of the current template and of the previous one. */
@@ -326,7 +331,7 @@ function daemonSetStatus(phase: Phase): JsonObject {
   };
 }
 
-/** Simulates Jobs: each ends after a while, and the CronJob that owns it records that. */
+/** Simulates Jobs. Each finishes after a delay, and a success is recorded on the CronJob that owns it. */
 export function startJobs({ api, faults, timing, now }: ControllerParts): Controller {
   const say = (object: KubeObject, status: JsonObject): void => {
     const { namespace, name } = object.metadata;
@@ -406,8 +411,8 @@ const everything = ['reloader.stakater.com/auto', 'secret.reloader.stakater.com/
 const reloadAnnotation = 'secret.reloader.stakater.com/reload';
 
 /**
- * Stakater's Reloader with its default strategy: when a Secret's content changes, workloads that ask for it
- * get an environment variable with the content's hash, which rolls them out.
+ * Starts Reloader with its default strategy. When a Secret's content changes, annotated workloads get an environment
+ * variable with the content's hash, which triggers a rollout.
  */
 export function startReloader(api: ObjectApi, delayMs: number): Controller {
   const queue = new WorkQueue(1, (key) => {

@@ -1,3 +1,5 @@
+/** Building blocks shared by the simulated Kubernetes controllers. */
+
 import { type JsonObject, type KubeObject, objectsAt } from './api/kube-object.ts';
 import type { ObjectApi } from './api/object-api.ts';
 import type { KubernetesFaults } from './faults.ts';
@@ -9,17 +11,17 @@ export interface Controller {
   close(): void;
 }
 
-/** What all controllers share. */
+/** The dependencies that all controllers share. */
 export interface ControllerParts {
   readonly api: ObjectApi;
   readonly faults: KubernetesFaults;
   readonly timing: Timing;
   readonly now: () => Date;
-  /** From 0 to 1. */
+  /** Returns a random number from 0 to 1. */
   readonly random: () => number;
 }
 
-/** A controller that works through a queue. `stops` end whatever fills the queue. */
+/** Returns a controller that processes a queue. `stops` unsubscribe the listeners that fill the queue. */
 export function controllerOf(queue: WorkQueue, stops: readonly (() => void)[]): Controller {
   return {
     idleFor: (ms) => queue.idle && queue.nextDue > ms,
@@ -45,26 +47,26 @@ export function pause(ms: number): Promise<void> {
   return ms <= 0 ? Promise.resolve() : new Promise((resolve) => setTimeout(resolve, ms));
 }
 
-/** How long things take, in milliseconds. Unlike in a real cluster, they can be sped up here. */
+/** The simulated delays, in milliseconds. Tests can shorten them. */
 export interface Timing {
-  /** From a change of an ExternalSecret to its new status, plus a random time of up to `spreadMs`. */
+  /** The time from an ExternalSecret change to its new status. A random time of up to `spreadMs` is added. */
   readonly reconcileMs: number;
   readonly spreadMs: number;
-  /** After the first failure. It doubles after each further failure, up to seven minutes. */
+  /** The delay after the first failure. It doubles after each further failure, up to seven minutes. */
   readonly backoffMs: number;
-  /** Between two checks of a store that hasn't changed. */
+  /** The interval between checks of a store that hasn't changed. */
   readonly storeRetryMs: number;
-  /** From a change of a pod template until the last pod is ready. */
+  /** The time from a pod template change until the last pod is ready. */
   readonly rolloutMs: number;
-  /** From a change of a Secret to Reloader's change of the workload. */
+  /** The time from a Secret change until Reloader updates the workload. */
   readonly reloaderMs: number;
-  /** Until a Deployment without any progress says so. */
+  /** The time until a stuck Deployment reports ProgressDeadlineExceeded. */
   readonly progressDeadlineMs: number;
-  /** Between two bookmarks of a watch. */
+  /** The interval between watch bookmarks. */
   readonly bookmarkMs: number;
 }
 
-/** As in a quiet, small cluster. */
+/** The delays of a small, quiet cluster. */
 export const usualTiming: Timing = {
   reconcileMs: 80,
   spreadMs: 30,
@@ -82,7 +84,7 @@ export interface Ready {
   readonly message: string;
 }
 
-/** The conditions including this Ready. If it is the same, nothing changes; its time follows its status. */
+/** Returns an object's conditions with Ready replaced. Its lastTransitionTime only changes if its status changes. */
 export function withReady(object: KubeObject, ready: Ready, now: string): readonly JsonObject[] {
   const conditions = objectsAt(object, 'status', 'conditions');
   const current = conditions.find(({ type }) => type === 'Ready');
@@ -124,7 +126,7 @@ export class WorkQueue {
     return Math.min(...due, Number.POSITIVE_INFINITY);
   }
 
-  /** Adds a key immediately, or after this many milliseconds. The earlier of two times wins. */
+  /** Adds a key immediately or after a delay. If the key is already scheduled, the earlier time is used. */
   add(key: string, afterMs = 0): void {
     if (this.#closed) return;
     if (afterMs > 0) {

@@ -1,38 +1,40 @@
+/** The faults that can be injected into the mock Kubernetes cluster. */
+
 import { type CommonFaults, noFaults } from '../http-stand-in.ts';
 
-/** Faults, switched at runtime. Every stand-in has `slow` and `down`; `down` also cuts open connections. */
+/** All faults can be switched at runtime. Turning on `down` also closes open connections. */
 export interface KubernetesFaults extends CommonFaults {
   /** Every request is refused, as if no Role were bound. */
   denied: boolean;
   /** The number of further updates, patches and deletes that are answered with 409 Conflict. */
   conflict: number;
-  /** The next watch is told that its version is gone. */
+  /** The next watch fails with 410 Gone. */
   gone: boolean;
   /** `namespace/name` of ExternalSecrets that are never reconciled: nothing fails, and nothing happens. */
   readonly frozenExternalSecrets: Set<string>;
   /** Vault refuses the requests of External Secrets. */
   storeDenied: boolean;
-  /** The admission policy exists, but nothing is checked against it. */
+  /** The admission policies exist but aren't enforced. */
   noAdmissionPolicy: boolean;
   /** `namespace/name` of workloads whose new pods never become ready. */
   readonly stuckRollouts: Set<string>;
   /** `namespace/name` of Certificates whose issuer refuses them. */
   readonly failingIssuances: Set<string>;
-  /** PostgreSQL is down, so that nobody can set a password. */
+  /** PostgreSQL is down, so passwords can't be set. */
   databaseDown: boolean;
-  /** CloudNativePG's operator doesn't run. */
+  /** The CloudNativePG operator isn't running. */
   databaseOperatorAway: boolean;
-  /** Groups whose CustomResourceDefinitions are not installed: `cert-manager.io`. */
+  /** API groups whose CRDs aren't installed, such as `cert-manager.io`. */
   readonly missingGroups: Set<string>;
   /** New Jobs fail. */
   jobsFail: boolean;
   /** Writes to Leases are answered with 500. */
   leaseWritesFail: boolean;
-  /** The number of further writes that are carried out, but whose connection is cut instead of an answer. */
+  /** The number of upcoming writes that succeed, but whose connection is closed before the response. */
   loseAnswer: number;
 }
 
-/** With all faults off. `onDown` is called when `down` is switched on. */
+/** Returns faults that are all off. `onDown` is called when `down` is switched on. */
 export function newFaults(onDown: () => void): KubernetesFaults {
   let isDown = false;
   return {

@@ -1,13 +1,15 @@
+/** Writes objects to the mock cluster as an admin, for seed data and tests. */
+
 import type { KubeObject, Manifest } from './api/kube-object.ts';
 import type { Caller, ObjectApi } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
 
-/** May do everything, like whoever sets a cluster up. */
+/** A cluster admin, who has every permission. */
 export const administrator: Caller = { username: 'administrator', groups: ['system:masters'] };
 
 /**
- * Creates or replaces an object as an administrator, whatever its version, and creates its namespace. Stores
- * a given status, and keeps finalizers that aren't given. Throws whatever the API server refuses.
+ * Creates or replaces an object regardless of its version, creating its namespace if needed. A status in the manifest
+ * is stored. Existing finalizers are kept unless the manifest has its own. Throws API server errors.
  */
 export function putObject(api: ObjectApi, manifest: Manifest): KubeObject {
   const type = typeOfKind(manifest.kind);
@@ -38,7 +40,7 @@ function putNamespace(api: ObjectApi, name: string): void {
   putObject(api, { apiVersion: 'v1', kind: 'Namespace', metadata: { name } });
 }
 
-/** The account that the controller manager creates in every namespace. */
+/** Creates the `default` ServiceAccount, as the controller manager does in every namespace. */
 function putDefaultAccount(api: ObjectApi, namespace: string): void {
   putObject(api, { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default', namespace } });
 }

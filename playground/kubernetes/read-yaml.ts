@@ -1,10 +1,12 @@
+/** Parses YAML with a cache. */
+
 import { LRUCache } from 'lru-cache';
 import { parseAllDocuments } from 'yaml';
 
-/** By text: Flux builds the same files again with every commit, and each world of a test run begins with the same ones. */
+/** Keyed by text. Flux rebuilds the same files for every commit, and every test starts with the same files. */
 const read = new LRUCache<string, readonly unknown[]>({ max: 2_000 });
 
-/** The documents of a YAML text. They are shared: nobody may change them. Throws what is no YAML. */
+/** Returns the documents in a YAML text. They are cached, so callers must not modify them. Throws on invalid YAML. */
 export function readYaml(text: string): readonly unknown[] {
   const known = read.get(text);
   if (known !== undefined) return known;

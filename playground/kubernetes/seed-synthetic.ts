@@ -1,3 +1,5 @@
+/** Generates large numbers of ExternalSecrets for load tests. */
+
 import type { JsonObject, KubeObject, Manifest } from './api/kube-object.ts';
 import { dataHash, syncedVersion } from './external-secrets/hashes.ts';
 import type { KubernetesSeed } from './stand-in.ts';
@@ -10,8 +12,8 @@ export function syntheticPath(index: number): string {
 }
 
 /**
- * This many ExternalSecrets with their Secrets, all synced, so that nothing is read for them until something
- * changes. They are as large as real ones, including fields that nobody reads. The store isn't included.
+ * Returns `count` ExternalSecrets with their Secrets. They are already synced, so Vault isn't read until something
+ * changes. They are as large as real ones, including fields that the bot ignores. The store isn't included.
  */
 export function seedSynthetic(count: number, now: Date = new Date()): KubernetesSeed {
   const objects: Manifest[] = [];
@@ -89,7 +91,7 @@ function secretOf(namespace: string, name: string): Manifest {
   };
 }
 
-/** As large as in a real object, although a client that lists thousands of them shouldn't keep it. */
+/** Returns managedFields of a realistic size. A client that lists thousands of objects should discard them. */
 function managedFields(time: string): readonly JsonObject[] {
   const own = { 'f:data': {}, 'f:refreshInterval': {}, 'f:secretStoreRef': { 'f:kind': {}, 'f:name': {} } };
   const common = { apiVersion: 'external-secrets.io/v1', fieldsType: 'FieldsV1', time };

@@ -1,11 +1,11 @@
+/**
+ * The initial objects of the homelab's cluster: namespaces, a store, and a workload and ExternalSecret per app. The
+ * mock Vault is seeded with the same paths. Some objects are deliberate edge cases: two secrets called plex, a pinned
+ * version, a CreatedOnce policy, a Merge policy, and a reference to a property that was renamed.
+ */
+
 import type { JsonObject, Manifest } from './api/kube-object.ts';
 import type { KubernetesSeed } from './stand-in.ts';
-
-/*
- * A homelab that Flux runs from Git: its namespaces, its store, and one ExternalSecret per app, as in real
- * repositories. The Vault stand-in is seeded with the same paths. Some of them are traps: two secrets called
- * plex, a pinned version, a CreatedOnce, a Merge, and one that reads a property that was renamed.
- */
 
 const namespaces = ['media', 'home', 'observability', 'network', 'security', 'database', 'external-secrets'];
 
@@ -43,7 +43,7 @@ const chartSecret: Manifest = {
   data: { LOG_LEVEL: Buffer.from('info').toString('base64') },
 };
 
-/** CloudNativePG sets the password of its user whenever the Secret changes. */
+/** CloudNativePG sets the database user's password whenever the Secret changes. */
 const paperlessDatabase: Manifest = {
   apiVersion: 'postgresql.cnpg.io/v1',
   kind: 'Cluster',
@@ -89,7 +89,7 @@ const externalSecrets: readonly Manifest[] = [
     data: [{ secretKey: 'api-key', remoteRef: { key: 'media/tautulli', property: 'api-key', version: '2' } }],
   }),
   externalSecret('home', 'paperless', {
-    // CloudNativePG takes the user's name and password from it, too.
+    // CloudNativePG also reads the username and password from this Secret.
     target: {
       name: 'paperless-secret',
       template: {
@@ -163,12 +163,12 @@ function externalSecret(namespace: string, name: string, spec: JsonObject): Mani
   };
 }
 
-/** `data` entries for properties, each with its key in the Secret. */
+/** Returns `data` entries for a Vault path. `names` maps Secret keys to Vault properties. */
 function properties(key: string, names: Readonly<Record<string, string>>): readonly JsonObject[] {
   return Object.entries(names).map(([secretKey, property]) => ({ secretKey, remoteRef: { key, property } }));
 }
 
-/** Reads a whole secret, and makes the environment variables that the app reads from its properties. */
+/** Returns a spec that extracts a whole secret and templates the app's environment variables from it. */
 function extracted(name: string, data: Readonly<Record<string, string>>): JsonObject {
   return {
     target: { name: `${name}-secret`, template: { data } },
@@ -197,7 +197,7 @@ export function seedHomelab(): KubernetesSeed {
 
 const reloaded = { 'reloader.stakater.com/auto': 'true' };
 
-/** What runs in the homelab. It uses its Secrets by env, volume and subPath, with and without Reloader. */
+/** Returns the homelab's workloads. They use Secrets through env, volumes and subPath, with and without Reloader. */
 function seedWorkloads(): readonly Manifest[] {
   return [
     workload('Deployment', 'media', 'jellyfin', {

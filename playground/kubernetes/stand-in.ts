@@ -1,3 +1,5 @@
+/** Starts the mock Kubernetes cluster: an API server with simulated controllers. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Handler, type StandInOptions, startHttpStandIn } from '../http-stand-in.ts';
@@ -28,7 +30,7 @@ import { startFlux } from './flux/flux.ts';
 import { administrator, putObject } from './put-object.ts';
 import { readYaml } from './read-yaml.ts';
 
-/** What a cluster contains at the start. The namespaces of its objects are created automatically. */
+/** The initial objects of a cluster. Their namespaces are created automatically. */
 export interface KubernetesSeed {
   readonly objects: readonly Manifest[];
 }
@@ -36,12 +38,12 @@ export interface KubernetesSeed {
 export interface KubernetesOptions extends StandInOptions {
   readonly vault: VaultForSync;
   readonly seed?: KubernetesSeed;
-  /** Where Flux fetches from. Without it, there is no Flux, and its objects stay as they are. */
+  /** Reads the Git repositories that Flux fetches. If absent, Flux doesn't run and its objects aren't reconciled. */
   readonly trees?: ReadTree;
   readonly timing?: Partial<Timing>;
-  /** What pods answer that somebody asks through the API server. */
+  /** Handles requests that are proxied to pods through the API server. */
   readonly askPod?: AskPod;
-  /** File with the bot's own manifests, whose Roles determine what it may do. Default: the repository's. */
+  /** The file with the bot's manifests, whose roles determine its permissions. Default: manifests/chatelaine.yaml. */
   readonly manifests?: string;
   readonly now?: () => Date;
   readonly random?: () => number;
@@ -51,13 +53,13 @@ export interface KubernetesStandIn {
   readonly url: string;
   readonly port: number;
   readonly faults: KubernetesFaults;
-  /** Of the bot's ServiceAccount. */
+  /** A token for the bot's ServiceAccount. */
   readonly botToken: string;
-  /** May do everything. */
+  /** A token with every permission. */
   readonly adminToken: string;
   /** A kubeconfig as text, for `loadFromString`. */
   kubeconfig(token?: string): string;
-  /** Answers a TokenReview, for the Vault stand-in's Kubernetes auth. */
+  /** Answers a TokenReview, for the mock Vault's Kubernetes auth method. */
   reviewToken(token: string, audiences?: readonly string[]): ReviewedToken;
   /** Issues a token for a ServiceAccount. */
   issueToken(namespace: string, name: string, audiences?: readonly string[]): string;
@@ -66,7 +68,7 @@ export interface KubernetesStandIn {
   object(kind: string, namespace: string | undefined, name: string): KubeObject | undefined;
   /** A value from a Secret, for tests. */
   secretValue(namespace: string, name: string, key: string): string | undefined;
-  /** Whether the PostgreSQL of a Cluster (`home/paperless-db`) lets a user in. */
+  /** Whether the PostgreSQL of a Cluster, such as `home/paperless-db`, accepts this login. */
   canLogIn(cluster: string, user: string, password: string | undefined): boolean;
   /** Creates or replaces an object, like an administrator with `kubectl apply`. */
   put(manifest: Manifest): KubeObject;
@@ -78,7 +80,7 @@ export interface KubernetesStandIn {
   dropWatches(): void;
   /** Cuts every connection. */
   dropConnections(): void;
-  /** Whether all controllers are idle, and stay so for this many milliseconds unless somebody writes. */
+  /** Whether all controllers are idle and have no work due within this many milliseconds. */
   settled(ms?: number): boolean;
   close(): Promise<void>;
 }
@@ -163,7 +165,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   };
 }
 
-/** As if the cluster had been running for a while: its last snapshot was taken two hours ago. */
+/** Gives a CronJob a successful run two hours ago, as if the cluster had been taking snapshots for a while. */
 function withLastSnapshot(manifest: Manifest, now: Date): Manifest {
   if (manifest.kind !== 'CronJob') return manifest;
   const lastSuccessfulTime = wholeSeconds(new Date(now.getTime() - 2 * 3_600_000));
@@ -184,7 +186,7 @@ function kubeconfig(url: string, token: string): string {
 const repository = join(import.meta.dirname, '..', '..', 'manifests');
 const namespace = join(repository, 'flux', 'namespace.yaml');
 
-/** The kinds that determine what the bot may do, and the CronJob that one of the policies refers to. */
+/** The kinds that determine the bot's permissions, plus the CronJob that the snapshot admission policy refers to. */
 const kinds = new Set([
   'Namespace',
   'ServiceAccount',
@@ -197,7 +199,10 @@ const kinds = new Set([
   'CronJob',
 ]);
 
-/** Reads the bot's own manifests, to grant what a cluster would. Throws if the file is missing. */
+/**
+ * Reads the bot's manifests, so that the mock grants the same permissions as a real cluster. Throws if a file is
+ * missing.
+ */
 function readManifests(file = join(repository, 'chatelaine.yaml')): readonly Manifest[] {
   return [namespace, file]
     .flatMap((each) => readYaml(readFileSync(each, 'utf8')))

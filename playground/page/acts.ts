@@ -1,3 +1,5 @@
+/** Performs the actions that users trigger on the playground's page. */
+
 import { z } from 'zod';
 import { type GitHostWebsite, pullActs } from '../git-host/website.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
@@ -27,7 +29,7 @@ type Performed =
 
 type Act = (stage: Stage, body: unknown) => Promise<Performed>;
 
-/** An act with its own fields. If they are invalid, reports the problem and does nothing. */
+/** Defines an action with a schema for its request body. An invalid body is reported, and the action doesn't run. */
 function act<T extends z.ZodType>(schema: T, run: (stage: Stage, fields: z.infer<T>) => unknown): Act {
   return async (stage, body) => {
     const read = schema.safeParse(body);
@@ -76,7 +78,7 @@ const acts: Readonly<Record<string, Act>> = {
   ),
 };
 
-/** Carries out what somebody did on the page. Never rejects: problems are returned. */
+/** Performs the named action. Never rejects: errors are returned as a `problem`. */
 export async function perform(stage: Stage, name: string, body: string): Promise<Performed> {
   const known = Object.hasOwn(acts, name) ? acts[name] : undefined;
   return known === undefined ? { ok: false, problem: `there is no act ${name}` } : known(stage, parse(body));

@@ -1,18 +1,20 @@
+/** Defines the status panels and fault switches shown next to the conversation. */
+
 import type { SlackStandIn } from '../slack/stand-in.ts';
 
 /** A fault or a setting that can be switched at runtime. */
 export interface PageSwitch {
   readonly id: string;
   readonly label: string;
-  /** The heading above it: "Slack", "Vault". */
+  /** The heading that the switch appears under, such as "Slack" or "Vault". */
   readonly group: string;
-  /** The effect, in a few words. */
+  /** A short description of the effect. */
   readonly hint?: string;
   get(): boolean;
   set(on: boolean): void | Promise<void>;
 }
 
-/** The look of a badge. Its words say the same. */
+/** The colour of a badge. The badge's text conveys the same information. */
 export type Tone = 'good' | 'warn' | 'bad' | 'busy' | 'quiet';
 
 export interface PanelAction {
@@ -21,7 +23,7 @@ export interface PanelAction {
   run(): void | Promise<void>;
 }
 
-/** One thing behind the scenes: a replica, a secret, an ExternalSecret, a workload. Never a value. */
+/** One item in a panel, such as a Vault node, a secret, an ExternalSecret or a workload. Never a secret value. */
 export interface PanelRow {
   readonly id: string;
   readonly label: string;
@@ -34,7 +36,7 @@ export interface PanelRow {
 export interface PagePanel {
   readonly id: string;
   readonly title: string;
-  /** Called a few times a second while somebody is watching, so it must be cheap and without side effects. */
+  /** Called several times a second while the page is open, so it must be cheap and have no side effects. */
   rows(): readonly PanelRow[];
 }
 
@@ -52,7 +54,7 @@ interface PanelsShown {
   })[];
 }
 
-/** The current state of panels and switches, without the functions behind them. */
+/** Returns the current state of the panels and switches as plain data. */
 export function showPanels(panels: readonly PagePanel[], switches: readonly PageSwitch[]): PanelsShown {
   return {
     panels: panels.map((panel) => ({
@@ -73,7 +75,7 @@ export function showPanels(panels: readonly PagePanel[], switches: readonly Page
   };
 }
 
-/** Slack's side: the bot's connections, and ways to lose them. */
+/** Returns the panel that shows the bot's Slack connections, with buttons to drop them. */
 export function slackPanel(slack: SlackStandIn): PagePanel {
   return {
     id: 'slack',

@@ -1,3 +1,5 @@
+/** Serves the playground's web page, which imitates Slack. */
+
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import type { GitHostWebsite } from '../git-host/website.ts';
@@ -9,16 +11,16 @@ import type { PagePanel, PageSwitch } from './panels.ts';
 import { streamChanges } from './stream.ts';
 
 interface PageOptions {
-  /** 0 or absent: a free port. */
+  /** If 0 or absent, a free port is used. */
   readonly port?: number;
   readonly slack: SlackStandIn;
   /** A Git host whose pull requests are shown and can be approved, merged and closed. */
   readonly git?: GitHostWebsite;
   readonly panels?: readonly PagePanel[];
   readonly switches?: readonly PageSwitch[];
-  /** Who speaks at first. Default: the requester. */
+  /** The user who is selected initially. Default: the requester. */
   readonly user?: string;
-  /** What each person may do, in a few words, by id. */
+  /** A short description of each user's permissions, by user ID. */
   readonly roles?: Readonly<Record<string, string>>;
   /** Example commands, offered in an empty channel and as completions. */
   readonly examples?: readonly string[];
@@ -29,7 +31,7 @@ export interface PageServer {
   close(): Promise<void>;
 }
 
-/** Serves the page that looks and works like Slack, on 127.0.0.1. Throws if the port is taken. */
+/** Starts the page's server on 127.0.0.1. Throws if the port is in use. */
 export async function startPage(options: PageOptions): Promise<PageServer> {
   const token = randomBytes(24).toString('base64url');
   const asset = await readAssets(token);
@@ -60,7 +62,7 @@ export async function startPage(options: PageOptions): Promise<PageServer> {
   return { url: http.url, close: () => http.close() };
 }
 
-/** Whatever stays the same while the page is open. */
+/** Returns the data that doesn't change while the page is open. */
 function describeWorld({ slack, user, roles = {}, examples = [] }: PageOptions): unknown {
   const { team, app, users, channels } = slack.seed;
   return {
@@ -85,9 +87,9 @@ function describeWorld({ slack, user, roles = {}, examples = [] }: PageOptions):
 const tokenHeader = 'x-playground-token';
 
 /**
- * Why a request is refused; undefined if it isn't. Threats: another site that points its own name at
- * 127.0.0.1 (DNS rebinding) has its own Host. A site that posts here from a form or a script (request
- * forgery) has another Origin and no token.
+ * Returns the reason to reject a request, or undefined to accept it. This defends against two threats. A site that
+ * points its own name at 127.0.0.1 (DNS rebinding) sends its own Host header. A site that posts here from a form or
+ * script (request forgery) sends another Origin and has no token.
  */
 function refusalOf(received: Received, token: string): string | undefined {
   const { host = '', origin } = received.headers;
@@ -112,7 +114,7 @@ const types: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 };
 
-/** Nothing from elsewhere, no inline scripts or styles, and no embedding in frames. */
+/** These headers forbid external resources, inline scripts and styles, and embedding in frames. */
 const securityHeaders = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
@@ -123,7 +125,7 @@ const securityHeaders = {
   'cache-control': 'no-store',
 };
 
-/** The page's files, read only once. `token` goes into index.html, for the requests that change something. */
+/** Reads the page's files once. `token` is inserted into index.html, and authorizes requests that change something. */
 async function readAssets(token: string): Promise<(path: string) => Reply> {
   const folder = new URL('assets/', import.meta.url);
   const files = new Map<string, Reply>();

@@ -1,3 +1,5 @@
+/** Streams changes to the playground's page as Server-Sent Events. */
+
 import type { ServerResponse } from 'node:http';
 import { accounts } from '../git-host/seed.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
@@ -5,11 +7,11 @@ import type { SlackStandIn } from '../slack/stand-in.ts';
 import type { Stage } from './acts.ts';
 import { showPanels } from './panels.ts';
 
-/** How often panels are polled while somebody is watching, in milliseconds. */
+/** How often panels are polled while the page is open, in milliseconds. */
 const panelsMs = 250;
 const mostEntries = 300;
 
-/** Sends one person's view of everything as Server-Sent Events until the connection ends. */
+/** Sends everything that one user can see, followed by each change, until the connection closes. */
 export function streamChanges(stage: Stage, user: string, response: ServerResponse): void {
   const { slack, git } = stage;
   response.writeHead(200, {
@@ -65,7 +67,9 @@ function sendAll(slack: SlackStandIn, user: string, send: Send): void {
   send('home', slack.home(user) ?? null);
 }
 
-/** New direct messages may be in a channel that the page doesn't know yet. */
+/**
+ * Sends the channel list again if it has changed, because a direct message can create a channel. Returns its length.
+ */
 function sendNewChannels(
   slack: SlackStandIn,
   user: string,
@@ -94,7 +98,7 @@ function followPulls(host: GitHostWebsite, send: (event: string, data: unknown) 
   let state: 'idle' | 'looking' | 'again' | 'stopped' = 'idle';
   let last = '';
 
-  /** Only one look at a time. Changes in the meantime cause another one. */
+  /** Only one fetch runs at a time. A change during a fetch triggers another fetch afterwards. */
   async function look(): Promise<void> {
     if (state !== 'idle') {
       if (state === 'looking') state = 'again';
@@ -106,7 +110,7 @@ function followPulls(host: GitHostWebsite, send: (event: string, data: unknown) 
       if (isStopped()) return;
       sendNew({ pulls, accounts: Object.values(accounts) });
     } catch {
-      // The host's folder or server is gone, because the playground is ending.
+      // The Git host's directory or server is gone because the playground is shutting down.
     }
     const again = isAgain();
     if (!isStopped()) state = 'idle';

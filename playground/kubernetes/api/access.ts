@@ -1,3 +1,5 @@
+/** Evaluates RBAC rules for the mock Kubernetes API server. */
+
 import { createHash, randomBytes, randomUUID } from 'node:crypto';
 import type { Received, Reply } from '../../http-stand-in.ts';
 import {
@@ -14,14 +16,14 @@ import type { ObjectStore } from './object-store.ts';
 import { typeOfKind } from './resource-types.ts';
 import { badRequest, notFound } from './status-errors.ts';
 
-/** Kinds that are answered but not stored: who holds a token, and what somebody may do. */
+/** A review API, such as TokenReview. Its objects are answered but not stored. */
 interface Review {
   readonly group: string;
   readonly resource: string;
   answer(body: JsonObject, caller: Caller): JsonObject;
 }
 
-/** The reviews that the stand-in can answer. */
+/** Returns the review APIs that the mock supports. */
 export function reviews(store: ObjectStore, tokens: Tokens): readonly Review[] {
   return [
     {
@@ -69,14 +71,14 @@ export function reviews(store: ObjectStore, tokens: Tokens): readonly Review[] {
   ];
 }
 
-/** Leaves `authenticated` out if it is false, as Go does. */
+/** Omits `authenticated` if it is false, as Go does. */
 function reviewStatus({ authenticated, user, audiences, error }: ReviewedToken): JsonObject {
   if (!authenticated || user === undefined) return { user: {}, error: error ?? 'invalid bearer token' };
   const { username, uid = '', groups } = user;
   return { authenticated, user: { username, uid, groups }, audiences: audiences ?? [] };
 }
 
-/** The review that was sent, with a status. */
+/** Responds with the submitted review and its status. */
 export function answerReview(review: Review, received: Received, caller: Caller): Reply {
   const body = readJson(received.body);
   return { status: 201, body: { ...body, metadata: {}, status: review.answer(body, caller) } };
@@ -107,18 +109,18 @@ export function answerTokenRequest(
   };
 }
 
-/** Parses the body as an object. Throws BadRequest. */
+/** Parses a request body as a JSON object. Throws BadRequest. */
 export function readJson(text: string): JsonObject {
   try {
     const value: unknown = JSON.parse(text);
     if (isObject(value)) return value;
   } catch {
-    // Reported below, because the sender sees no difference.
+    // Invalid JSON gets the same error as a non-object, below.
   }
   throw badRequest('the object provided is unrecognized: json parse error');
 }
 
-/** A right that is requested, as RBAC sees it. */
+/** The attributes of a request that RBAC checks. */
 interface Access {
   readonly verb: string;
   readonly group: string;
@@ -128,20 +130,20 @@ interface Access {
   readonly name?: string;
 }
 
-/** What Kubernetes' own roles grant to every authenticated account, as far as it is served here. */
+/** The permissions that the built-in roles grant to every authenticated account, limited to the APIs served here. */
 const everybody: readonly string[] = [
   'create authorization.k8s.io selfsubjectaccessreviews',
   'create authorization.k8s.io selfsubjectrulesreviews',
   'create authentication.k8s.io selfsubjectreviews',
 ];
 
-/** The built-in role to which reviewers of tokens are bound. */
+/** The permissions of the built-in `system:auth-delegator` role. */
 const delegator: readonly string[] = [
   'create authentication.k8s.io tokenreviews',
   'create authorization.k8s.io subjectaccessreviews',
 ];
 
-/** Whether the stored Roles and bindings grant this right. What none of them grants is refused. */
+/** Whether the stored roles and bindings allow a request. Anything that they don't grant is denied. */
 export function mayAccess(store: ObjectStore, caller: Caller, access: Access): boolean {
   if (caller.groups.includes('system:masters')) return true;
   if (everybody.includes(`${access.verb} ${access.group} ${access.resource}`)) return true;
@@ -158,7 +160,7 @@ function bindingsOf(
   return [...wide, ...narrow].filter((binding) => bindsCaller(binding, caller));
 }
 
-/** All rules that apply to somebody in a namespace, as SelfSubjectRulesReview lists them. */
+/** Returns all rules that apply to a caller in a namespace, as SelfSubjectRulesReview lists them. */
 function rulesFor(store: ObjectStore, caller: Caller, namespace: string): readonly JsonObject[] {
   if (caller.groups.includes('system:masters')) return [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }];
   const own = everybody.map((line): JsonObject => {
@@ -216,7 +218,7 @@ function roleOf(store: ObjectStore, binding: KubeObject): KubeObject | undefined
     : store.get('Role', binding.metadata.namespace, name);
 }
 
-/** The answer of a TokenReview. */
+/** The result of a TokenReview. */
 export interface ReviewedToken {
   readonly authenticated: boolean;
   readonly user?: Caller;
@@ -230,13 +232,13 @@ interface IssuedToken {
   readonly audiences: readonly string[];
 }
 
-/** The API server's own audience. It doesn't accept tokens for any other. */
+/** The API server's own audience. The server rejects tokens issued for any other audience. */
 const ownAudience = 'https://kubernetes.default.svc';
 
 interface Held {
   readonly caller: Caller;
   readonly audiences: readonly string[];
-  /** Milliseconds since 1970. */
+  /** The expiry time in epoch milliseconds. */
   readonly expires: number;
   readonly account?: { readonly namespace: string; readonly name: string };
 }
@@ -246,7 +248,7 @@ const administrator: Caller = {
   groups: ['system:masters', 'system:authenticated'],
 };
 
-/** Bearer tokens by hash, and who holds them. */
+/** The issued bearer tokens, stored by hash. */
 export class Tokens {
   readonly #held = new Map<string, Held>();
   readonly #store: ObjectStore;
@@ -257,7 +259,7 @@ export class Tokens {
     this.#now = now;
   }
 
-  /** Issues a token that may do everything, for tests and the playground's page. */
+  /** Issues a cluster admin token, for tests and the playground's page. */
   issueAdministrator(): string {
     const token = randomBytes(24).toString('base64url');
     const expires = Number.POSITIVE_INFINITY;
@@ -298,7 +300,7 @@ export class Tokens {
     return { token, expires: wholeSeconds(new Date(expires)), audiences };
   }
 
-  /** Who holds a token, if it is valid for one of these audiences and its account still exists. */
+  /** Identifies a token's owner. The token must be valid for one of the audiences, and its account must still exist. */
   review(token: string, audiences: readonly string[] = [ownAudience]): ReviewedToken {
     const held = this.#held.get(hash(token));
     if (held === undefined || held.expires <= this.#now().getTime() || !this.#stillThere(held)) {

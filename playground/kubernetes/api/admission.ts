@@ -1,3 +1,5 @@
+/** The types shared by the mock API server's admission policies. */
+
 import {
   isObject,
   type JsonObject,
@@ -10,12 +12,6 @@ import {
 import type { AdmissionRequest } from './object-api.ts';
 import { qualifiedResource } from './resource-types.ts';
 import { StatusError } from './status-errors.ts';
-
-/*
- * manifests/chart/templates/annotations-only.yaml as plain code, since there is no CEL here: the same
- * requests, the same order, the same messages. A test compares these, and the real API server runs the
- * expressions.
- */
 
 export const policyName = 'chatelaine-annotations-only';
 const account = 'system:serviceaccount:chatelaine:chatelaine';
@@ -30,7 +26,7 @@ const groups = [
   'cert-manager.io',
 ];
 const workloads = ['deployments', 'statefulsets', 'daemonsets'];
-/** What the API server itself changes in an update, and annotations, which are checked separately. */
+/** The metadata fields that the API server changes during an update, plus annotations, which are checked separately. */
 const serverOwned = ['managedFields', 'resourceVersion', 'generation', 'annotations'];
 const restartedBy = 'chatelaine.dev/restarted-by';
 
@@ -52,7 +48,7 @@ export const policyMessages = {
   podAnnotations: `chatelaine may change no annotation of a pod template but ${restartedBy}`,
 } as const;
 
-/** Throws Invalid (422), in the policy's words, if the bot's account changes more than its annotations. */
+/** Throws Invalid (422) with the policy's message if the bot's account changes more than its allowed annotations. */
 export function admitAnnotationsOnly(request: AdmissionRequest): void {
   const { caller, type } = request;
   if (caller.username !== account || !groups.includes(type.group)) return;
@@ -68,7 +64,9 @@ export function admitAnnotationsOnly(request: AdmissionRequest): void {
   });
 }
 
-/** The annotations that the bot may change on these objects. Undefined if it may not touch them at all. */
+/**
+ * Returns the annotations that the bot may change on a resource, or undefined if it can't modify the resource at all.
+ */
 function annotationsOf(resource: string): readonly string[] | undefined {
   if (resource === 'externalsecrets') return ['force-sync'];
   if (stores.includes(resource)) return ['chatelaine.dev/look-again'];
@@ -101,7 +99,7 @@ function specProblem(resource: string, object: KubeObject, previous: KubeObject)
   return stores.includes(resource) ? policyMessages.storeSpec : policyMessages.secretSpec;
 }
 
-/** Checks only the status, because a write to it leaves everything else unchanged. */
+/** Checks only the status, because a write to the status subresource leaves everything else unchanged. */
 function renewalProblem(object: KubeObject, previous: KubeObject | undefined): string | undefined {
   if (!sameBut(['conditions'], object.status, previous?.status)) return policyMessages.certificateStatus;
   const [now, before] = [object, previous].map((each) => objectsAt(each, 'status', 'conditions'));
@@ -136,7 +134,7 @@ function sameBut(keys: readonly string[], a: unknown, b: unknown): boolean {
   return sameJson(without(a), without(b));
 }
 
-/** Whether the policy and its binding exist and deny, since an administrator can delete either. */
+/** Whether the policy and its binding exist and deny requests. An admin can delete either of them. */
 export function policyInForce(
   get: (kind: string, name: string) => KubeObject | undefined,
   name: string = policyName,
@@ -150,12 +148,6 @@ export function policyInForce(
     actions.includes('Deny')
   );
 }
-
-/*
- * manifests/chart/templates/snapshots/snapshot-job-only.yaml as plain code, since there is no CEL here: the
- * same requests, the same order, the same messages. A test compares these, and the real API server runs the
- * expressions.
- */
 
 export const snapshotPolicyName = 'chatelaine-snapshot-job-only';
 const known = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
@@ -193,7 +185,7 @@ function ownLabels({ uid, name }: KubeObject['metadata']): Readonly<Record<strin
   };
 }
 
-/** Adds what the API server itself gives to a new Job: its selector and the labels of its pods. */
+/** Adds the selector and pod labels that the API server generates for a new Job. */
 export function withOwnLabels(job: KubeObject): KubeObject {
   if (job.kind !== 'Job') return job;
   const { uid } = job.metadata;
@@ -207,7 +199,7 @@ export function withOwnLabels(job: KubeObject): KubeObject {
   };
 }
 
-/** Throws Invalid (422), in the policy's words, if the bot's account asks for any other Job. */
+/** Throws Invalid (422) with the policy's message if the bot's account creates any Job other than the snapshot Job. */
 export function admitSnapshotJobOnly(request: AdmissionRequest, cronJob: KubeObject | undefined): void {
   const { caller, type, object } = request;
   if (caller.username !== account || type.group !== 'batch') return;
@@ -271,7 +263,7 @@ function jobSpecProblem({ metadata, spec = {} }: KubeObject, wanted: object): st
     : snapshotMessages.podMetadata;
 }
 
-/** The defaults that apply and that the CronJob doesn't set itself. */
+/** Returns the default values in a Job's spec that the CronJob doesn't set itself. */
 function withoutDefaults(spec: object, wanted: object): object {
   return Object.fromEntries(
     Object.entries(jobDefaults).filter(([key, value]) => !(key in wanted) && valueAt(spec, key) === value),

@@ -1,3 +1,5 @@
+/** Handles authorized requests for Kubernetes objects, collections and subresources. */
+
 import type { Received, Reply } from '../../http-stand-in.ts';
 import type { KubernetesFaults } from '../faults.ts';
 import { answerTokenRequest, readJson, type Tokens } from './access.ts';
@@ -22,13 +24,13 @@ export interface ApiServer {
   readonly tokens: Tokens;
   readonly watches: Watches;
   readonly faults: KubernetesFaults;
-  /** What a pod answers to a GET, for those who may reach it through the API server. */
+  /** Sends a GET to a pod. Serves the `pods/proxy` subresource. */
   readonly askPod?: AskPod | undefined;
 }
 
 export type AskPod = (pod: string, path: string) => Promise<Reply | undefined>;
 
-/** A request whose caller has the right to make it. */
+/** A request that has passed authorization. */
 export interface ApiRequest {
   readonly received: Received;
   readonly route: Route;
@@ -37,7 +39,7 @@ export interface ApiRequest {
   readonly caller: Caller;
 }
 
-/** Carries out a request about an object, a collection or a subresource. Throws StatusError. */
+/** Handles a request. Throws StatusError. */
 export function answerObject(server: ApiServer, request: ApiRequest): Reply {
   return request.route.subresource === undefined ? onObject(server, request) : onSubresource(server, request);
 }

@@ -1,3 +1,5 @@
+/** Validates objects as the Kubernetes API server does, with the same error messages. */
+
 import { isObject, type JsonObject, type Manifest, textAt, valueAt } from './kube-object.ts';
 import { groupVersionOf, type ResourceType } from './resource-types.ts';
 import { type FieldFault, invalid, StatusError } from './status-errors.ts';
@@ -30,7 +32,7 @@ export function checkShape(type: ResourceType, body: unknown): Manifest {
   return { ...body, kind, apiVersion, metadata };
 }
 
-/** A custom resource must name its kind. For built-in kinds, the URL is enough. */
+/** A custom resource must state its kind. For built-in kinds, the URL determines it. */
 function checkKind(type: ResourceType, body: JsonObject): Pick<Manifest, 'kind' | 'apiVersion'> {
   const expected = groupVersionOf(type);
   const kind = textAt(body, 'kind') ?? (type.custom ? '' : type.kind);
@@ -54,7 +56,7 @@ function undecodable(message: string): StatusError {
   return new StatusError(400, 'BadRequest', message);
 }
 
-/** A Lease's times have exactly six decimals. What `toISOString` returns, with three, is refused. */
+/** A Lease's timestamps must have exactly six decimals, so the output of `toISOString` (three) is rejected. */
 function checkTimes(body: unknown, where: string): void {
   for (const field of ['renewTime', 'acquireTime']) {
     const text = valueAt(body, 'spec', field);
@@ -71,7 +73,7 @@ function checkTimes(body: unknown, where: string): void {
   }
 }
 
-/** Throws Invalid for whatever the real server refuses in metadata, and in the specs that matter here. */
+/** Throws Invalid if the real server would reject the metadata, or one of the spec fields that matter here. */
 export function checkObject(type: ResourceType, object: Manifest): void {
   const name = object.metadata.name ?? '';
   const faults = [...nameFaults(type, name), ...keyFaults(object), ...specFaults(type, object)];

@@ -1,3 +1,5 @@
+/** The JSON model of Kubernetes objects, with helpers for reading it. */
+
 /** A JSON value, as the API server stores it. */
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
@@ -27,7 +29,7 @@ export interface Metadata {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly finalizers?: readonly string[];
   readonly ownerReferences?: readonly OwnerReference[];
-  /** Not maintained: holds only what the seed contains. */
+  /** The mock doesn't track field managers. This only contains what the writer supplied. */
   readonly managedFields?: readonly JsonObject[];
 }
 
@@ -38,12 +40,12 @@ export interface KubeObject {
   readonly metadata: Metadata;
   readonly spec?: JsonObject;
   readonly status?: JsonObject;
-  /** For a Secret, in base64. */
+  /** A Secret's data, in base64. */
   readonly data?: Readonly<Record<string, string>>;
   readonly [field: string]: unknown;
 }
 
-/** An object as somebody writes it, possibly without the fields that the server fills in. */
+/** An object as a client submits it, possibly without the fields that the server fills in. */
 export interface Manifest {
   readonly apiVersion: string;
   readonly kind: string;
@@ -95,7 +97,7 @@ export function sameJson(a: unknown, b: unknown): boolean {
   return keys.every((key) => sameJson(a[key], b[key]));
 }
 
-/** `media/jellyfin`, or `/name` without a namespace. */
+/** Returns a key such as `media/jellyfin`, or `/name` for an object without a namespace. */
 export function keyOf(namespace: string | undefined, name: string): string {
   return namespace === undefined ? `/${name}` : `${namespace}/${name}`;
 }

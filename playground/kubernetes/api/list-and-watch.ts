@@ -1,3 +1,5 @@
+/** Serves list and watch requests of the mock Kubernetes API. */
+
 import type { ServerResponse } from 'node:http';
 import type { Reply } from '../../http-stand-in.ts';
 import { isObject, type KubeObject, keyOf, textAt } from './kube-object.ts';
@@ -6,7 +8,7 @@ import { groupVersionOf, type ResourceType } from './resource-types.ts';
 import type { Route } from './route.ts';
 import { badRequest, expired, StatusError, tooLargeVersion } from './status-errors.ts';
 
-/** Selects the objects that a list or a watch is limited to by its query and route. */
+/** Returns a filter for the objects that a request's route and query select. */
 function selectionOf({ type, namespace, name }: Route, query: URLSearchParams): Selector {
   const labels = labelSelector(query.get('labelSelector') ?? '');
   const fields = fieldSelector(type.kind, query.get('fieldSelector') ?? '');
@@ -23,7 +25,10 @@ interface Page {
   readonly after: string;
 }
 
-/** A list, in pages if limited. Throws BadRequest for a broken continue token, 410 for an expired one. */
+/**
+ * Lists objects, paginated if there is a limit. Throws BadRequest for an invalid continue token, 410 for an expired
+ * one.
+ */
 export function listObjects(store: ObjectStore, route: Route, query: URLSearchParams): Reply {
   const { type } = route;
   const selected = selectionOf(route, query);
@@ -48,7 +53,7 @@ export function listObjects(store: ObjectStore, route: Route, query: URLSearchPa
   };
 }
 
-/** Items of built-in kinds come without apiVersion and kind, which only the list has. */
+/** List items of built-in kinds have no apiVersion and kind. Only the list itself has them. */
 function withoutKind(json: string): string {
   const { apiVersion: _a, kind: _k, ...rest } = JSON.parse(json) as KubeObject;
   return JSON.stringify(rest);
@@ -62,7 +67,10 @@ function isNarrowed(query: URLSearchParams): boolean {
   return ['labelSelector', 'fieldSelector'].some((each) => (query.get(each) ?? '') !== '');
 }
 
-/** Remaining items aren't counted with a selector, which would have to be tried on all of them. */
+/**
+ * Returns the pagination metadata. With a selector, remaining items aren't counted, since each would have to be
+ * tested.
+ */
 function nextPage(
   items: readonly KubeObject[],
   left: number,
@@ -96,12 +104,12 @@ function parseToken(token: string): Page {
       return { version: read['rv'], after: read['start'] };
     }
   } catch {
-    // Reported below, because the sender sees no difference.
+    // Invalid JSON gets the same error as missing fields, below.
   }
   throw badRequest('invalid continue token: continue key is not valid');
 }
 
-/** The open watches of a server. They can be cut, and the next one can be told that its version is gone. */
+/** The open watches of a server. Tests can drop them, or make the next watch fail with 410 Gone. */
 export class Watches {
   readonly #store: ObjectStore;
   readonly #bookmarkMs: number;
@@ -197,7 +205,7 @@ function startingVersion(text: string): number {
   return Number(text);
 }
 
-/** A change as a selector shows it: what enters the selection is added, what leaves it is deleted. */
+/** Returns the event type that a filtered watch sees: ADDED if the object starts matching, DELETED if it stops. */
 function seenAs({ type, object, previous }: Change, selected: Selector): Change['type'] | undefined {
   const now = selected(object);
   if (type !== 'MODIFIED' || previous === undefined) return now ? type : undefined;
@@ -216,7 +224,7 @@ function line(type: string, object: string): string {
 
 type Selector = (object: KubeObject) => boolean;
 
-/** Splits at commas outside brackets: `a in (b,c),d`. */
+/** Splits a selector at the commas outside parentheses, as in `a in (b,c),d`. */
 function requirementsOf(text: string): readonly string[] {
   return text
     .split(/,(?![^()]*\))/)

@@ -1,3 +1,5 @@
+/** Reads and writes objects with the semantics of the Kubernetes API server. */
+
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { ExternalSecretSpec } from '../external-secrets/spec.ts';
@@ -25,14 +27,14 @@ import {
   versionRequired,
 } from './status-errors.ts';
 
-/** Who sends a request. */
+/** The authenticated sender of a request. */
 export interface Caller {
   readonly username: string;
   readonly uid?: string;
   readonly groups: readonly string[];
 }
 
-/** What admission checks before anything is stored. It throws to refuse. */
+/** The input to admission, which runs before anything is stored and rejects a request by throwing. */
 export interface AdmissionRequest {
   readonly caller: Caller;
   readonly operation: 'CREATE' | 'UPDATE' | 'DELETE';
@@ -47,7 +49,7 @@ export interface WriteOptions {
   /** Runs all checks, but stores nothing. */
   readonly dryRun?: boolean;
   readonly subresource?: 'status';
-  /** Stores the status that comes with a new object, which a seed needs. */
+  /** Keeps the status of a new object, which seed data needs. */
   readonly keepStatus?: boolean;
 }
 
@@ -68,12 +70,12 @@ interface ObjectApiParts {
   readonly admit: (request: AdmissionRequest) => void;
 }
 
-/** Times in Kubernetes have whole seconds. */
+/** Formats a time as Kubernetes does, in whole seconds. */
 export function wholeSeconds(date: Date): string {
   return `${date.toISOString().slice(0, 19)}Z`;
 }
 
-/** Reads and writes objects by the API server's rules, both over HTTP and for controllers in this process. */
+/** Used both by the HTTP handlers and by the simulated controllers in this process. */
 export class ObjectApi {
   readonly store: ObjectStore;
   readonly #parts: ObjectApiParts;
@@ -90,7 +92,7 @@ export class ObjectApi {
     return found;
   }
 
-  /** Throws NotFound for the namespace, AlreadyExists, Invalid, and whatever admission refuses. */
+  /** Throws NotFound for a missing namespace, AlreadyExists, Invalid, or an admission error. */
   create(
     type: ResourceType,
     namespace: string | undefined,
@@ -132,7 +134,10 @@ export class ObjectApi {
     return `${generateName}${suffix.join('')}`;
   }
 
-  /** PUT. Throws NotFound, Conflict, Invalid, and whatever admission refuses. Creates a missing Lease. */
+  /**
+   * Handles PUT. Creates the object if it is a missing Lease. Throws NotFound, Conflict, Invalid, or an admission
+   * error.
+   */
   update(type: ResourceType, target: Target, manifest: Manifest, options: WriteOptions): KubeObject {
     const { resourceVersion = '', name = '' } = manifest.metadata;
     if (name !== target.name) {
@@ -147,7 +152,7 @@ export class ObjectApi {
     return this.#replace(type, current, manifest, options);
   }
 
-  /** With a version or a uid it is a conflict, not a 404: the object that was meant is gone. */
+  /** A missing Lease with a version or UID is a conflict rather than a 404, because the intended object is gone. */
   #updateMissing(type: ResourceType, target: Target, manifest: Manifest, options: WriteOptions): KubeObject {
     const { resourceVersion = '', uid } = manifest.metadata;
     if (type.kind !== 'Lease') throw notFound(type, target.name);
@@ -155,7 +160,7 @@ export class ObjectApi {
     return this.create(type, target.namespace, manifest, options);
   }
 
-  /** PATCH: applies a change to the current object. Throws whatever `update` throws. */
+  /** Handles PATCH by applying a change to the current object. Throws the same errors as `update`. */
   patch(
     type: ResourceType,
     target: Target,
@@ -196,7 +201,7 @@ export class ObjectApi {
     return store.save(next);
   }
 
-  /** Returns the object if finalizers keep it, otherwise the removed object. Throws NotFound, Conflict. */
+  /** Deletes an object, or marks it for deletion if it has finalizers, and returns it. Throws NotFound or Conflict. */
   remove(type: ResourceType, target: Target, must: Preconditions, options: WriteOptions): KubeObject {
     const { store, admit, now } = this.#parts;
     const current = this.get(type, target);
@@ -226,7 +231,7 @@ export class ObjectApi {
   }
 }
 
-/** Kinds for which a PUT must name the version that it replaces. */
+/** Whether a PUT for this kind must specify the resourceVersion that it replaces. */
 function mustNameVersion(type: ResourceType): boolean {
   return type.custom || type.kind === 'Lease';
 }
@@ -242,7 +247,7 @@ function checkUid(type: ResourceType, { metadata }: KubeObject, manifest: Manife
   );
 }
 
-/** The metadata that is up to whoever writes the object. */
+/** The metadata fields that clients control. */
 type Written = 'labels' | 'annotations' | 'finalizers' | 'ownerReferences' | 'managedFields';
 
 function writtenMetadata(metadata: Partial<Metadata>): Pick<Metadata, Written> {
@@ -256,7 +261,7 @@ function dropUndefined<T extends object>(value: T): { [K in keyof T]: Exclude<T[
   };
 }
 
-/** An object that is about to be created, with defaults, but without what the server assigns. */
+/** Returns the object to create, with defaults but without the fields that the server assigns. */
 function firstObject(
   type: ResourceType,
   manifest: Manifest,
@@ -267,13 +272,16 @@ function firstObject(
   return defaultObject(type, { ...manifest, metadata });
 }
 
-/** The manifest without its status, which somebody else writes. */
+/** Removes the status, which is written through its own subresource. */
 function withoutStatus(manifest: Manifest): Manifest {
   const { status: _, ...rest } = manifest;
   return rest;
 }
 
-/** The object after a write: status or spec stays, changes are counted, server-owned fields are kept. */
+/**
+ * Returns the object after a write. A status write changes nothing else, and other writes keep the status.
+ * Server-owned fields are kept, and the generation increases if the content changed.
+ */
 function nextObject(
   type: ResourceType,
   current: KubeObject,
@@ -301,7 +309,7 @@ function sameContent(a: KubeObject, b: KubeObject): boolean {
   return sameJson(content(a), content(b));
 }
 
-/** Fills in the API server's defaults for absent fields, as far as anything here reads them. */
+/** Fills in the API server's defaults, limited to the fields that this project reads. */
 function defaultObject(type: ResourceType, object: Manifest): Manifest {
   switch (type.kind) {
     case 'ExternalSecret':
@@ -371,7 +379,7 @@ function faultOf(issue: z.core.$ZodIssue): FieldFault {
     : { field, reason: 'FieldValueInvalid', message: 'Invalid value' };
 }
 
-/** Throws Invalid for a change that the kind doesn't allow: to the content of an immutable Secret. */
+/** Throws Invalid if the content of an immutable Secret changes. */
 function checkChange(type: ResourceType, current: KubeObject, next: KubeObject): void {
   if (type.kind !== 'Secret' || current['immutable'] !== true) return;
   const field = ['data', 'immutable'].find((each) => !sameJson(current[each], next[each]));

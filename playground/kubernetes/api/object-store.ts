@@ -1,3 +1,5 @@
+/** In-memory storage for the mock Kubernetes API server. */
+
 import { type KubeObject, keyOf } from './kube-object.ts';
 import { typeOfKind } from './resource-types.ts';
 
@@ -10,7 +12,7 @@ export interface Change {
   readonly version: number;
 }
 
-/** Changes per kind that are kept for watches that start late. For older ones the answer is 410 Gone. */
+/** The number of changes kept per kind for watches that start late. Older versions get 410 Gone. */
 const keptChanges = 2_000;
 
 interface Kind {
@@ -21,12 +23,12 @@ interface Kind {
   oldest: number;
 }
 
-/** Stands in for etcd and the watch cache: objects by kind, one version counter, and the latest changes. */
+/** Simulates etcd and the watch cache. It holds objects by kind, one version counter, and the latest changes. */
 export class ObjectStore {
   #version = 1;
   readonly #kinds = new Map<string, Kind>();
   readonly #everything = new Set<(change: Change) => void>();
-  /** The JSON of each object, created only once, so that long lists and many watches cost little. */
+  /** Caches each object's JSON, so that long lists and many watches stay cheap. */
   readonly #json = new WeakMap<KubeObject, string>();
 
   get version(): number {
@@ -57,7 +59,7 @@ export class ObjectStore {
     return chosen.sort(([a], [b]) => (a < b ? -1 : 1)).map(([, object]) => object);
   }
 
-  /** Stores an object in place of the previous one, with the next version. */
+  /** Stores an object with the next resource version, replacing the previous one. */
   save(object: KubeObject): KubeObject {
     const { objects } = this.#kind(object.kind);
     const key = keyOf(object.metadata.namespace, object.metadata.name);

@@ -1,9 +1,10 @@
-import type { Reply } from '../../http-stand-in.ts';
-
-/*
- * The parts of the two schemas that our manifests use, with the defaults of External Secrets 0.20 and
- * cert-manager 1.11. test/real/gitops.test.ts checks our manifests against those that the real ones install.
+/**
+ * Serves the OpenAPI schemas of ExternalSecret and Certificate. They cover only the fields that our manifests use,
+ * with the defaults of External Secrets 0.20 and cert-manager 1.11. test/real/gitops.test.ts checks our manifests
+ * against the real schemas.
  */
+
+import type { Reply } from '../../http-stand-in.ts';
 
 const text = { type: 'string' };
 
@@ -105,7 +106,10 @@ const published = [
 
 const ofMetadata = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
-/** The schemas of custom kinds, by group, for any authenticated caller. Undefined for any other path. */
+/**
+ * Returns the schema document for an API group, or undefined for any other path. Any authenticated caller can read
+ * it.
+ */
 export function openapi(path: string): Reply | undefined {
   const found = published.find(({ group }) => path === `/openapi/v3/apis/${group}/v1`);
   if (found === undefined) return undefined;

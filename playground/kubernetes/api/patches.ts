@@ -1,3 +1,5 @@
+/** Implements the patch formats of the Kubernetes API. */
+
 import { parse } from 'yaml';
 import { isObject, type Json, type KubeObject, type Manifest } from './kube-object.ts';
 import type { ResourceType } from './resource-types.ts';

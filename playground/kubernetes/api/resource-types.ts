@@ -1,3 +1,5 @@
+/** The resource types that the mock Kubernetes API serves. */
+
 export interface ResourceType {
   readonly group: string;
   readonly version: string;
@@ -6,11 +8,11 @@ export interface ResourceType {
   readonly singular: string;
   readonly kind: string;
   readonly namespaced: boolean;
-  /** From a CustomResourceDefinition: no strategic merge patch, and list items have their kind. */
+  /** Whether this is a custom resource. These have no strategic merge patch, and their list items include the kind. */
   readonly custom: boolean;
   /** Whether status is a subresource, which a write to the object itself doesn't change. */
   readonly status: boolean;
-  /** Whether the generation counts changes of anything but metadata and status. */
+  /** Whether the generation increases when anything other than metadata and status changes. */
   readonly generation: boolean;
 }
 
@@ -81,24 +83,24 @@ export const resourceTypes: readonly ResourceType[] = [
   builtIn('rbac.authorization.k8s.io', 'v1', 'RoleBinding'),
 ];
 
-/** `v1`, `apps/v1`. */
+/** Returns the API version, such as `v1` or `apps/v1`. */
 export function groupVersionOf({ group, version }: Pick<ResourceType, 'group' | 'version'>): string {
   return group === '' ? version : `${group}/${version}`;
 }
 
-/** `secrets`, `leases.coordination.k8s.io`: the name used in messages. */
+/** Returns the resource name used in error messages, such as `secrets` or `leases.coordination.k8s.io`. */
 export function qualifiedResource({ group, resource }: Pick<ResourceType, 'group' | 'resource'>): string {
   return group === '' ? resource : `${resource}.${group}`;
 }
 
-/** `Secret`, `Lease.coordination.k8s.io`: the name used in messages about an invalid object. */
+/** Returns the kind used in validation errors, such as `Secret` or `Lease.coordination.k8s.io`. */
 export function qualifiedKind({ group, kind }: Pick<ResourceType, 'group' | 'kind'>): string {
   return group === '' ? kind : `${kind}.${group}`;
 }
 
 const byKind = new Map(resourceTypes.map((type) => [type.kind, type]));
 
-/** Throws for a kind that isn't served, which is a mistake in the stand-in's own code or seed. */
+/** Throws if the kind isn't served, which indicates a bug in the mock or its seed data. */
 export function typeOfKind(kind: string): ResourceType {
   const type = byKind.get(kind);
   if (type === undefined) throw new Error(`the Kubernetes stand-in serves no kind ${kind}`);

@@ -1,6 +1,8 @@
+/** Parses Kubernetes API URLs. */
+
 import { groupVersionOf, type ResourceType, resourceTypes } from './resource-types.ts';
 
-/** What a URL of the API refers to. */
+/** The resource that an API URL refers to. */
 export interface Route {
   readonly type: ResourceType;
   readonly namespace?: string;
@@ -46,7 +48,7 @@ function routeOf(
   };
 }
 
-/** What a URL would refer to if the resource existed. */
+/** The resource that a URL would refer to if it were served. */
 interface UnknownRoute {
   readonly groupVersion: string;
   readonly type: Pick<ResourceType, 'group' | 'resource'>;
@@ -54,7 +56,7 @@ interface UnknownRoute {
   readonly name?: string;
 }
 
-/** Parses the URL of an unserved resource, as far as is needed to check rights. Undefined for other paths. */
+/** Parses the URL of an unserved resource, far enough to check permissions. Returns undefined for other paths. */
 export function readUnknown(path: string): UnknownRoute | undefined {
   const found =
     /^\/(?:api\/(v1)|apis\/([^/]+\/[^/]+))(?:\/namespaces\/([^/]+))?\/([^/]+)(?:\/([^/]+))?$/.exec(path);

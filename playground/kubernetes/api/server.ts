@@ -1,3 +1,5 @@
+/** The request pipeline of the mock Kubernetes API server. */
+
 import type { Handler, Received, Reply } from '../../http-stand-in.ts';
 import { answerReview, mayAccess, reviews, type Tokens } from './access.ts';
 import { type ApiRequest, type ApiServer, answerObject } from './answer-object.ts';
@@ -7,7 +9,7 @@ import { groupVersionOf, type ResourceType, resourceTypes, typeOfKind } from './
 import { readRoute, readUnknown, verbOf } from './route.ts';
 import { forbidden, forbiddenPath, noSuchResource, StatusError, unauthorized } from './status-errors.ts';
 
-/** Answers requests like the API server: authenticates, authorizes, then carries them out. */
+/** Returns a handler that authenticates, authorizes and then executes each request. */
 export function serveApi(server: ApiServer): Handler {
   return (received) => {
     try {
@@ -22,7 +24,7 @@ export function serveApi(server: ApiServer): Handler {
   };
 }
 
-/** `kubectl get --raw /api/v1/namespaces/security/pods/vault-0:8200/proxy/…`; undefined for any other path. */
+/** Handles `/api/v1/namespaces/security/pods/vault-0:8200/proxy/…`. Returns undefined for any other path. */
 function throughProxy(server: ApiServer, received: Received): Promise<Reply> | undefined {
   const { pathname } = new URL(received.url, 'http://kubernetes');
   const [, namespace, pod, path = ''] =
@@ -78,7 +80,7 @@ const noSuchPage: Reply = {
   body: '404 page not found\n',
 };
 
-/** A caller without a token, who may see only health and the version. */
+/** A caller without a token, who can only read the health and version endpoints. */
 const anonymous: Caller = { username: 'system:anonymous', groups: ['system:unauthenticated'] };
 
 function authenticate(tokens: Tokens, { headers }: Received): Caller {
@@ -90,7 +92,7 @@ function authenticate(tokens: Tokens, { headers }: Received): Caller {
   return user;
 }
 
-/** Rights are checked first. Only built-in groups answer for unknown resources with a Status. */
+/** Handles an unserved path. Permissions are checked first. Only built-in API groups respond with a Status object. */
 function unknownPath({ api }: ApiServer, { method }: Received, url: URL, caller: Caller): Reply {
   const asked = readUnknown(url.pathname);
   if (asked !== undefined) {
@@ -157,7 +159,7 @@ const version = {
 
 const verbs = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', 'update', 'watch'];
 
-/** Health and the version, which need no token. */
+/** Serves the health and version endpoints, which need no token. */
 function publicEndpoint(path: string): Reply | undefined {
   if (['/readyz', '/livez', '/healthz'].includes(path)) {
     return { status: 200, headers: { 'content-type': 'text/plain; charset=utf-8' }, body: 'ok' };
@@ -165,7 +167,7 @@ function publicEndpoint(path: string): Reply | undefined {
   return path === '/version' ? { status: 200, body: version } : undefined;
 }
 
-/** The groups, versions and resources that are served. Undefined for any other path. */
+/** Serves API discovery: the groups, versions and resources. Returns undefined for any other path. */
 function discovery(path: string): Reply | undefined {
   const [root, group, groupVersion, ...more] = path.split('/').filter((part) => part !== '');
   if (more.length > 0) return undefined;

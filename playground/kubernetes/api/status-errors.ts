@@ -1,7 +1,9 @@
+/** The errors of the Kubernetes API server, with their real messages. */
+
 import type { JsonObject } from './kube-object.ts';
 import { qualifiedKind, qualifiedResource, type ResourceType } from './resource-types.ts';
 
-/** A refusal, as the Status object that the API server returns. */
+/** An error that is returned to the client as a Status object. */
 export class StatusError extends Error {
   readonly code: number;
   readonly status: JsonObject;
@@ -36,7 +38,7 @@ export function notFound(type: ResourceType, name: string): StatusError {
   return new StatusError(404, 'NotFound', message, detailsOf(type, name, type.resource));
 }
 
-/** For a POST with a name that is taken. */
+/** A POST used a name that already exists. */
 export function alreadyExists(type: ResourceType, name: string): StatusError {
   const message = `${qualifiedResource(type)} "${name}" already exists`;
   return new StatusError(409, 'AlreadyExists', message, detailsOf(type, name, type.resource));
@@ -45,7 +47,7 @@ export function alreadyExists(type: ResourceType, name: string): StatusError {
 const modified =
   'the object has been modified; please apply your changes to the latest version and try again';
 
-/** Somebody else wrote first, or a write's precondition isn't met. */
+/** Another client wrote first, or a write's precondition isn't met. */
 export function conflict(type: ResourceType, name: string, why: string = modified): StatusError {
   const message = `Operation cannot be fulfilled on ${qualifiedResource(type)} "${name}": ${why}`;
   return new StatusError(409, 'Conflict', message, detailsOf(type, name, type.resource));
@@ -67,7 +69,7 @@ export function invalid(type: ResourceType, name: string, faults: readonly Field
   return faulty(`${qualifiedKind(type)} "${name}"`, detailsOf(type, name, type.kind), faults);
 }
 
-/** A PUT without the version that its kind requires. Here the real server names the resource. */
+/** A PUT lacks the resourceVersion that its kind requires. Here the real server names the resource, not the kind. */
 export function versionRequired(type: ResourceType, name: string): StatusError {
   const message = 'Invalid value: 0: must be specified for an update';
   const fault: FieldFault = { field: 'metadata.resourceVersion', reason: 'FieldValueInvalid', message };
@@ -81,19 +83,19 @@ function faulty(what: string, details: JsonObject, faults: readonly FieldFault[]
   return new StatusError(422, 'Invalid', `${what} is invalid: ${text}`, { ...details, causes });
 }
 
-/** A list at a version that doesn't exist yet. */
+/** A list asked for a resource version that doesn't exist yet. */
 export function tooLargeVersion(asked: number, current: number): StatusError {
   const message = `Timeout: Too large resource version: ${asked}, current: ${current}`;
   const causes = [{ reason: 'ResourceVersionTooLarge', message: 'Too large resource version' }];
   return new StatusError(504, 'Timeout', message, { causes, retryAfterSeconds: 1 });
 }
 
-/** A body or a parameter that can't be parsed. */
+/** A body or parameter can't be parsed. */
 export function badRequest(message: string): StatusError {
   return new StatusError(400, 'BadRequest', message);
 }
 
-/** No token, or an unknown one. */
+/** The token is missing or unknown. */
 export function unauthorized(): StatusError {
   return new StatusError(401, 'Unauthorized', 'Unauthorized');
 }
@@ -103,19 +105,19 @@ export function expired(message: string): StatusError {
   return new StatusError(410, 'Expired', message);
 }
 
-/** How trouble in etcd looks from outside. */
+/** The error that clients see when etcd fails. */
 export function internalError(message: string): StatusError {
   return new StatusError(500, 'InternalError', `Internal error occurred: ${message}`, {
     causes: [{ message }],
   });
 }
 
-/** A path at which no API is served. */
+/** No API is served at the path. */
 export function noSuchResource(): StatusError {
   return new StatusError(404, 'NotFound', 'the server could not find the requested resource', {});
 }
 
-/** The answer if a right is missing: who may not do what to which resource, and where. */
+/** The caller lacks a permission. The message names the user, verb, resource and namespace. */
 export function forbidden(access: {
   readonly user: string;
   readonly verb: string;
@@ -134,13 +136,13 @@ export function forbidden(access: {
   return new StatusError(403, 'Forbidden', message, detailsOf(type, name, type.resource));
 }
 
-/** The same for a path that isn't a resource. */
+/** An anonymous caller requested a non-resource path. */
 export function forbiddenPath(path: string): StatusError {
   const message = `forbidden: User "system:anonymous" cannot get path "${path}"`;
   return new StatusError(403, 'Forbidden', message, {});
 }
 
-/** A dry run with any value but All. */
+/** The `dryRun` parameter has a value other than `All`. */
 export function invalidDryRun(options: 'Create' | 'Update' | 'Patch' | 'Delete', asked: string): StatusError {
   const message = `Unsupported value: ["${asked}"]: supported values: "All"`;
   const causes = [{ reason: 'FieldValueNotSupported', message, field: 'dryRun' }];

@@ -1,3 +1,5 @@
+/** Simulates the ClusterExternalSecret controller of External Secrets. */
+
 import { type JsonObject, type KubeObject, listAt, objectsAt, textAt, valueAt } from '../api/kube-object.ts';
 import { type ObjectApi, wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
@@ -6,7 +8,7 @@ import { type Controller, controllerOf, pause, WorkQueue, withReady } from '../c
 import { operatorCaller } from './events.ts';
 import type { OperatorParts } from './operator.ts';
 
-/** Keeps the children of ClusterExternalSecrets in line with their parents whenever either changes. */
+/** Reconciles a ClusterExternalSecret whenever it, one of its ExternalSecrets or a namespace changes. */
 export function runClusterExternalSecrets({ api, timing, now }: OperatorParts): Controller {
   const reconcile = (name: string): void => {
     const parent = api.store.get('ClusterExternalSecret', undefined, name);

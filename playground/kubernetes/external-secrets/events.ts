@@ -1,3 +1,5 @@
+/** Records the Kubernetes Events of the simulated External Secrets Operator. */
+
 import type { KubeObject } from '../api/kube-object.ts';
 import { type Caller, type ObjectApi, wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';

@@ -1,3 +1,5 @@
+/** Computes the same hashes as External Secrets. */
+
 import { createHash } from 'node:crypto';
 import type { KubeObject } from '../api/kube-object.ts';
 
@@ -12,14 +14,16 @@ function printMap(entries: readonly (readonly [string, string])[]): string {
   return `map[${sorted.map(([key, value]) => `${key}:${value}`).join(' ')}]`;
 }
 
-/** The `status.syncedResourceVersion` for exactly this object: pkg/controllers/util of External Secrets. */
+/**
+ * Returns the `status.syncedResourceVersion` for an object, as pkg/controllers/util of External Secrets computes it.
+ */
 export function syncedVersion({ metadata }: KubeObject): string {
   const { annotations = {}, labels = {}, generation = 0 } = metadata;
   const printed = `{annotations:${printMap(Object.entries(annotations))} labels:${printMap(Object.entries(labels))}}`;
   return `${generation}-${objectHash(printed)}`;
 }
 
-/** The annotation that shows External Secrets whether somebody else has changed a Secret's data (base64). */
+/** Hashes a Secret's base64 data. External Secrets stores this in an annotation to detect changes made by others. */
 export function dataHash(data: Readonly<Record<string, string>>): string {
   const bytes = Object.entries(data).map(
     ([key, value]) => [key, `[${[...Buffer.from(value, 'base64')].join(' ')}]`] as const,

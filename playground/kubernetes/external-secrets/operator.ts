@@ -1,3 +1,5 @@
+/** Simulates the External Secrets Operator. */
+
 import { type JsonObject, type KubeObject, keyOf, textAt } from '../api/kube-object.ts';
 import { type ObjectApi, wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
@@ -50,8 +52,8 @@ const workers = 4;
 const longestBackoffMs = 7 * 60_000;
 
 /**
- * Reconciles ExternalSecrets when they or their Secrets change, and when they are due. Calls `sealed` if one
- * failed because Vault is sealed.
+ * Reconciles ExternalSecrets when they or their Secrets change, and when a refresh is due. Calls `sealed` after a
+ * reconcile during which Vault is sealed.
  */
 function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controller {
   const { api, vault, timing, random, faults } = parts;
@@ -94,7 +96,7 @@ function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controlle
   }
 
   const queue = new WorkQueue(workers, reconcile);
-  // Whatever exists at the start is reconciled immediately, without delays.
+  // ExternalSecrets that exist at startup are reconciled immediately, without the simulated delays.
   for (const object of api.store.list('ExternalSecret')) {
     const key = targets.note(object);
     const begun = begin(key);
@@ -164,9 +166,9 @@ function runStores(parts: OperatorParts): Controller & { hasten(): void } {
   );
   return {
     /**
-     * Soon checks the stores that look healthy. Otherwise a seal would only be noticed at the next regular
-     * check, which nobody who plays wants to wait for. An unseal isn't sped up: people have to learn about
-     * that delay.
+     * Schedules an early check of the stores that are Ready. Otherwise a playground user would have to wait for the
+     * next regular check to see the effect of a seal. Recovery after an unseal isn't sped up, because users should
+     * learn about that delay.
      */
     hasten() {
       const well = all().filter((store) => readyCondition(store)?.['status'] === 'True');

@@ -1,3 +1,5 @@
+/** Simulates the Vault provider of External Secrets. */
+
 import { posix } from 'node:path';
 import { RE2JS } from 're2js';
 import { replaceAllAsGo } from '../../../src/core/text.ts';
@@ -10,8 +12,8 @@ import type { ExternalSecretSpec, Find, RemoteRef } from './spec.ts';
 export type ReaderOf = (ref: StoreRef) => VaultReader;
 
 /**
- * Everything that an ExternalSecret reads: dataFrom first, then data on top. Throws ProviderError with the
- * Event's message. Unless deletionPolicy is Retain, what is absent is skipped and reported to `missing`.
+ * Reads all values of an ExternalSecret: first `dataFrom`, then `data`, which takes precedence. Throws ProviderError
+ * with the Event's message. Unless deletionPolicy is Retain, missing secrets are skipped and reported to `missing`.
  */
 export function readProvider(
   spec: ExternalSecretSpec,
@@ -125,7 +127,7 @@ export class VaultReader {
     return asText(found);
   }
 
-  /** What a generator's path answers: a new user, if it is that of a dynamic role. */
+  /** Reads a generator's path. For a dynamic role, this creates a new database user. */
   generate(): Values {
     const path = this.#store.path ?? '';
     this.#checkAccess('GET', path);
@@ -142,7 +144,7 @@ export class VaultReader {
     return new Map(Object.entries(value).map(([key, each]) => [key, asText(each)]));
   }
 
-  /** Whole secrets as JSON, by their names below the store's path. */
+  /** Returns the matching secrets as JSON, keyed by their names under the store's path. */
   find({ path, name, tags }: Find): Values {
     const prefix = path === undefined ? '' : `${path}/`;
     const pattern = name?.regexp === undefined ? undefined : RE2JS.compile(name.regexp);
@@ -233,7 +235,7 @@ export interface VaultForSync {
   sealed(): boolean;
 }
 
-/** A KV store mounted at `kv`, as the operator reads it. */
+/** Exposes a KV store mounted at `kv` and a database engine mounted at `database` to the operator. */
 export function vaultForSync(
   store: KvStore,
   database: Pick<DatabaseEngine, 'credentials' | 'makeUser'>,
@@ -265,7 +267,7 @@ export class ProviderError extends Error {
   }
 }
 
-/** Vault's answer, as the Vault client prints it. */
+/** Formats an error response as the Vault Go client prints it. */
 function vaultRefusal(request: string, code: number, errors: string): string {
   return `Error making API request.\n\nURL: ${request}\nCode: ${code}. Errors:\n\n${errors}`;
 }
@@ -308,7 +310,7 @@ export function findStore(store: ObjectStore, ref: StoreRef, namespace: string):
   return vaultOf(found);
 }
 
-/** Its path is all that it reads. */
+/** Looks up a VaultDynamicSecret. A generator reads exactly one path. */
 function findGenerator(store: ObjectStore, { name = '' }: StoreRef, namespace: string): VaultStore {
   const spec = store.get('VaultDynamicSecret', namespace, name)?.spec;
   const path = textAt(spec, 'path');
@@ -379,7 +381,10 @@ function buildMetadataPath(storePath: string | undefined, path: string): string 
   return path.includes('data') ? path.replace('/data/', '/metadata/') : undefined;
 }
 
-/** Decodes a value by its decodingStrategy. Throws ProviderError if it can't, but Auto returns it as is. */
+/**
+ * Decodes a value with its decodingStrategy. Throws ProviderError on invalid input, except that Auto returns it as
+ * is.
+ */
 function decode(strategy: string, value: string): string {
   if (strategy === 'None' || strategy === '') return value;
   const wrong = { Base64: illegalAt(value, /[^A-Za-z0-9+/]/), Base64URL: illegalAt(value, /[^\w-]/) };

@@ -1,3 +1,5 @@
+/** The steps of one ExternalSecret reconcile. */
+
 import { type JsonObject, type KubeObject, textAt, valueAt } from '../api/kube-object.ts';
 import { type ObjectApi, wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
@@ -16,17 +18,17 @@ export interface Reconciler {
   readonly readerOf: (namespace: string) => ReaderOf;
 }
 
-/** What happens next with a key: nothing, a reconcile after some time or at once, or a retry with backoff. */
+/** When to reconcile a key next: never, after a delay, immediately, or with backoff. */
 export type Next = 'nothing' | { readonly afterMs: number } | 'again' | 'backoff';
 
-/** A reconcile that has begun, with the object as it was. A change since then ends in a conflict. */
+/** A reconcile in progress, with the object as it was at the start. A later change to the object causes a conflict. */
 export interface Begun {
   readonly source: KubeObject;
   readonly spec: ExternalSecretSpec;
   readonly startedAt: Date;
 }
 
-/** What was read, or why reading failed. */
+/** The values that were read, or the reason why reading failed. */
 type ReadResult = { readonly values: Values } | { readonly failure: Outcome };
 
 const type = typeOfKind('ExternalSecret');
@@ -34,7 +36,7 @@ const secretType = typeOfKind('Secret');
 const finalizer = 'externalsecrets.external-secrets.io/externalsecret-cleanup';
 const options = { caller: operatorCaller };
 
-/** First step: looks at the object. If there is nothing to do, returns what happens next. */
+/** First step: checks whether the object needs a sync. If it doesn't, returns when to reconcile it next. */
 export function beginReconcile(parts: Reconciler, namespace: string, name: string): Begun | Next {
   const { api, now } = parts;
   const found = api.store.get('ExternalSecret', namespace, name);
@@ -54,7 +56,9 @@ function later(afterMs: number | undefined): Next {
   return afterMs === undefined ? 'nothing' : { afterMs };
 }
 
-/** The update that adds the finalizer also writes the interval as Go prints it, a new generation. */
+/**
+ * Adds the finalizer. As in the real operator, the update also normalizes refreshInterval, creating a new generation.
+ */
 function withFinalizer(api: ObjectApi, source: KubeObject): KubeObject {
   const { finalizers = [], namespace, name } = source.metadata;
   if (finalizers.includes(finalizer)) return source;
@@ -90,7 +94,7 @@ export function readValues(parts: Reconciler, { source, spec }: Begun): ReadResu
   }
 }
 
-/** Last step: writes the Secret, then the status, under the version that the first step saw. */
+/** Last step: writes the Secret, then the status, using the resource version that the first step read. */
 export function finishReconcile(parts: Reconciler, begun: Begun, read: ReadResult): Next {
   const { source, spec, startedAt } = begun;
   const outcome = 'failure' in read ? read.failure : writeSecret(parts, source, spec, read.values);
@@ -175,7 +179,7 @@ const unitMs: Readonly<Record<string, number>> = {
   h: 3_600_000,
 };
 
-/** The milliseconds of a Go duration: `1h30m`, `90s`, `0`. */
+/** Converts a Go duration, such as `1h30m`, `90s` or `0`, to milliseconds. */
 function goDurationMs(text: string): number {
   let sum = 0;
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)) {
@@ -184,7 +188,9 @@ function goDurationMs(text: string): number {
   return sum;
 }
 
-/** As Go prints a duration: `1h` becomes `1h0m0s`. External Secrets does so to each refreshInterval. */
+/**
+ * Formats a duration as Go prints it, so `1h` becomes `1h0m0s`. External Secrets does this to every refreshInterval.
+ */
 export function normaliseGoDuration(text: string): string {
   const ms = goDurationMs(text);
   if (ms > 0 && ms < 1_000) return `${ms}ms`;

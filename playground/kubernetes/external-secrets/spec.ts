@@ -1,9 +1,9 @@
-import { z } from 'zod';
-
-/*
- * The spec of an ExternalSecret, as defined by its CustomResourceDefinition (v1, as of 0.20.4), with the API
- * server's defaults. Fields that the stand-in doesn't read pass through.
+/**
+ * The schema of an ExternalSecret's spec, with the defaults of its CRD (v1, as of 0.20.4). Fields that the mock
+ * doesn't read are passed through.
  */
+
+import { z } from 'zod';
 
 const StoreRef = z.looseObject({
   name: z.string().optional(),

@@ -1,3 +1,5 @@
+/** Writes the target Secret of an ExternalSecret. */
+
 import { type KubeObject, type Manifest, sameJson, textAt } from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
@@ -11,9 +13,9 @@ export interface Outcome {
   readonly status: 'True' | 'False';
   readonly reason: 'SecretSynced' | 'SecretSyncedError' | 'SecretDeleted' | 'SecretMissing';
   readonly message: string;
-  /** The Event's message about a failure. */
+  /** The message of the Warning Event, if the reconcile failed. */
   readonly event?: string;
-  /** Not retried automatically. */
+  /** If true, the failure isn't retried automatically. */
   readonly final?: boolean;
   /** The Secret that the ExternalSecret is bound to. */
   readonly binding?: string;
@@ -27,7 +29,7 @@ interface SecretWriter {
 const secretType = typeOfKind('Secret');
 const options = { caller: operatorCaller };
 
-/** Updates the Secret with what was read, as the creation and deletion policies demand. */
+/** Writes the values to the Secret, following the creation and deletion policies. */
 export function writeSecret(
   writer: SecretWriter,
   source: KubeObject,
@@ -173,12 +175,14 @@ function newContent(
   };
 }
 
-/** target.name, or the ExternalSecret's own name. */
+/** Returns `target.name`, which defaults to the ExternalSecret's name. */
 export function targetName({ metadata }: KubeObject, { target }: ExternalSecretSpec): string {
   return target.name === undefined || target.name === '' ? metadata.name : target.name;
 }
 
-/** The labels and annotations to copy: the template's, or without one the ExternalSecret's own. */
+/**
+ * Returns the labels and annotations to copy: those of the template, or of the ExternalSecret if it has no template.
+ */
 function ownMetadata({ metadata }: KubeObject, { target }: ExternalSecretSpec) {
   const { labels, annotations } = target.template === undefined ? metadata : (target.template.metadata ?? {});
   return { labels, annotations };
@@ -211,7 +215,7 @@ function base64(value: string): string {
   return Buffer.from(value, 'utf8').toString('base64');
 }
 
-/** One choice, with neither another one nor an action of more than a field in it. */
+/** Matches a single if/else. Its branches can contain field references, but no nested conditions. */
 const choice =
   /\{\{-?\s*if eq \.([A-Za-z_]\w*) "([^"]*)"\s*-?\}\}(.*?)\{\{-?\s*else\s*-?\}\}(.*?)\{\{-?\s*end\s*-?\}\}/gs;
 

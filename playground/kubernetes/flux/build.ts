@@ -1,3 +1,5 @@
+/** Builds the manifests of a Flux Kustomization, with a small subset of kustomize. */
+
 import {
   isObject,
   type JsonObject,
@@ -18,12 +20,12 @@ export interface GitTree {
 }
 
 /**
- * Where Flux's source fetches from: a Git host stand-in's bare repository, or a tree in memory. Undefined if
- * there is no such repository or branch. An error is reported as the reason why nothing was fetched.
+ * Reads a branch from the mock Git host or from memory. Returns undefined if the repository or branch doesn't exist.
+ * A thrown error is reported as the reason why the fetch failed.
  */
 export type ReadTree = (url: string, branch: string) => Promise<GitTree | undefined>;
 
-/** Something that can't be built, in the words of kustomize-controller. */
+/** A build failure, with the reason and message that kustomize-controller would report. */
 export class BuildError extends Error {
   readonly reason: 'ArtifactFailed' | 'BuildFailed';
 
@@ -34,9 +36,10 @@ export class BuildError extends Error {
 }
 
 /**
- * The manifests of a folder, as far as plain files go: what `resources` of its `kustomization.yaml` name, or where it has
- * none all YAML files below it, and of a folder below it that has one what that names. `namespace` is known, and so are
- * `components`, as far as they add something; patches, generators and Helm are not. `added`: more components, from the folder.
+ * Builds a directory. If it has a `kustomization.yaml`, its `resources` are used. Otherwise all YAML files under it
+ * are used, except that subdirectories with their own `kustomization.yaml` are built from that. `namespace` is
+ * supported, and so are `components` that add resources. Patches, generators and Helm are not. `added` lists further
+ * components, relative to the directory.
  */
 export function buildFolder(
   { files }: GitTree,
@@ -77,8 +80,8 @@ function build(files: Files, folder: string, above: ReadonlySet<string>): readon
 }
 
 /**
- * Like the `kustomization.yaml` that Flux generates: lists all files, but only the folder if that has its
- * own.
+ * Builds a directory without a `kustomization.yaml`, like the one that Flux generates: it lists every file, but lists
+ * a subdirectory as a whole if that has its own `kustomization.yaml`.
  */
 function buildAll(files: Files, folder: string, above: ReadonlySet<string>): readonly Manifest[] {
   const below = folder === '' ? '' : `${folder}/`;
@@ -91,7 +94,7 @@ function buildAll(files: Files, folder: string, above: ReadonlySet<string>): rea
   });
 }
 
-/** The topmost folder between the two that has its own kustomization.yaml. */
+/** Returns the topmost directory between `root` and `path` that has its own kustomization.yaml. */
 function ownedFolder(files: Files, path: string, root: string): string | undefined {
   const parts = path.split('/').slice(0, -1);
   const depth = root === '' ? 0 : root.split('/').length;
@@ -139,10 +142,11 @@ function join(folder: string, path: string): string {
 }
 
 /**
- * Prepares built manifests as a Kustomization says: sets its targetNamespace, replaces `${…}` by its own variables and by
- * what Secrets have (`shared`), adds its labels, and handles Secrets that SOPS encrypted. Nobody has the age key here, so such a Secret is created
- * with its encrypted text: that shows that it exists, not that it could be decrypted. Throws without any
- * decryption.
+ * Applies a Kustomization's settings to built manifests: sets targetNamespace, substitutes `${…}` from its own
+ * variables and from Secrets (`shared`), and adds its labels.
+ *
+ * The mock has no age key, so a SOPS-encrypted Secret is created with its encrypted text. That shows that the Secret
+ * exists, not that it could be decrypted. Throws if such a Secret's Kustomization doesn't configure decryption.
  */
 export function prepareManifests(
   kustomization: KubeObject,

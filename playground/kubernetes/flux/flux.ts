@@ -1,3 +1,5 @@
+/** Starts the simulated Flux controllers. */
+
 import { createHash } from 'node:crypto';
 import {
   isObject,
@@ -25,17 +27,20 @@ import {
 } from '../controller.ts';
 import { BuildError, buildFolder, type GitTree, prepareManifests, type ReadTree } from './build.ts';
 
-/** Starts the simulated Flux: sources that read trees, Kustomizations that apply them, and HelmReleases. */
+/** Starts the controllers for GitRepositories, Kustomizations and HelmReleases. */
 export function startFlux(parts: ControllerParts, readTree: ReadTree): Controller {
   const sources = runSources(parts, readTree, () => kustomizations.hasten());
   const kustomizations = runKustomizations(parts, () => sources);
   return together([sources, kustomizations, runHelmReleases(parts)]);
 }
 
-/** With this label on a Secret, what takes values from it is reconciled as soon as it changes. */
+/** When a Secret with this label changes, Flux immediately reconciles the objects that read values from it. */
 const watchLabel = 'reconcile.fluxcd.io/watch';
 
-/** What of `from` takes values from a Secret that changes and has the label. */
+/**
+ * When a labelled Secret changes, calls `add` for each object of `kind` that lists the Secret at the spec path
+ * `from`.
+ */
 function watchSecrets(
   { api }: ControllerParts,
   kind: string,
@@ -53,7 +58,9 @@ function watchSecrets(
   });
 }
 
-/** The data of the Secrets that an object names. Throws if one is missing. */
+/**
+ * Merges the data of the Secrets and ConfigMaps listed at the spec path `from`. Throws if a required one is missing.
+ */
 function valuesFrom(api: ObjectApi, object: KubeObject, from: readonly string[]): JsonObject {
   const found = objectsAt(object.spec, ...from).map((each): JsonObject => {
     const [kind = '', name = ''] = [textAt(each, 'kind'), textAt(each, 'name')];
@@ -70,7 +77,7 @@ function valuesFrom(api: ObjectApi, object: KubeObject, from: readonly string[])
   return Object.assign({}, ...found) as JsonObject;
 }
 
-/** What a release's status says after an upgrade by other values, or where they are the same. */
+/** Returns a release's status fields. The release version only increases if the values have changed. */
 function upgrade(object: KubeObject, values: unknown, lastDeployed: string): JsonObject {
   const configDigest = `sha256:${createHash('sha256').update(JSON.stringify(values)).digest('hex')}`;
   const [last] = objectsAt(object, 'status', 'history');
@@ -82,7 +89,7 @@ function upgrade(object: KubeObject, values: unknown, lastDeployed: string): Jso
   };
 }
 
-/** Upgrades a release whenever its values are others. No workload comes of it: the seed has those. */
+/** Upgrades a HelmRelease whenever its values change. No workloads are created, because the seed data has them. */
 function runHelmReleases(parts: ControllerParts): Controller {
   const { api, timing, now } = parts;
   const queue = new WorkQueue(4, async (key) => {
@@ -114,16 +121,16 @@ function runHelmReleases(parts: ControllerParts): Controller {
 
 interface Fetched {
   readonly tree: GitTree;
-  /** `main@sha1:…`. */
+  /** The revision, such as `main@sha1:…`. */
   readonly revision: string;
 }
 
 interface Sources extends Controller {
-  /** What a GitRepository last fetched. */
+  /** Returns the tree that a GitRepository last fetched. */
   fetched(namespace: string, name: string): Fetched | undefined;
 }
 
-/** Fetches once for each GitRepository, and again on a new spec or a request, but never by its interval. */
+/** Fetches each GitRepository at startup, when its spec changes, and on request. The interval is ignored. */
 function runSources(parts: ControllerParts, readTree: ReadTree, onFetched: () => void): Sources {
   const { api, timing, now } = parts;
   const trees = new Map<string, Fetched>();
@@ -177,7 +184,7 @@ function runSources(parts: ControllerParts, readTree: ReadTree, onFetched: () =>
   };
 }
 
-/** Whether a change to an object is a reason to reconcile it: a new spec, or a request. */
+/** Whether a change requires a reconcile: the object is new, its spec changed, or a reconcile was requested. */
 function isAsked(object: KubeObject, previous: KubeObject | undefined): boolean {
   return (
     previous === undefined ||
@@ -187,7 +194,7 @@ function isAsked(object: KubeObject, previous: KubeObject | undefined): boolean 
 }
 
 interface Kustomizations extends Controller {
-  /** Makes all Kustomizations check whether their source has something new. */
+  /** Queues all Kustomizations, so that they pick up new revisions. */
   hasten(): void;
 }
 
@@ -196,7 +203,7 @@ interface Outcome {
   readonly status: JsonObject;
 }
 
-/** Applies Kustomizations when they change, when somebody asks, and when their source has something new. */
+/** Applies Kustomizations when they change, on request, and when their source has a new revision. */
 function runKustomizations(parts: ControllerParts, sources: () => Sources): Kustomizations {
   const { api, timing, now } = parts;
   /** The last applied manifests, by object id, to find the fields that have since disappeared. */
@@ -238,7 +245,7 @@ function runKustomizations(parts: ControllerParts, sources: () => Sources): Kust
     }
   }
 
-  /** Applies Namespaces first, like Flux. Then removes from the cluster what is gone from the files. */
+  /** Applies manifests, Namespaces first as Flux does. Then prunes the objects that are no longer in the files. */
   function applyAll(object: KubeObject, manifests: readonly Manifest[]): readonly JsonObject[] {
     const [first, second] = [true, false].map((wanted) =>
       manifests.filter(({ kind }) => (kind === 'Namespace') === wanted),
@@ -265,7 +272,7 @@ function runKustomizations(parts: ControllerParts, sources: () => Sources): Kust
     const object = api.store.get('Kustomization', namespace, name);
     if (object === undefined) return;
     const time = wholeSeconds(now());
-    // Requests are answered even if it is suspended, but its status stays as it was.
+    // A suspended Kustomization acknowledges reconcile requests, but keeps its previous reason and message.
     if (object.spec?.['suspend'] === true) {
       const ready = readyOf(object);
       const [reason = '', message = ''] = ['reason', 'message'].map((field) => textAt(ready, field));
@@ -273,7 +280,7 @@ function runKustomizations(parts: ControllerParts, sources: () => Sources): Kust
       return;
     }
     const { ready, status } = reconcile(object);
-    // Ready is Unknown meanwhile, so it has a new time afterwards.
+    // Flux sets Ready to Unknown during a reconcile, so the condition always gets a new transition time.
     const conditions = [
       { type: 'Ready', ...ready, lastTransitionTime: time },
       ...(ready.status === 'False' ? [{ ...retrying, lastTransitionTime: time }] : []),
@@ -306,7 +313,7 @@ function runKustomizations(parts: ControllerParts, sources: () => Sources): Kust
   };
 }
 
-/** What Flux says until the next try. */
+/** The condition that Flux sets until the next retry. */
 const retrying = {
   type: 'Reconciling',
   status: 'True',
@@ -333,7 +340,7 @@ function dependenciesOf({ spec, metadata }: KubeObject): readonly string[] {
   );
 }
 
-/** The first dependency that isn't Ready, in words. */
+/** Returns a message about the first dependency that isn't Ready, or undefined if all are. */
 function dependencyOf(api: ObjectApi, object: KubeObject): string | undefined {
   for (const key of dependenciesOf(object)) {
     const [namespace = '', name = ''] = key.split('/');
@@ -344,7 +351,7 @@ function dependencyOf(api: ObjectApi, object: KubeObject): string | undefined {
   return undefined;
 }
 
-/** `<namespace>_<name>_<group>_<kind>`. */
+/** Returns the inventory ID: `<namespace>_<name>_<group>_<kind>`. */
 function idOf(manifest: Manifest): string {
   const { kind, apiVersion, metadata } = manifest;
   const type = typeOf(manifest);
@@ -370,15 +377,18 @@ const fluxCaller: Caller = {
   groups: ['system:masters'],
 };
 
-/** The type of a manifest, if served here. Charts' sources and the like count as applied, but aren't created. */
+/**
+ * Returns a manifest's type if the mock serves it. Other kinds, such as chart sources, count as applied but aren't
+ * created.
+ */
 function typeOf({ kind, apiVersion }: Manifest): ResourceType | undefined {
   const group = apiVersion.includes('/') ? apiVersion.replace(/\/.*$/, '') : '';
   return resourceTypes.find((type) => type.kind === kind && type.group === group);
 }
 
 /**
- * Creates an object, or changes the fields that its file contains. Other fields stay, except those that have
- * disappeared from the file. Throws whatever the API server refuses.
+ * Creates an object, or updates the fields that its manifest contains. Other fields are kept, unless they were
+ * removed from the manifest. Throws API server errors.
  */
 function applyManifest(api: ObjectApi, manifest: Manifest, before: Manifest | undefined): void {
   const type = typeOf(manifest);
@@ -394,7 +404,7 @@ function applyManifest(api: ObjectApi, manifest: Manifest, before: Manifest | un
   api.patch(type, { namespace, name }, (current) => merge(current, applied, before), options);
 }
 
-/** What server-side apply records about who set which fields of a spec. */
+/** Returns the managedFields entry that server-side apply would record for the spec. */
 function ownershipOf({ apiVersion, spec }: Manifest): JsonObject {
   const fields = Object.keys(isObject(spec) ? spec : {}).map((field) => [`f:${field}`, {}] as const);
   return {
@@ -427,7 +437,7 @@ function mergeFields(current: JsonObject, next: JsonObject, before: unknown): Js
 
 const requestedAt = 'reconcile.fluxcd.io/requestedAt';
 
-/** The request that has now been answered; empty if there was none. */
+/** Returns the status field that acknowledges a reconcile request, or an empty object if there was no request. */
 function handled({ metadata }: KubeObject): JsonObject {
   const asked = metadata.annotations?.[requestedAt];
   return asked === undefined ? {} : { lastHandledReconcileAt: asked };

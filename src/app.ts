@@ -7,6 +7,8 @@ import type { VaultAdapter } from './clients/vault/connect.ts';
 import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
 import {
   createGitOps,
+  findMissingTerminalKey,
+  keylessRecordStore,
   openGit,
   openKubernetes,
   openVault,
@@ -14,7 +16,7 @@ import {
   type StartOptions,
 } from './connect.ts';
 import type { Clock } from './core/call.ts';
-import { ChatelaineError, describeUnknown } from './core/errors.ts';
+import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
 import type { Dispatcher } from './dispatcher/command.ts';
 import { createDispatcher } from './dispatcher/dispatcher.ts';
 import { createInspectors } from './doctor.ts';
@@ -190,14 +192,17 @@ async function assemble(
 ): Promise<Parts> {
   const { loaded, log } = options;
   const { configuration } = loaded;
-  const keys = readSigningKeys(loaded, signer);
+  const noSigningKey = signer === 'terminal' ? findMissingTerminalKey(loaded) : undefined;
+  const keys = noSigningKey ?? readSigningKeys(loaded, signer);
   const vault = openVault(options);
   const git = openGit(options);
   const kubernetes = await openKubernetes(options);
   vault.start();
   const { cluster, flux, certificates, clock } = kubernetes;
   const permissions = permissionsFrom(loaded.grants, cluster);
-  const records = new RecordStore({ leases: kubernetes.leases, clock, log, keys });
+  const records = isFault(keys)
+    ? keylessRecordStore(keys, { clock, log })
+    : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
   const gitops = createGitOps(options, { git, kubernetes, records });
   const freezes = new Freezes({ records, clock });
   const shared = {
@@ -247,6 +252,7 @@ async function assemble(
     settings: configuration.limits,
     recovery: createRecovery(options, { records, clock }),
     onEnd: metrics?.countCommand,
+    noSigningKey,
   });
   return {
     dispatcher,

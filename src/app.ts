@@ -192,7 +192,7 @@ async function assemble(
 ): Promise<Parts> {
   const { loaded, log } = options;
   const { configuration } = loaded;
-  const noSigningKey = signer === 'terminal' ? findMissingTerminalKey(loaded) : undefined;
+  const noSigningKey = findMissingTerminalKey(loaded, signer);
   const keys = noSigningKey ?? readSigningKeys(loaded, signer);
   const vault = openVault(options);
   const git = openGit(options);

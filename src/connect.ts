@@ -195,12 +195,13 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
 
 /**
  * The error with which a terminal refuses writes if it has no signing key: none is configured, or its file or variable is
- * missing or empty. Undefined if it has one, even an invalid one.
+ * missing or empty. Undefined if it has one, even an invalid one, and for the bot and agents, which don't start without a key.
  */
-export function findMissingTerminalKey({
-  configuration,
-  secret,
-}: LoadedConfiguration): ChatelaineError | undefined {
+export function findMissingTerminalKey(
+  { configuration, secret }: LoadedConfiguration,
+  signer: Signer,
+): ChatelaineError | undefined {
+  if (signer !== 'terminal') return undefined;
   const source = configuration.signing.terminalKeys;
   if (source !== undefined && readLines(secret(source)).length > 0) return undefined;
   return new ChatelaineError({

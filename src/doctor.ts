@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { doctor, doctorCard } from '../commands/vault/doctor.ts';
+import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
 import type { GitAdapter } from './clients/git/connect.ts';
 import type { WebhookInspection } from './clients/git/inspect.ts';
 import type { KubernetesAdapter } from './clients/kubernetes/connect.ts';
@@ -19,6 +19,7 @@ import { type Area, type Finding, findingsFor, type Inspector, inspectAll } from
 import { proposalRecords, secretsAwaitingValues } from './proposals/proposal.ts';
 import { createSlackInspector } from './slack/inspect.ts';
 import { type CliContext, exitCodes, print } from './terminal/cli.ts';
+import { reportAnswer, reportUsage } from './terminal/result.ts';
 import { isListening, webhookPath } from './web/server.ts';
 
 /**
@@ -36,9 +37,15 @@ export async function runDoctor(
     const isHelp = words.includes('--help') || words.includes('help');
     print(
       context,
-      isHelp
-        ? helpFor(doctor)
-        : { ...helpFor(doctor), state: 'failure', title: `The doctor was not called: ${faults.join('; ')}` },
+      reportUsage(
+        isHelp
+          ? helpFor(doctor)
+          : {
+              ...helpFor(doctor),
+              state: 'failure',
+              title: `The doctor was not called: ${faults.join('; ')}`,
+            },
+      ),
     );
     return isHelp ? exitCodes.done : exitCodes.usage;
   }
@@ -46,7 +53,8 @@ export async function runDoctor(
   const examination = await startExamination({ ...options, loaded }, fileFindings);
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
-    const card = doctorCard(await inspectAll(examination.inspectors, call), given['all'] === true);
+    const found = await inspectAll(examination.inspectors, call);
+    const card = reportAnswer(doctor, doctorAnswer(found, given['all'] === true));
     print(context, card);
     if (card.state === 'failure') return exitCodes.failed;
     return card.state === 'warning' ? exitCodes.partial : exitCodes.done;

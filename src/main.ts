@@ -3,6 +3,7 @@ import { commands } from '../commands/index.ts';
 import { type Bot, startBot, startTerminal, version } from './app.ts';
 import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
 import { systemClock } from './core/call.ts';
+import { faultCard } from './core/card.ts';
 import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
 import { createLog, type Log, silentLog } from './core/log.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
@@ -19,6 +20,7 @@ import {
   type TerminalStyle,
 } from './terminal/cli.ts';
 import { serveMcp } from './terminal/mcp.ts';
+import { reportError } from './terminal/result.ts';
 import { serveHealth } from './web/server.ts';
 
 /*
@@ -55,9 +57,20 @@ async function dispatch(config: string, output: 'text' | 'json', words: readonly
   return runConfigured(config, output, words);
 }
 
-function runConfigured(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
-  const loaded = loadConfiguration(config, { terminal: words.length > 0 });
-  return words.length === 0 ? serve(loaded) : runCommand(loaded, output, words);
+async function runConfigured(
+  config: string,
+  output: 'text' | 'json',
+  words: readonly string[],
+): Promise<number> {
+  if (words.length === 0) return serve(loadConfiguration(config));
+  try {
+    return await runCommand(loadConfiguration(config, { terminal: true }), output, words);
+  } catch (error) {
+    // A script gets a JSON document, and the error still goes to standard error.
+    if (output === 'json' && isFault(error))
+      print({ output, style: terminalStyle(), write }, reportError(faultCard(error), error.code));
+    throw error;
+  }
 }
 
 /** Needs no configuration: it makes one. */

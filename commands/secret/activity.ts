@@ -2,6 +2,9 @@ import { z } from 'zod';
 import { count, parseDuration } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/home.ts';
+import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
+import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
+import { nothingFrozen } from '../../src/freeze/freeze.ts';
 import { scanProposals } from '../../src/proposals/proposal.ts';
 import { parseDays } from '../../src/secrets/metadata.ts';
 
@@ -25,15 +28,18 @@ export const activity = defineCommand({
     by: z.string().max(100).optional().meta({ title: 'By', description: 'only what this person did' }),
   }),
   positional: [],
-  async handler({ secrets, rotations, gitops, freezes, permissions, actor, clock, call }, { since, by }) {
+  async handler(context, { since, by }) {
+    const { secrets, rotations, gitops, freezes, permissions, actor, clock, call } = context;
+    const hasKey = context.noSigningKey === undefined;
+    const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
     const from = clock.now() - durationOf(since);
     const visible = secrets.all();
     const [written, proposals, frozen] = await Promise.all([
       rotations.written(visible, from, call),
-      scanProposals(gitops, call),
-      freezes.read(),
+      scanProposals(hasKey ? gitops : undefined, call),
+      hasKey ? freezes.read() : nothingFrozen,
     ]);
-    const person = by === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(by)?.[0] ?? by);
+    const person = personIn(by);
     const evidence = {
       versions: written.versions,
       proposals: proposals.readable.map(({ record }) => record),
@@ -45,22 +51,37 @@ export const activity = defineCommand({
     const rejected = proposals.rejected.length + (frozen.unreadable === true ? 1 : 0);
     return {
       card: {
-        state: written.unreadable + rejected > 0 ? 'warning' : 'info',
-        title:
-          shown.length === 0
-            ? `Nothing changed in the last ${since}`
-            : `${count(shown.length, 'change')} in the last ${since}`,
+        state: written.unreadable + rejected + unchecked.length > 0 ? 'warning' : 'info',
+        title: titleOf(shown.length, since, hasKey),
         lines: [
           ...shown.map(activityLine),
+          ...uncheckedLines(unchecked),
           ...(written.unreadable === 0
             ? []
             : [`${count(written.unreadable, 'path')} could not be read, and may have more: ${written.why}.`]),
           ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),
         ],
       },
+      facts: () => ({
+        unchecked: uncheckedSources(context.cluster, {
+          vault: written.unreadable > 0,
+          freezes: !hasKey || frozen.unreadable === true,
+          proposals: !hasKey || proposals.rejected.length > 0,
+        }),
+      }),
     };
   },
 });
+
+/** The user id in a mention, or else the text as typed. */
+function personIn(text: string | undefined): string | undefined {
+  return text === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(text)?.[0] ?? text);
+}
+
+function titleOf(changes: number, since: string, isComplete: boolean): string {
+  if (changes > 0) return `${count(changes, 'change')} in the last ${since}`;
+  return `${isComplete ? 'Nothing changed' : 'No new versions'} in the last ${since}`;
+}
 
 /** `12h`, `30m`, `7d`, `2w` in milliseconds; NaN for anything else. */
 function durationOf(text: string): number {

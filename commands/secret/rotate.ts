@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { type Answer, type Card } from '../../src/core/card.ts';
 import { ChatelaineError, isFault } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
+import { errorFacts } from '../../src/core/result.ts';
 import { plural } from '../../src/core/text.ts';
 import {
   type CommandContext,
@@ -150,7 +151,8 @@ async function rotateOne(
     );
     return await start(context, 'rotate', state, state.path);
   } catch (error) {
-    if (isFault(error, 'location-unknown')) return { card: askLocation(context, secret, error, properties) };
+    if (isFault(error, 'location-unknown'))
+      return { card: askLocation(context, secret, error, properties), facts: () => errorFacts(error) };
     throw error;
   }
 }

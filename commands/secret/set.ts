@@ -114,7 +114,7 @@ async function byPage(
     { kind: 'set', subject, fields, actor, replyTo, requestId, state: again },
     call,
   );
-  return { card: valueLinkCard(subject, link) };
+  return { card: valueLinkCard(subject, link), planned: { kind: 'set', state } };
 }
 
 /** Shows the command that writes the value, and follows what comes of it. */

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { type ChatelaineError, errorCodes } from './errors.ts';
+import type { ChatelaineError } from './errors.ts';
 
 /*
  * The `result` object of `--output json` and of MCP tools. docs/json-output.md is generated from this schema.
@@ -51,7 +51,7 @@ const paths = listOf('Paths in the KV engine', {
   verifiedVersion: integer('Last version that was verified everywhere').optional(),
   keys: texts('Keys that the command writes or, for a query, the keys it covers').optional(),
   missingKeys: texts('Keys that the ExternalSecret reads but Vault does not have').optional(),
-  errorCode: z.enum(errorCodes).optional().describe('Why the path could not be read'),
+  errorCode: text('Why the path could not be read').optional(),
   versions: listOf('Version history, newest first', {
     version: integer('Version number'),
     createdAt: text('When it was written'),
@@ -68,7 +68,7 @@ const roles = listOf('Roles in the Vault database engine', {
   write,
   user: text('Database user').optional(),
   previousUser: text('User that workloads logged in as before the switch').optional(),
-  errorCode: z.enum(errorCodes).optional().describe('Why the role could not be read'),
+  errorCode: text('Why the role could not be read').optional(),
 });
 
 const externalSecrets = listOf('ExternalSecrets that you can see', {
@@ -158,7 +158,7 @@ export const CommandResult = z.strictObject({
   error: z
     .strictObject({
       code: text('See [Error codes](#error-codes)'),
-      mayHaveChanged: flag('False only if it is certain that nothing was changed'),
+      mayHaveChanged: flag('Whether the command may have taken effect despite the error'),
       candidates: texts('Names that you may have meant').optional(),
     })
     .optional()
@@ -217,5 +217,5 @@ export type ResultEntry<List extends keyof ResultFacts> =
   NonNullable<ResultFacts[List]> extends readonly (infer Entry)[] ? Entry : never;
 
 export function errorFacts({ code, isUnsure = false, candidates }: ChatelaineError): ResultFacts {
-  return { error: { code, mayHaveChanged: isUnsure, candidates } };
+  return { error: { code, mayHaveChanged: isUnsure || code === 'stopping', candidates } };
 }

@@ -641,7 +641,8 @@ export async function answerMany(
   { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
 ): Promise<Answer> {
   const state = await planMany(context, request);
-  if (!confirm || state.rotations.length === 0) return { card: previewCard(state) };
+  if (!confirm || state.rotations.length === 0)
+    return { card: previewCard(state), planned: { kind: 'rotate-many', state } };
   const { actor, requestId, replyTo } = context;
   const start = { id: requestId, kind: 'rotate-many', state, actor, requestId, replyTo, locks: [] };
   return { operationCard: await context.operations.start(start) };

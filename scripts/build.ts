@@ -1,14 +1,18 @@
+/**
+ * Bundles the bot and the CLI into dist/chatelaine.js, a single file that needs no node_modules. An argument selects
+ * another output directory.
+ *
+ * dist/package.json declares the file an ES module. Otherwise Node would parse it twice and keep both results.
+ * Identifiers aren't minified, because the log identifies an unknown error by its class name.
+ */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { build, type Plugin } from 'esbuild';
 
-/*
- * Makes dist/chatelaine.js (or in the folder that is named): the bot and the command line as one file that needs no
- * node_modules. dist/package.json says that it is an ES module: without it Node would parse it twice, and keep both.
- * Names are kept, because the log tells an unknown error by the name of its class.
- */
 /**
- * What libraries load for parts that we don't use: node-vault's own HTTP client, Bolt's receiver for Express, texts that
- * aren't UTF-8, and the installation of Slack apps by OAuth. It was a quarter of the start.
+ * Stubs out dependencies of library features that we don't use: node-vault's own HTTP client, Bolt's Express
+ * receiver, encodings other than UTF-8, and OAuth installation of Slack apps. Loading them took a quarter of the
+ * startup time.
  */
 const leaveOut: Plugin = {
   name: 'leave out',
@@ -35,12 +39,13 @@ const result = await build({
   legalComments: 'none',
   logLevel: 'warning',
   plugins: [leaveOut],
-  // `yaml` and others are CommonJS inside: they call require.
+  // `yaml` and other dependencies are CommonJS modules that call require.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
   },
 });
-// A few patterns hold characters that are no ASCII. For them alone V8 would keep all of the text at two bytes a character.
+// Escape the non-ASCII characters in a few regular expressions. Otherwise V8 would store the whole source at two
+// bytes per character.
 const text = (result.outputFiles[0]?.text ?? '').replace(
   /[\u0080-\uffff]/g,
   (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,

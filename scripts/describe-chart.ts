@@ -1,13 +1,13 @@
+/**
+ * Generates the Helm chart's values.schema.json, with which Helm rejects invalid values before installing anything.
+ * The values are documented in values.yaml.
+ */
+
 import { z } from 'zod';
 import { Configuration } from '../src/config/schema.ts';
 
-/*
- * What manifests/chart takes as values, for values.schema.json: Helm refuses what doesn't fit before anything is installed.
- * What each means stands in values.yaml.
- */
-
 const text = z.string();
-/** Parts of Kubernetes' own objects, which the API server checks. */
+/** A fragment of a Kubernetes object, which the API server validates. */
 const object = z.looseObject({});
 const objects = z.array(object);
 const texts = z.record(text, text);
@@ -72,11 +72,11 @@ export const ChartValues = z.strictObject({
   env: objects,
   volumes: objects,
   volumeMounts: objects,
-  // Where this chart is a part of another one, Helm gives it the values that all of them share.
+  // When this chart is a subchart, Helm passes it the values that all charts share.
   global: object.optional(),
 });
 
-/** In the draft that every version of Helm knows. */
+/** Returns the schema in JSON Schema draft 7, which every Helm version supports. */
 export function chartSchema(): object {
   return {
     ...z.toJSONSchema(ChartValues, { io: 'input', target: 'draft-7' }),

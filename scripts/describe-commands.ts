@@ -1,8 +1,10 @@
+/** Generates docs/commands.md. */
+
 import { commands } from '../commands/index.ts';
 import { type Command, type FormField, fieldsOf } from '../src/dispatcher/command.ts';
 import { describeConditions, usageOf } from '../src/dispatcher/help.ts';
 
-/** docs/commands.md: the help of every command, made from the same schemas as the parser and the forms. */
+/** Returns the help for every command, built from the same schemas as the argument parser and the modals. */
 export function commandsPage(): string {
   const overview = commands.map(
     ({ name, summary, may }) => `| [\`/${name}\`](#${name.replaceAll(' ', '-')}) | ${summary} | \`${may}\` |`,

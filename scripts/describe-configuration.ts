@@ -1,9 +1,11 @@
+/** Generates the configuration reference from the configuration's schema. */
+
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { Configuration } from '../src/config/schema.ts';
 import { renamedRights, rights } from '../src/permissions/permissions.ts';
 
-/** The part of JSON Schema that the configuration's schema comes out as. */
+/** The subset of JSON Schema that the configuration's schema converts to. */
 interface Schema {
   readonly type?: string;
   readonly description?: string;
@@ -25,13 +27,13 @@ interface Key {
   readonly required: boolean;
 }
 
-/** The JSON schema of the configuration as people write it, for editors. */
+/** Returns the JSON Schema of the configuration file, for editors. */
 export function configurationSchema(): Schema & Readonly<Record<string, unknown>> {
   const schema = z.toJSONSchema(Configuration, { io: 'input' }) as Schema;
   return { ...schema, title: 'The configuration of Chatelaine' };
 }
 
-/** Every key of the configuration, in the order of the schema. `[]` stands for each of a list, NAME for any name. */
+/** Lists every configuration key in schema order. In a path, `[]` stands for each item of a list. */
 export function configurationKeys(): readonly Key[] {
   return keysBelow(configurationSchema(), '');
 }
@@ -48,7 +50,7 @@ function keysBelow(schema: Schema, prefix: string): readonly Key[] {
 
 function inside(schema: Schema, path: string): readonly Key[] {
   if (isSecretSource(schema)) return [];
-  // One of several ways: none of them is needed by itself.
+  // These are alternatives, so none of them is required on its own.
   const ways = schema.anyOf?.flatMap((way) => keysBelow({ ...way, required: [] }, path));
   if (ways !== undefined) return ways;
   if (schema.items !== undefined) return keysBelow(schema.items, `${path}[]`);
@@ -82,7 +84,7 @@ function describeUsual({ schema, required }: Key): string {
   return `\`${inline(schema.default)}\``;
 }
 
-/** The table of every key. */
+/** Returns a Markdown table of all keys. */
 function keyTable(): string {
   const rows = configurationKeys().map((key) =>
     [`\`${key.path}\``, describeType(key.schema), describeUsual(key), key.schema.description ?? '']
@@ -98,7 +100,9 @@ function keyTable(): string {
 
 const secrets = '/var/run/secrets';
 
-/** What the example says where there is nothing usual; `off` puts it behind a `#`, as it is one way of several. */
+/**
+ * The example values for keys without a default. `off` comments a key out, because it is one of several alternatives.
+ */
 const samples: Readonly<Record<string, { readonly value: unknown; readonly off?: true }>> = {
   'slack.botToken': { value: { file: `${secrets}/slack/bot-token` } },
   'slack.appToken': { value: { file: `${secrets}/slack/app-token` } },
@@ -155,7 +159,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'web.page.publicUrl': { value: 'https://secrets.example.org' },
 };
 
-/** A complete configuration, every key with what it is. Read by the same code as a real one in a test. */
+/** Returns a complete configuration with each key's description. A test loads it with the real configuration loader. */
 export function exampleConfiguration(): string {
   return `${exampleOf(configurationSchema(), '', '').join('\n')}\n`;
 }
@@ -176,7 +180,9 @@ function exampleOf(schema: Schema, prefix: string, indent: string): readonly str
   });
 }
 
-/** One line where it is short; a line for each of a list of objects, or of names. */
+/**
+ * Formats a key as YAML. Lists of objects and the `groups` map get one line per item, and other values a single line.
+ */
 function entry(name: string, value: unknown): readonly string[] {
   if (Array.isArray(value) && typeof value[0] === 'object') {
     return [`${name}:`, ...value.map((each) => `  - ${inline(each)}`)];
@@ -191,7 +197,7 @@ function inline(value: unknown): string {
   return stringify(value, { collectionStyle: 'flow', lineWidth: 0, singleQuote: true }).trim();
 }
 
-/** docs/configuration.md. */
+/** Returns the text of docs/configuration.md. */
 export function configurationPage(): string {
   return `# Configuration
 

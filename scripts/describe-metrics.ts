@@ -1,3 +1,5 @@
+/** Generates docs/metrics.md. */
+
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
@@ -22,7 +24,7 @@ interface Rule {
 
 function metricTable(): string {
   const { registry } = createMetrics({ commands: [], kinds: [] });
-  // The types of prom-client don't know that its metrics have their labels.
+  // The types of prom-client omit `labelNames`, although the metrics have it.
   const metrics = registry.getMetricsAsArray() as unknown as readonly Metric[];
   const rows = metrics.map(({ name, type, help, labelNames }) => {
     const labels = labelNames.length === 0 ? '' : `{${labelNames.join(', ')}}`;
@@ -42,7 +44,6 @@ function alertTable(): string {
   return ['| Alert | Severity | What it says | What to do |', '|---|---|---|---|', ...rows].join('\n');
 }
 
-/** docs/metrics.md. */
 export function metricsPage(): string {
   return `# Metrics
 

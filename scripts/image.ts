@@ -1,12 +1,16 @@
+/**
+ * `npm run image [-- NAME]`: builds the container image with the first engine that works. NAME defaults to
+ * `chatelaine:VERSION`.
+ */
+
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import packageJson from '../package.json' with { type: 'json' };
 
-/** `npm run image [-- NAME]`: builds the image, `chatelaine:VERSION` by default, with the engine that is here. */
 const engines = ['docker', 'podman', 'buildah'];
 
 const [name = `chatelaine:${packageJson.version}`] = process.argv.slice(2);
-// `info` asks the daemon where there has to be one: its client alone can't build.
+// `info` fails if the engine needs a daemon that isn't running. The client alone can't build.
 const engine = engines.find((each) => spawnSync(each, ['info'], { stdio: 'ignore' }).status === 0);
 
 if (engine === undefined) {

@@ -1,26 +1,27 @@
+/**
+ * `npm run release -- 1.2.3 OWNER/REPOSITORY [DIGEST]`: writes the files that are published with the image to
+ * dist/release. These are the release notes from CHANGELOG.md, the chart with the image pinned by digest, and the
+ * Flux source.
+ */
+
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
 import packageJson from '../package.json' with { type: 'json' };
 
-/*
- * `npm run release -- 1.2.3 OWNER/REPOSITORY [DIGEST]`: writes to dist/release what is published beside the image. The notes, out
- * of the CHANGELOG; the chart, which names the image by its digest; and the source for Flux.
- */
-
 const root = join(import.meta.dirname, '..');
 
 export interface Release {
   readonly version: string;
-  /** As the Git host spells it. */
+  /** `owner/name`, in the Git host's capitalization. */
   readonly repository: string;
-  /** Of the image; not known before it is built. */
+  /** The image digest. It isn't known until the image is built. */
   readonly digest?: string | undefined;
-  /** In Markdown. */
+  /** The release notes in Markdown. */
   readonly notes: string;
 }
 
-/** What the CHANGELOG says of a version. Throws where it says nothing. */
+/** Returns a version's section of the changelog. Throws if it is missing or empty. */
 export function releaseNotes(changelog: string, version: string): string {
   const sections = changelog.split(/^## /m).slice(1);
   const section = sections.find((each) => each.split(/\s/, 1)[0] === version);
@@ -29,7 +30,10 @@ export function releaseNotes(changelog: string, version: string): string {
   return `${notes}\n`;
 }
 
-/** The same for Artifact Hub, which shows it beside the chart: `### Fixed` and its items become changes of the kind `fixed`. */
+/**
+ * Converts release notes to the changes that Artifact Hub shows. For example, items under `### Fixed` get the kind
+ * `fixed`.
+ */
 export function changesOf(notes: string): readonly { readonly kind: string; readonly description: string }[] {
   return notes
     .split(/^### /m)

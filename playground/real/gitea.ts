@@ -1,3 +1,8 @@
+/**
+ * Implements `GitHostWebsite` for a real Gitea, through its API (https://docs.gitea.com/api). Reads use the admin
+ * account. Each user acts with their own account.
+ */
+
 import { z } from 'zod';
 import {
   type GitHostWebsite,
@@ -9,12 +14,7 @@ import {
 } from '../git-host/website.ts';
 import type { GitAccount } from './servers.ts';
 
-/*
- * A real Gitea, used through its API as people use it through its pages: https://docs.gitea.com/api. Reads
- * with its administrator's account. Each person acts with an account of their own.
- */
-
-/** How often Gitea is polled while somebody has the page open, in milliseconds. */
+/** How often Gitea is polled while the page is open, in milliseconds. */
 const lookMs = 700;
 /** The maximum number of pull requests shown. */
 const most = 30;
@@ -62,11 +62,10 @@ interface GiteaHostOptions {
   /** The checks that the base branch requires. */
   readonly required: readonly string[];
   readonly admin: GitAccount;
-  /** The accounts of people, by name. */
+  /** The users' accounts, by name. */
   readonly people: ReadonlyMap<string, GitAccount>;
 }
 
-/** The repository's pull requests, and what people can do with them. */
 export function giteaHost(options: GiteaHostOptions): GitHostWebsite {
   const at = `repos/${options.repository}`;
   const ended = new Map<number, { readonly updated: string; readonly shown: PullShown }>();
@@ -154,7 +153,7 @@ const verdicts: Readonly<Record<string, ReviewShown['verdict']>> = {
   COMMENT: 'COMMENTED',
 };
 
-/** Empty for a review that was only requested. */
+/** Converts a review. Returns an empty list for a review that was only requested. */
 function reviewOf(
   { user, state, commit_id, dismissed }: z.infer<typeof Reviews>[number],
   head: string,
@@ -184,7 +183,7 @@ const acts: Readonly<Record<PullAction['act'], Act>> = {
   close: (person, at, { number }) => ask(person, 'PATCH', `${at}/pulls/${number}`, { state: 'closed' }),
 };
 
-/** Retried while Gitea is still checking if this can be merged, which it reports like a refusal. */
+/** Merges a pull request. Retries while Gitea is still checking mergeability, which it reports as an error. */
 async function merge(person: GitAccount, path: string): Promise<void> {
   const end = performance.now() + checkMs;
   for (;;) {
@@ -201,7 +200,7 @@ async function merge(person: GitAccount, path: string): Promise<void> {
   }
 }
 
-/** If the host refuses, throws what it said. */
+/** Calls the API as a user. Throws Gitea's error message if the call fails. */
 async function ask(person: GitAccount, method: string, path: string, body: object): Promise<void> {
   const answer = await person.call(method, path, body);
   if (answer.status >= 200 && answer.status < 300) return;

@@ -1,3 +1,5 @@
+/** Builds the page's status panels for the real servers. */
+
 import { z } from 'zod';
 import type { KubeObject } from '../kubernetes/api/kube-object.ts';
 import type { PagePanel, PanelAction, PanelRow, Tone } from '../page/panels.ts';
@@ -5,7 +7,7 @@ import { externalSecretRows, workloadKinds, workloadRows } from '../scene.ts';
 import type { Servers, VaultServers } from './servers.ts';
 import { askReplica, type Health, healthOf } from './vault.ts';
 
-/** What the page shows of the real servers, under the stand-ins' names. Never a value. */
+/** Returns the panels, with the same IDs as in the mock scene. They never contain secret values. */
 export function panelsOf(lookout: Lookout, vault: VaultServers): readonly PagePanel[] {
   return [
     {
@@ -33,7 +35,7 @@ export function panelsOf(lookout: Lookout, vault: VaultServers): readonly PagePa
   ];
 }
 
-/** Says that what follows is outdated. */
+/** Returns a row that warns of stale data if a server isn't responding. */
 function silence(who: string, answers: boolean): readonly PanelRow[] {
   return answers
     ? []
@@ -72,17 +74,20 @@ function secretRow({ path, version }: { readonly path: string; readonly version:
   return { id: path, label: `kv/${path}`, badge: { text: `v${version}`, tone: 'quiet' } };
 }
 
-/** The last known state of the real servers: names, versions, states. No call could return a value. */
+/**
+ * The last known names, versions and states on the real servers. None of the calls that fetch them can return a
+ * value.
+ */
 interface Sight {
   readonly replicas: readonly { readonly name: string; readonly health: Health }[];
   readonly secrets: readonly { readonly path: string; readonly version: number }[];
   readonly externalSecrets: readonly KubeObject[];
   readonly workloads: readonly KubeObject[];
-  /** Whether the servers answered last time. If not, the fields above are outdated. */
+  /** Whether each server responded to the last poll. If not, its fields above are stale. */
   readonly answers: { readonly vault: boolean; readonly kubernetes: boolean };
 }
 
-/** The maximum age in milliseconds. Vault is polled less often, because it audits each request. */
+/** The maximum age of the data, in milliseconds. Vault is polled less often, because it audits each request. */
 const kubernetesMs = 400;
 const vaultMs = 1000;
 
@@ -94,7 +99,7 @@ const Listed = z.object({
   items: z.array(z.looseObject({ metadata: z.looseObject({ name: z.string(), namespace: z.string() }) })),
 });
 
-/** Polls the servers only while somebody is looking at the page. */
+/** Polls the servers on demand, so only while the page is open. */
 export class Lookout {
   readonly #servers: Servers;
   readonly #rounds: readonly Round[];
@@ -164,7 +169,9 @@ export class Lookout {
   }
 }
 
-/** Every path with its newest version, in a single call for metadata. Undefined if Vault doesn't answer. */
+/**
+ * Lists every path with its newest version, using a single metadata call. Returns undefined if Vault doesn't respond.
+ */
 async function scan(address: string, token: string): Promise<Sight['secrets'] | undefined> {
   const asked = { method: 'GET', path: 'kv/detailed-metadata/?scan=true', token };
   const answer = await askReplica(address, asked).catch(() => undefined);
@@ -175,7 +182,7 @@ async function scan(address: string, token: string): Promise<Sight['secrets'] | 
     .toSorted((a, b) => a.path.localeCompare(b.path));
 }
 
-/** Runs one look at a time, with a minimum pause after each. */
+/** Runs one poll at a time, with a minimum pause after each. */
 class Round {
   readonly #everyMs: number;
   readonly #look: () => Promise<void>;

@@ -1,3 +1,5 @@
+/** Sets up the playground scene for --real, in which only Slack is mocked. */
+
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
@@ -26,20 +28,20 @@ import { type Kubelet, switchesOf } from './switches.ts';
 import { type AskVault, askVault } from './vault.ts';
 
 interface RealSceneOptions {
-  /** Records what the Slack stand-in receives. The real servers keep their own logs. */
+  /** Records the requests that the mock Slack receives. The real servers keep their own logs. */
   readonly record?: (received: Received) => void;
   readonly slackSeed?: SlackSeed;
-  /** Slack's; on unless told. */
+  /** Whether to apply Slack rate limits. Default: true. */
   readonly rateLimits?: boolean;
-  /** Overrides for the section git of the configuration. */
+  /** Overrides for the `git` section of the configuration. */
   readonly git?: object;
-  /** Reports progress to whoever is waiting. */
+  /** Prints a progress message. */
   readonly tell: (line: string) => void;
 }
 
 /**
- * The homelab on real servers, with the Slack stand-in. The administrator seeds it; the bot gets what a pod
- * from manifests/ gets. The servers are stopped when the scene is closed, or if it can't be opened.
+ * Seeds the homelab on real servers, using admin access. The bot only gets the access that manifests/ gives its pod.
+ * The servers are stopped when the scene is closed or fails to open.
  */
 export async function openRealScene(servers: Servers, options: RealSceneOptions): Promise<Scene> {
   const objects = homelabObjects();
@@ -136,7 +138,7 @@ async function writeConfiguration({ servers, slack, files, planted, git: more }:
   return path;
 }
 
-/** The files that a pod of the bot would find mounted. */
+/** The files that a bot pod would have mounted. */
 interface BotFiles {
   readonly kubernetesToken: string;
   readonly vaultToken: string;
@@ -146,14 +148,14 @@ interface BotFiles {
   close(): void;
 }
 
-/** Tokens last an hour. Like a kubelet, we write new ones well before that. */
+/** Tokens expire after an hour. Like a kubelet, the playground writes new ones well before that. */
 const renewMs = 25 * 60_000;
 
 const Login = z.object({
   data: z.object({ kubernetes_host: z.string(), kubernetes_ca_cert: z.string() }),
 });
 
-/** Writes the bot's files, and renews its two tokens and the one with which Vault asks the API server. */
+/** Writes the bot's files. Periodically renews its two tokens, and the token that Vault uses for TokenReviews. */
 async function keepTokens(servers: Servers, ask: AskVault): Promise<BotFiles> {
   const { folder, ca } = servers;
   const files = {
@@ -170,7 +172,7 @@ async function keepTokens(servers: Servers, ask: AskVault): Promise<BotFiles> {
   };
   await write();
   const timer = setInterval(() => {
-    // If Vault is sealed or a server is stopped for that long, logins fail, as they would in a cluster.
+    // If Vault stays sealed or a server stays down until the tokens expire, logins fail, as they would in a cluster.
     void Promise.allSettled([write(), renewReviewer(servers, ask)]);
   }, renewMs);
   timer.unref();

@@ -1,3 +1,5 @@
+/** Seeds the real Vault and Kubernetes API server with the homelab's data. */
+
 import { z } from 'zod';
 import { accounts, gitHostSeed, homelabFiles, seedFlux } from '../git-host/seed.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
@@ -9,7 +11,7 @@ import { giteaHost } from './gitea.ts';
 import { bot, type GitAccount, NamedManifest, type Servers } from './servers.ts';
 import type { AskVault } from './vault.ts';
 
-/** Writes the homelab's secrets into a real Vault: as many versions as in the stand-in, but all new. */
+/** Writes the homelab's secrets to a real Vault. They get as many versions as in the mock, but all are created now. */
 export async function plantSecrets(ask: AskVault, seed: VaultSeed, now: number): Promise<void> {
   await Promise.all(seed.map((secret) => plant(ask, secret, now)));
 }
@@ -24,12 +26,12 @@ async function plant(ask: AskVault, secret: SeedSecret, now: number): Promise<vo
   await ask('POST', `kv/metadata/${path}`, { custom_metadata: custom });
 }
 
-/** The newest versions count as some days old, so that the limits on rotations ignore them. */
+/** The newest versions are recorded as a few days old, so that they don't count towards the rotation rate limits. */
 const agoMs = 4 * 24 * 60 * 60_000;
 
 /**
- * manifests/ has already created the store, with this Vault's address. What is in Git is left to Flux. CloudNativePG isn't
- * among the servers.
+ * The kinds that aren't seeded directly. manifests/ has already created the store with this Vault's address, Flux
+ * applies the ExternalSecrets from Git, and CloudNativePG doesn't run.
  */
 const leftOut = ['ClusterSecretStore', 'ExternalSecret', 'Cluster'];
 
@@ -41,8 +43,8 @@ export function homelabObjects(): readonly NamedManifest[] {
 }
 
 /**
- * Reloader isn't among the servers, and the bot would wait for it in vain. Without these annotations, the bot
- * restarts workloads itself.
+ * Removes Reloader annotations. Reloader doesn't run here, so the bot would wait for it until the timeout. Without
+ * the annotations, the bot restarts workloads itself.
  */
 function withoutReloader(object: NamedManifest): NamedManifest {
   const { annotations } = z
@@ -58,17 +60,17 @@ export function namespacesOf(objects: readonly NamedManifest[]): readonly string
   return [...new Set(running.map(({ metadata }) => metadata.namespace ?? 'default'))];
 }
 
-/** A node, because without one a DaemonSet wants no pods. Nothing runs on it. */
+/** A DaemonSet only gets pods if a node exists. Nothing actually runs on this node. */
 const node: NamedManifest = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'homelab-1' } };
 
 /** Applies the objects of the homelab that aren't in Git. */
 export async function plantObjects(servers: Servers, objects: readonly NamedManifest[]): Promise<void> {
   await servers.apply([node, ...objects]);
-  // Each new node is tainted as not ready, and the controller that removes the taint isn't among the servers.
+  // A new node is tainted as not ready, and the controller that removes the taint doesn't run here.
   await servers.adminApi.patch('merge', `/api/v1/nodes/${node.metadata.name}`, { spec: { taints: null } });
 }
 
-/** Waits until External Secrets has read everything, all workloads run and the policy is in force. */
+/** Waits until every ExternalSecret is reconciled, all Deployments are ready and the admission policy is enforced. */
 export async function isSettled(servers: Servers): Promise<void> {
   await Promise.all([
     waitFor(() => everyoneRead(servers), 'External Secrets to read every ExternalSecret', 60_000),
@@ -85,7 +87,7 @@ const ExternalSecrets = z.object({
   ),
 });
 
-/** Ready or not, because some of the homelab fails on purpose. */
+/** Whether every ExternalSecret has a Ready condition. It may be false, because some of them fail on purpose. */
 async function everyoneRead({ adminApi }: Servers): Promise<boolean> {
   const body = await adminApi.need('GET', '/apis/external-secrets.io/v1/externalsecrets');
   const { items } = ExternalSecrets.parse(body);
@@ -109,7 +111,7 @@ async function everyoneRuns({ adminApi }: Servers): Promise<boolean> {
     .every(({ spec, status }) => status.availableReplicas >= spec.replicas);
 }
 
-/** The API server enforces an admission policy only some moments after it was written. */
+/** Waits until the admission policy is enforced, which starts a few moments after it is created. */
 async function policyInForce(servers: Servers): Promise<void> {
   const asBot = await servers.apiOf(bot);
   const path = '/apis/apps/v1/namespaces/chatelaine/deployments/chatelaine?dryRun=All';
@@ -123,11 +125,11 @@ async function policyInForce(servers: Servers): Promise<void> {
   }
 }
 
-/** The repository on the Git host, as the bot's configuration refers to it and as people use it. */
+/** The homelab's repository on the real Git host. */
 export interface PlantedRepository {
   /** `owner/name`. */
   readonly repository: string;
-  /** The address that Flux fetches from. */
+  /** The URL that Flux fetches from. */
   readonly url: string;
   /** The text of the key file that decrypts its bootstrap secrets. */
   readonly identity: string;
@@ -136,7 +138,7 @@ export interface PlantedRepository {
 
 const { required } = gitHostSeed;
 const name = 'homelab';
-/** Only Helm's own controller, which isn't among the servers, would read these. They are just stored. */
+/** A minimal CRD, so that HelmReleases can be stored. helm-controller doesn't run here, so nothing reconciles them. */
 const helmReleases: NamedManifest = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
@@ -161,7 +163,7 @@ const helmReleases: NamedManifest = {
   },
 };
 
-/** Creates the repository on the Git host, with people's accounts and the guide's branch protection. */
+/** Creates the repository, the users' accounts and the branch protection that the guide recommends. */
 export async function plantRepository(servers: Servers): Promise<PlantedRepository> {
   const { git } = servers;
   const key = await git.makeAgeKey();
@@ -213,7 +215,7 @@ async function joinAll({ git }: Servers): Promise<ReadonlyMap<string, GitAccount
   return new Map(joined.map((each) => [each.name, each]));
 }
 
-/** Flux looks for the key in the namespace of each Kustomization. */
+/** Returns the namespaces that need the age key. Flux looks for it in the namespace of each Kustomization. */
 function fluxNamespaces(): readonly string[] {
   const own = seedHomelab()
     .objects.filter(({ kind }) => kind === 'Namespace')
@@ -237,7 +239,7 @@ function has({ status }: z.infer<typeof Conditions>, type: string): boolean {
   return status.conditions.some((each) => each.type === type && each.status === 'True');
 }
 
-/** What isn't ready yet, and why. */
+/** Returns a message for each object at `path` that isn't Ready. */
 async function notReady({ adminApi }: Servers, path: string): Promise<readonly string[]> {
   const { items } = List.parse(await adminApi.need('GET', path));
   if (items.length === 0) return [`nothing at ${path}`];
@@ -254,7 +256,7 @@ async function isServed({ adminApi }: Servers, { metadata }: NamedManifest): Pro
   return has(Conditions.parse(await adminApi.need('GET', path)), 'Established');
 }
 
-/** Controllers write null before the first. */
+/** Returns a schema for a list of conditions. Controllers write null until the first condition exists. */
 function conditionsOf<T extends z.ZodType>(condition: T) {
   return z
     .array(condition)

@@ -1,22 +1,22 @@
+/**
+ * Starts the real servers for --real. This is the only playground file that depends on test/servers, which builds and
+ * starts the same servers for the tests. That code is loaded on demand.
+ */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
 
-/*
- * The only file of the playground that depends on test/servers. Building and starting real servers belongs to
- * the tests, and the playground with --real is their cluster plus a page. It is loaded only on demand.
- */
-
 const builder = fileURLToPath(new URL('../../test/servers/build.ts', import.meta.url));
-/** Everything but HashiCorp's Vault and the programs that only tests need. */
+/** The programs to build: all except HashiCorp Vault and those that only tests need. */
 const needed = ['kubernetes', 'openbao', 'external-secrets', 'flux', 'cert-manager', 'gitea', 'age'];
 
 /**
- * Builds the real servers if necessary, and starts them: three replicas of OpenBao, an API server with its
- * controllers, External Secrets, Flux, cert-manager and Gitea. None of them outlives this process. Throws if
- * Go or a C compiler is missing, after the builder has said what to install, or if a server doesn't start.
+ * Builds the real servers if necessary, and starts them: three OpenBao nodes, an API server with its controllers,
+ * External Secrets, Flux, cert-manager and Gitea. None of them outlives this process. Throws if a server doesn't
+ * start, or if Go or a C compiler is missing. In that case the builder has printed what to install.
  */
 export async function startServers(tell: (line: string) => void): Promise<Servers> {
   await build();
@@ -50,7 +50,7 @@ export async function startServers(tell: (line: string) => void): Promise<Server
   };
 }
 
-/** Gitea is the one that needs a C compiler. */
+/** Throws if Gitea is unavailable. It is the only server that needs a C compiler. */
 async function needGitea(): Promise<void> {
   const { whyNot } = await import('../../test/servers/locate.ts');
   const reason = await whyNot('gitea');
@@ -59,7 +59,7 @@ async function needGitea(): Promise<void> {
 
 /** Runs the builder. Its output goes to stderr, because with --say stdout has only the conversation. */
 async function build(): Promise<void> {
-  // In a process group of its own, so that the compilers end with it even if only we are told to end.
+  // Use a separate process group, so that a signal sent only to this process can be forwarded to the compilers too.
   const child = spawn(process.execPath, [builder, ...needed], {
     stdio: ['ignore', 2, 2],
     detached: true,
@@ -84,7 +84,7 @@ interface Account {
   readonly name: string;
 }
 
-/** An object to apply, as somebody writes it. */
+/** The manifest of an object to apply. */
 export const NamedManifest = z.looseObject({
   apiVersion: z.string(),
   kind: z.string(),
@@ -101,7 +101,7 @@ interface Answer {
 interface ClusterApi {
   call(method: string, path: string, body?: unknown): Promise<Answer>;
   patch(type: 'merge', path: string, body: unknown): Promise<Answer>;
-  /** Returns the answer's body. Throws if the status isn't 2xx. */
+  /** Returns the response body. Throws if the status isn't 2xx. */
   need(method: string, path: string, body?: unknown): Promise<unknown>;
   /** Passes on each object of a collection, and each later version of it, until the returned function is called. */
   watch(path: string, onObject: (object: unknown) => void): () => Promise<void>;
@@ -112,17 +112,17 @@ interface Replica {
   readonly address: string;
 }
 
-/** OpenBao with several replicas and Raft. `address` leads to the active one. */
+/** An OpenBao cluster with Raft storage. `address` routes to the active node. */
 export interface VaultServers {
   readonly address: string;
   readonly rootToken: string;
   readonly replicas: readonly Replica[];
-  /** Waits until there is an active replica, and returns it. */
+  /** Waits until a node is active, and returns it. */
   active(): Promise<Replica>;
   seal(replica: Replica): Promise<void>;
   unseal(replica: Replica): Promise<void>;
   kill(replica: Replica): Promise<void>;
-  /** The replica starts sealed. */
+  /** Starts a node, which comes up sealed. */
   start(replica: Replica): Promise<void>;
 }
 
@@ -130,27 +130,27 @@ export interface VaultServers {
 export interface GitAccount {
   readonly name: string;
   readonly token: string;
-  /** Calls the host's API, `repos/…`. Returns any answer, whatever its status. */
+  /** Calls the Git host's API at a path such as `repos/…`. Returns the response regardless of its status. */
   call(method: string, path: string, body?: unknown): Promise<Answer>;
-  /** Returns the answer's body. Throws what the host said if the status isn't 2xx. */
+  /** Returns the response body. Throws the Git host's error message if the status isn't 2xx. */
   need(method: string, path: string, body?: unknown): Promise<unknown>;
 }
 
-/** A Gitea, and a Flux that fetches from it. */
+/** A Gitea server that Flux fetches from. */
 interface GitServers {
   readonly address: string;
-  /** Owns all repositories. */
+  /** The account that owns all repositories. */
   readonly admin: GitAccount;
-  /** The bot's own account. It has no rights until it is given some. */
+  /** The bot's account, which starts without permissions. */
   readonly bot: GitAccount;
-  /** Creates a person's account, which also has no rights yet. */
+  /** Creates a user account without permissions. */
   join(name: string): Promise<GitAccount>;
   /** Creates a private repository with these files on `main`. Flux can fetch it from `url`. */
   begin(
     name: string,
     files: Readonly<Record<string, string>>,
   ): Promise<{ readonly path: string; readonly url: string }>;
-  /** Creates an age key: the recipient to encrypt to, and the text of the file that decrypts. */
+  /** Creates an age key. `recipient` is the public key, and `identity` is the text of the private key file. */
   makeAgeKey(): Promise<{ readonly recipient: string; readonly identity: string }>;
 }
 
@@ -161,16 +161,16 @@ export interface Servers {
   readonly ca: string;
   readonly vault: VaultServers;
   readonly git: GitServers;
-  /** Removed when the servers stop. */
+  /** A temporary directory, which is removed when the servers stop. */
   readonly folder: string;
-  /** The administrator's access, for seeding and for the page. The bot never gets it. */
+  /** Admin access, for seeding and for the page. The bot never gets it. */
   readonly adminApi: ClusterApi;
   apiOf(account: Account): Promise<ClusterApi & { close(): Promise<void> }>;
   /** Issues a token for an account. Without an audience, it is for the API server itself. */
   tokenOf(account: Account, audience?: string): Promise<string>;
   /** Applies objects like Flux does, namespaces first. */
   apply(objects: readonly NamedManifest[]): Promise<void>;
-  /** There are no nodes, so this marks all pods there as ready, until the returned function is called. */
+  /** Simulates a kubelet by marking all pods in these namespaces as ready. Returns a function that stops it. */
   startKubelet(namespaces: readonly string[]): () => Promise<void>;
   /** Stops all servers and removes the folder. Safe to repeat. */
   stop(): Promise<void>;

@@ -1,3 +1,5 @@
+/** Builds the page's fault switches for the real servers. */
+
 import { z } from 'zod';
 import type { PageSwitch } from '../page/panels.ts';
 import type { NamedManifest, Servers } from './servers.ts';
@@ -11,7 +13,7 @@ export interface Switched {
   readonly repository: string;
 }
 
-/** What an administrator could do to a cluster, even by mistake. Each is undone when it is switched off. */
+/** Returns switches for changes that an admin might make, even by mistake. Turning a switch off undoes its change. */
 export function switchesOf({ servers, ask, kubelet, repository }: Switched): readonly PageSwitch[] {
   const { git } = servers;
   return [
@@ -105,7 +107,7 @@ function toggle(named: Named, turn: (on: boolean) => Promise<void>): PageSwitch 
 }
 
 const Policy = z.object({ data: z.object({ policy: z.string() }) });
-/** A policy can't be empty. */
+/** Vault rejects an empty policy, so this one grants nothing instead. */
 const nothing = 'path "sys/nothing" { capabilities = ["deny"] }';
 
 /** Empties a policy, and later restores it. That takes effect immediately, even for existing tokens. */

@@ -1,9 +1,11 @@
+/** A minimal HTTP client for the playground's real Vault. */
+
 import type { VaultServers } from './servers.ts';
 
-/** A request to the active replica, as the administrator. Throws, with the status, if that isn't 2xx. */
+/** Sends a request to the active node as the admin. Throws an error with the status if it isn't 2xx. */
 export type AskVault = (method: string, path: string, body?: object) => Promise<unknown>;
 
-/** Uses the active replica's own address: a connection to the service stays with a sealed replica. */
+/** Uses the active node's own address, because an open connection to the service would stay with a sealed node. */
 export function askVault(vault: VaultServers): AskVault {
   return async (method, path, body) => {
     const { address } = await vault.active();
@@ -23,7 +25,7 @@ interface Asked {
   readonly body?: object;
 }
 
-/** The same for a known address. Keeps only a refusal's status, as the rest could repeat what was sent. */
+/** Sends a request to one node. Errors only include the status, because the response body could repeat a sent value. */
 export async function askReplica(address: string, { method, path, token, body }: Asked): Promise<unknown> {
   const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
   const answer = await fetch(`${address}/v1/${path}`, {
@@ -38,7 +40,7 @@ export async function askReplica(address: string, { method, path, token, body }:
 
 export type Health = 'active' | 'standby' | 'sealed' | 'down';
 
-/** What a replica says about itself, which needs no token. */
+/** Returns a node's state from its health endpoint, which needs no token. */
 export async function healthOf(address: string): Promise<Health> {
   const answer = await fetch(`${address}/v1/sys/health`).catch(() => undefined);
   await answer?.arrayBuffer().catch(() => undefined);

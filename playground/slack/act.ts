@@ -1,25 +1,27 @@
+/** The context and result shared by all simulated user actions in Slack. */
+
 import type { Delivered, Delivery } from './delivery.ts';
 import type { MethodContext } from './method.ts';
 import type { Entry, Fields, OpenView } from './shapes.ts';
 
-/** What people's actions need. */
+/** The parts of the mock that user actions need. */
 export interface ActContext extends MethodContext {
   readonly delivery: Delivery;
-  /** Below 1, Slack's own durations are shortened. */
+  /** A factor for Slack's time limits. Values below 1 shorten them. */
   readonly scale: number;
-  /** `http://127.0.0.1:…`, the start of response_urls. */
+  /** Returns the mock's base URL, which every response_url starts with. */
   readonly url: () => string;
 }
 
-/** What a person immediately sees of their own action. */
+/** The immediate result of a user's action. */
 export interface Seen {
   /**
-   * acknowledged: the app has acknowledged it. incomplete: a form has empty or invalid fields, so nothing was
-   * sent. posted: a plain message. Slack itself reports the others to the person.
+   * `acknowledged`: the app acknowledged the action. `incomplete`: a modal has empty or invalid fields, so nothing
+   * was sent. `posted`: a plain message was posted. The other kinds are errors that Slack shows to the user.
    */
   readonly kind: Delivered['kind'] | 'posted' | 'incomplete' | 'unknown_command' | 'invalid_response';
   readonly tookMs: number;
-  /** The content of the acknowledgement, or Slack's own message. */
+  /** The message in the acknowledgement, or Slack's error message. */
   readonly shown?: Entry;
   /** The view that is open afterwards. */
   readonly view?: OpenView;

@@ -1,10 +1,16 @@
+/**
+ * Validates Block Kit messages and views as Slack does. The limits come from docs.slack.dev/reference/block-kit and
+ * the comments of @slack/types, and cover the block types that the bot uses. Slack accepts everything that passes
+ * here.
+ */
+
 import { malformed, type SlackError } from './read-call.ts';
 import { type Block, type Fields, isFields, listOf, type ViewDefinition } from './shapes.ts';
 import { withIds } from './workspace.ts';
 
 const mostMessageBlocks = 50;
 const mostViewBlocks = 100;
-/** Undocumented. Messages were refused at totals between 11,000 (bolt-js#2867) and 13,200 (bolt-js#2509). */
+/** This limit is undocumented. Slack has rejected totals between 11,000 (bolt-js#2867) and 13,200 (bolt-js#2509). */
 const mostBlockText = 11_000;
 
 /** Validates the blocks of a message. Throws SlackError invalid_blocks or msg_blocks_too_long, like Slack. */
@@ -88,7 +94,7 @@ function textLength(value: unknown): number {
   );
 }
 
-/** What is wrong with an app's answer to a block_suggestion, which may have at most 100 options. */
+/** Returns the problems in an app's response to a block_suggestion, which can have at most 100 options. */
 export function checkSuggestions(answer: unknown): readonly string[] {
   const problems: Problem[] = [];
   list(selectOption, 100, 0)((answer as { options?: unknown }).options, '/options', problems);
@@ -101,10 +107,10 @@ interface Problem {
   readonly pointer: string;
 }
 
-/** Checks a value, and adds what is wrong with it to `problems`. */
+/** Checks a value and appends its problems to `problems`. */
 type Rule = (value: unknown, pointer: string, problems: Problem[]) => void;
 
-/** In the same words as Slack's own answers. */
+/** Formats a problem as Slack does. */
 function formatProblem(problem: Problem): string {
   return `${problem.message} [json-pointer:${problem.pointer}]`;
 }
@@ -223,7 +229,7 @@ const withPlaceholder = { ...interactive, 'placeholder?': plainText(150) };
 const searched = { ...withPlaceholder, 'min_query_length?': number };
 const several = { 'max_selected_items?': number, 'initial_options?': list(selectOption, 100) };
 
-/** An element that lists its options. Those selected at first must be among them. */
+/** An element that lists its options. Its initial selection must be among them. */
 function choices(fields: Readonly<Record<string, Rule>>): Rule {
   const shape = object(fields);
   return (value, pointer, problems) => {
@@ -279,7 +285,7 @@ const actionElements: Readonly<Record<string, Rule>> = {
   }),
 };
 
-/** Elements of an input block. None of them can hide what is typed. */
+/** The elements allowed in an input block. None of them can mask its input. */
 const inputElements: Readonly<Record<string, Rule>> = {
   ...selects,
   plain_text_input: object({
@@ -297,11 +303,6 @@ const inputElements: Readonly<Record<string, Rule>> = {
     'max_value?': string(150),
   }),
 };
-
-/*
- * Block Kit's limits, from docs.slack.dev/reference/block-kit and the comments of @slack/types, for the kinds
- * that the bot uses. Slack doesn't refuse what passes here.
- */
 
 const base = { type: anything, 'block_id?': string(255) };
 
@@ -344,7 +345,7 @@ function blocksOf(most: number): Rule {
 
 const anyView = { blocks: anything, 'private_metadata?': string(3000), 'callback_id?': string(255) };
 
-/** A view without its blocks. */
+/** The rules for a view's own fields. Its blocks are checked separately. */
 const viewRules = {
   modal: object({
     ...anyView,

@@ -1,3 +1,5 @@
+/** Delivers commands, interactions and events from the mock Slack to the app. */
+
 import { createHmac, randomUUID } from 'node:crypto';
 import type { WebSocket } from 'ws';
 import { type Fields, isFields } from './shapes.ts';
@@ -5,7 +7,7 @@ import type { Sockets } from './sockets.ts';
 
 type EnvelopeType = 'slash_commands' | 'interactive' | 'events_api';
 
-/** How long Slack waits before it tells the person that the app doesn't answer. */
+/** How long Slack waits for an acknowledgement before it shows the user an error. */
 const acknowledgeMs = 3000;
 
 /** The outcome of a delivery. */
@@ -16,7 +18,7 @@ export type Delivered =
 
 interface DeliveryOptions {
   readonly sockets: Sockets;
-  /** If set, requests are signed and sent there, instead of over the sockets. */
+  /** If this returns a target, payloads are sent there as signed HTTP requests instead of over Socket Mode. */
   readonly http: () => SignedHttp | undefined;
   readonly scale: number;
   /** Delivers each envelope twice, over the same connection or another one. */
@@ -32,13 +34,15 @@ export class Delivery {
     this.#options = options;
   }
 
-  /** Called for every acknowledgement. Nobody waits for late ones or those of duplicates. */
+  /** Handles an acknowledgement. Late and duplicate acknowledgements are ignored. */
   acknowledged(envelopeId: string, payload: unknown): void {
     this.#waiting.get(envelopeId)?.(payload);
     this.#waiting.delete(envelopeId);
   }
 
-  /** Never rejects, because a person on Slack sees one of three outcomes. */
+  /**
+   * Delivers a payload. Never rejects: timeouts and failures are returned as outcomes, which Slack shows to the user.
+   */
   async send(type: EnvelopeType, payload: Fields, retry: Fields = {}): Promise<Delivered> {
     const started = performance.now();
     const limit = acknowledgeMs * this.#options.scale;
@@ -91,17 +95,17 @@ export interface SignedHttp {
 interface SignedRequest {
   readonly type: EnvelopeType;
   readonly payload: Fields;
-  /** Milliseconds. */
+  /** The timeout in milliseconds. */
   readonly limit: number;
   readonly twice: boolean;
 }
 
-/** `v0=` and HMAC of `v0:timestamp:body` (docs.slack.dev/authentication/verifying-requests-from-slack). */
+/** Returns `v0=` and the HMAC of `v0:timestamp:body` (docs.slack.dev/authentication/verifying-requests-from-slack). */
 function sign(secret: string, timestamp: number, body: string): string {
   return `v0=${createHmac('sha256', secret).update(`v0:${timestamp}:${body}`).digest('hex')}`;
 }
 
-/** Posts a payload like Slack. Resolves with the answer's body, `operation_timeout` or `dispatch_failed`. */
+/** Posts a signed payload as Slack does. Returns the response body, `operation_timeout` or `dispatch_failed`. */
 export async function postSigned(http: SignedHttp, request: SignedRequest): Promise<unknown> {
   const json = request.type === 'events_api';
   const body = json ? JSON.stringify(request.payload) : formOf(request.type, request.payload);
@@ -155,7 +159,7 @@ function readAnswer(text: string): unknown {
   }
 }
 
-/** Tries the handshake for a request URL, and the certificate check of a slash command. */
+/** Sends the two requests with which Slack verifies a request URL: the challenge and the slash command SSL check. */
 export async function verifyRequestUrl(
   http: SignedHttp,
 ): Promise<{ readonly challenge: boolean; readonly sslCheck: boolean }> {

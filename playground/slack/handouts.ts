@@ -1,12 +1,14 @@
+/** Tracks the short-lived response URLs and trigger IDs that the mock Slack issues. */
+
 import { randomBytes } from 'node:crypto';
 
-/** What a response_url or a trigger id was issued for. */
+/** The user action that a response_url or trigger ID was issued for. */
 export interface Origin {
   readonly user: string;
   readonly channel: string;
-  /** The message whose button was pressed, to which replace_original and delete_original refer. */
+  /** The message whose button was clicked. `replace_original` and `delete_original` refer to it. */
   readonly message?: string;
-  /** The command as typed, which is published if the answer is in_channel. */
+  /** The command as the user typed it. Slack shows it in the channel if the response is `in_channel`. */
   readonly typed?: string;
 }
 
@@ -22,7 +24,9 @@ const responseUses = 5;
 const responseMs = 30 * 60_000;
 const triggerMs = 3000;
 
-/** response_urls (5 uses, 30 minutes) and trigger ids (one use, 3 s). `scale` below 1 shortens both. */
+/**
+ * A response_url allows 5 uses in 30 minutes, and a trigger ID one use in 3 seconds. A `scale` below 1 shortens both.
+ */
 export class Handouts {
   readonly #handed = new Map<string, Handed>();
   readonly #scale: number;
@@ -31,7 +35,7 @@ export class Handouts {
     this.#scale = scale;
   }
 
-  /** A path relative to the stand-in's address. */
+  /** Issues a response_url, as a path relative to the mock's URL. */
   responseUrl(kind: 'commands' | 'actions', team: string, origin: Origin): string {
     const path = `/${kind}/${team}/${Date.now()}/${randomBytes(12).toString('base64url')}`;
     this.#hand(path, origin, responseMs);

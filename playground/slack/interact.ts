@@ -1,3 +1,5 @@
+/** Simulates a user who clicks a button, selects an option or uses a shortcut. */
+
 import { type ActContext, payloadBase, type Seen } from './act.ts';
 import { checkSuggestions, checkView } from './block-kit.ts';
 import type { Origin } from './handouts.ts';
@@ -18,7 +20,7 @@ import {
 } from './shapes.ts';
 import { latestVersion } from './workspace.ts';
 
-/** Presses a button or makes a choice. Resolves with what the person sees: nothing, or a silent app. */
+/** Clicks a button or selects an option. The result says whether the app acknowledged it. */
 export async function press(context: ActContext, pressing: Pressing): Promise<Seen> {
   const pointed = pointAt(context, pressing);
   const chosen =
@@ -39,11 +41,11 @@ export async function press(context: ActContext, pressing: Pressing): Promise<Se
 export interface UsingShortcut {
   readonly user: string;
   readonly callbackId: string;
-  /** The message in whose menu it was; absent for a global one. */
+  /** The message that the shortcut is used on. Absent for a global shortcut. */
   readonly message?: { readonly channel: string; readonly ts: string };
 }
 
-/** Uses a shortcut, global or of a message. Throws for one that the app doesn't have. */
+/** Uses a global or message shortcut. Throws if the app doesn't have it. */
 export async function useShortcut(
   context: ActContext,
   { user, callbackId, message }: UsingShortcut,
@@ -82,7 +84,7 @@ function chosenState(context: ActContext, { element }: Pointed, { value }: Press
   return stateFor(element, value ?? null, suggestedFor(context, element));
 }
 
-/** Sends along what was entered in the view so far, including the current choice. */
+/** Stores the values entered in the view so far, including this selection. Returns the selected element's state. */
 async function keepValues(
   context: ActContext,
   view: OpenView,
@@ -98,7 +100,7 @@ async function keepValues(
   return filled.values[block.block_id ?? '']?.[actionIdOf(element)] ?? {};
 }
 
-/** Where it happened, with the ids for answering. */
+/** Returns the payload fields that identify the message or view, with the IDs that the app needs to respond. */
 function placePayload(context: ActContext, user: string, { place }: Pointed): Fields {
   if ('view' in place) {
     const { view } = place;
@@ -140,14 +142,14 @@ function actionOf({ block, element }: Pointed, chosen: Fields): Fields {
 
 export interface Submitting {
   readonly user: string;
-  /** Default: the view that the person has open. */
+  /** Default: the view that the user has open. */
   readonly viewId?: string;
   readonly values?: Filled;
 }
 
 const trouble = { '': 'We had some trouble connecting. Try again?' };
 
-/** Fills in the view and submits it, unless Slack itself refuses it as incomplete. */
+/** Fills in and submits a modal. If Slack's own validation fails, the app receives nothing. */
 export async function submit(context: ActContext, submitting: Submitting): Promise<Seen> {
   const shown = openView(context, submitting);
   const filled = await fill(context, shown, submitting.values ?? {});
@@ -182,7 +184,7 @@ function seen(context: ActContext, user: string, { kind, tookMs }: Seen): Seen {
   return { kind, tookMs, view };
 }
 
-/** What Slack itself refuses, by block id. */
+/** Returns the errors of Slack's own field validation, by block ID. */
 function incomplete(view: OpenView): Readonly<Record<string, string>> {
   const errors: Record<string, string> = {};
   for (const block of view.definition.blocks) {
@@ -222,7 +224,7 @@ function numberProblem(element: Fields, value: string): string | undefined {
   return undefined;
 }
 
-/** Does with the form what the acknowledgement says. */
+/** Applies the acknowledgement's `response_action` to the submitted modal. */
 function answerView(context: ActContext, submitted: OpenView, answer: Fields): Seen['kind'] {
   const view = context.modals.find(submitted.id);
   if (view === undefined) return 'acknowledged';
@@ -244,7 +246,7 @@ const actions: Readonly<Record<string, (context: ActContext, view: OpenView, ans
   update: ({ modals }, view, answer) => void modals.update(view.id, checkView(answer['view'])),
 };
 
-/** Errors must refer to existing input blocks, otherwise the whole answer is refused. */
+/** Errors must refer to existing input blocks. Otherwise Slack rejects the whole response. */
 function readErrors(view: OpenView, errors: unknown): Readonly<Record<string, string>> {
   if (!isFields(errors) || Object.keys(errors).length === 0) throw malformed('invalid_errors');
   const inputs = new Set(
@@ -257,11 +259,11 @@ function readErrors(view: OpenView, errors: unknown): Readonly<Record<string, st
 }
 
 export interface Suggesting extends Omit<Pressing, 'value' | 'values'> {
-  /** What was typed so far. */
+  /** The text typed so far. */
   readonly value: string;
 }
 
-/** The options that the person sees below the field, or why there are none. */
+/** The options that the user sees under the field, or the reason why there are none. */
 export interface Suggested {
   readonly kind:
     | 'options'
@@ -273,10 +275,10 @@ export interface Suggested {
   readonly options: readonly Option[];
 }
 
-/** What each element was offered so far. Nothing else can be chosen. */
+/** The options suggested for each element so far. Users can only choose from these. */
 const offered = new WeakMap<ActContext['workspace'], Map<string, readonly Option[]>>();
 
-/** Everything that was suggested for an element so far. */
+/** Returns all options suggested for an element so far. */
 function suggestedFor({ workspace }: ActContext, element: Block): readonly Option[] {
   return offered.get(workspace)?.get(actionIdOf(element)) ?? [];
 }
@@ -301,7 +303,10 @@ export async function suggest(context: ActContext, suggesting: Suggesting): Prom
   return remember(context, pointed.element, readSuggestions(delivered.payload));
 }
 
-/** While a form still looks for what a person typed, they may send it, and the app may replace the field. */
+/**
+ * Whether the field no longer exists. The user can submit the modal, or the app can replace the field, during a
+ * search.
+ */
 function isGone({ modals }: ActContext, { viewId, blockId }: Suggesting): boolean {
   if (viewId === undefined) return false;
   const blocks = modals.find(viewId)?.definition.blocks ?? [];
@@ -337,28 +342,28 @@ function remember({ workspace }: ActContext, element: Block, suggested: Suggeste
   return suggested;
 }
 
-/** A button press or a choice, in a message or in a view. */
+/** A button click or a selection, in a message or a view. */
 export interface Pressing {
   readonly user: string;
   readonly message?: { readonly channel: string; readonly ts: string };
   readonly viewId?: string;
   readonly actionId: string;
-  /** Needed if two blocks have the same action id. */
+  /** Required if two blocks have the same action ID. */
   readonly blockId?: string;
-  /** What was chosen, unless it is a button. */
+  /** The selected value. Absent for a button. */
   readonly value?: Chosen;
-  /** What the person has entered into the view so far, by action id or block id. */
+  /** The values that the user has entered in the view so far, by action ID or block ID. */
   readonly values?: Readonly<Record<string, Chosen>>;
 }
 
-/** What a person points at: an element in a message that they see, or in a view that they have open. */
+/** The element that a user interacts with, in a message that they can see or a view that they have open. */
 interface Pointed {
   readonly block: Block;
   readonly element: Block;
   readonly place: { readonly message: StoredMessage } | { readonly view: OpenView };
 }
 
-/** Throws for anything that the person can't point at, because it is gone or never existed. */
+/** Finds the element of an interaction. Throws if it doesn't exist or the user can't see it. */
 function pointAt(context: ActContext, at: Omit<Pressing, 'value' | 'values'>): Pointed {
   const place = placeOf(context, at);
   const blocks = 'message' in place ? latestVersion(place.message).blocks : place.view.definition.blocks;
@@ -383,10 +388,10 @@ function placeOf(context: ActContext, at: Pick<Pressing, 'user' | 'message' | 'v
   return { message };
 }
 
-/** What a person entered, by action id or block id: texts, option values or option labels. */
+/** A user's input by action ID or block ID. Each entry is a text, an option value or an option label. */
 type Filled = Readonly<Record<string, Chosen>>;
 
-/** Puts values into the elements with these names. Throws for names and choices that aren't offered. */
+/** Enters values into a view's fields. Throws if a field doesn't exist or doesn't offer the option. */
 async function fill(context: ActContext, view: OpenView, values: Filled): Promise<OpenView> {
   let filled = view;
   for (const [name, chosen] of Object.entries(values)) {
@@ -417,7 +422,7 @@ function findElement(view: OpenView, name: string): Field | undefined {
   );
 }
 
-/** A person can choose only what was suggested, so anything else is first typed as a search. */
+/** Users can only choose suggested options, so any other value is first typed as a search. */
 async function askFor(
   context: ActContext,
   view: OpenView,

@@ -1,3 +1,5 @@
+/** Types and lookups shared by the methods of the mock Slack Web API. */
+
 import type { Handouts } from './handouts.ts';
 import type { Modals } from './modals.ts';
 import { SlackError, stringArgument } from './read-call.ts';
@@ -6,7 +8,7 @@ import type { Fields } from './shapes.ts';
 import type { Sockets } from './sockets.ts';
 import type { Channel, Workspace } from './workspace.ts';
 
-/** What the methods of the Web API need. */
+/** The parts of the mock that Web API methods need. */
 export interface MethodContext {
   readonly workspace: Workspace;
   readonly modals: Modals;
@@ -19,7 +21,7 @@ export interface Method {
   readonly token: 'bot' | 'app';
   /** The scope that the token needs. */
   readonly scope?: string;
-  /** Returns the answer without `ok`. Throws SlackError. */
+  /** Returns the response body without `ok`. Throws SlackError. */
   readonly run: (context: MethodContext, args: Fields) => Fields;
 }
 
@@ -30,7 +32,7 @@ export function findUser({ workspace }: MethodContext, id: string): SeedUser {
   return user;
 }
 
-/** A channel that the app can see, so no private one without it. Throws SlackError channel_not_found. */
+/** Finds a channel. Private channels are only visible if the app is a member. Throws SlackError channel_not_found. */
 export function findChannel({ workspace }: MethodContext, name: string): Channel {
   const channel = workspace.channel(name);
   const isMember = channel?.members.includes(workspace.seed.app.botUser) === true;
@@ -40,8 +42,8 @@ export function findChannel({ workspace }: MethodContext, name: string): Channel
 }
 
 /**
- * A channel that the app may write to. A person's id stands for the direct messages with them. Throws
- * SlackError channel_not_found, not_in_channel.
+ * Finds a channel that the app can post to. A user ID selects the direct message channel with that user. Throws
+ * SlackError channel_not_found or not_in_channel.
  */
 export function writableChannel(context: MethodContext, args: Fields): Channel {
   const name = stringArgument(args, 'channel', 'channel_not_found');

@@ -1,3 +1,5 @@
+/** The `chat.*` methods of the mock Slack Web API. */
+
 import { checkMessageBlocks } from './block-kit.ts';
 import { findChannel, findUser, type Method, type MethodContext, writableChannel } from './method.ts';
 import { malformed, SlackError, stringArgument } from './read-call.ts';
@@ -5,7 +7,7 @@ import { type Content, type Fields, isFields, type StoredMessage, stringOf } fro
 import { latestVersion } from './workspace.ts';
 
 const mostText = 40_000;
-/** docs.slack.dev/reference/methods/chat.update: less than for a new message. */
+/** The limit for updates is lower than for new messages (docs.slack.dev/reference/methods/chat.update). */
 const mostUpdatedText = 4000;
 
 /** Reads text and blocks. Throws SlackError no_text, msg_too_long, invalid_blocks. */
@@ -39,7 +41,10 @@ export function messageObject(
   };
 }
 
-/** The app's own message. Throws SlackError message_not_found (also if ephemeral), `code` for others. */
+/**
+ * Finds one of the app's messages. Throws SlackError message_not_found if it is missing or ephemeral, and `code` if
+ * someone else wrote it.
+ */
 function ownMessage(context: MethodContext, args: Fields, code: string): StoredMessage {
   const channel = findChannel(context, stringArgument(args, 'channel', 'channel_not_found'));
   const message = context.workspace.message(channel.id, stringArgument(args, 'ts', 'message_not_found'));
@@ -108,7 +113,7 @@ const postEphemeral: Method = {
       ...content,
       ...optional(args),
     });
-    // Slack says that it was posted, and shows it only in a thread that has a reply.
+    // Slack reports success, but only shows an ephemeral thread message if the thread already has a reply.
     const { threadTs } = message;
     const isReply = (each: StoredMessage): boolean =>
       each.threadTs === threadTs && each !== message && !each.deleted && each.onlyFor === undefined;

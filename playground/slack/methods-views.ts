@@ -1,3 +1,5 @@
+/** The `views.*` methods of the mock Slack Web API. */
+
 import { checkView } from './block-kit.ts';
 import { findUser, type Method, type MethodContext } from './method.ts';
 import { SlackError, stringArgument } from './read-call.ts';
@@ -26,7 +28,7 @@ const refusals = {
   unknown: 'invalid_trigger_id',
 } as const;
 
-/** The person behind a trigger id, which this uses up. Throws SlackError. */
+/** Consumes a trigger ID and returns the user that it was issued for. Throws SlackError. */
 function exchange({ handouts }: MethodContext, args: Fields): string {
   const exchanged = handouts.useTrigger(stringArgument(args, 'trigger_id'));
   if ('refused' in exchanged) throw new SlackError(refusals[exchanged.refused]);

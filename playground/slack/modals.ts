@@ -1,3 +1,5 @@
+/** Tracks the modal and the Home tab that each Slack user sees. */
+
 import { randomBytes } from 'node:crypto';
 import { SlackError } from './read-call.ts';
 import {
@@ -13,10 +15,7 @@ import {
 } from './shapes.ts';
 import { randomId, type Workspace } from './workspace.ts';
 
-/**
- * The form that each person has open, with its hash, what was entered, and the errors at its fields; and what the app's Home tab
- * shows them.
- */
+/** Stores each user's open modal and Home tab, with their hashes, entered values and field errors. */
 export class Modals {
   readonly #workspace: Workspace;
   readonly #open = new Map<string, OpenView>();
@@ -26,7 +25,7 @@ export class Modals {
     this.#workspace = workspace;
   }
 
-  /** The form that a person has open. */
+  /** Returns the modal that a user has open. */
   of(user: string): OpenView | undefined {
     return this.#open.get(user);
   }
@@ -35,7 +34,7 @@ export class Modals {
     return [...this.#open.values(), ...this.#homes.values()].find((view) => view.id === id);
   }
 
-  /** The Home tab of a person, if the app has published one. */
+  /** Returns a user's Home tab, if the app has published one. */
   home(user: string): OpenView | undefined {
     return this.#homes.get(user);
   }
@@ -51,7 +50,7 @@ export class Modals {
     return view;
   }
 
-  /** Replaces a form that is already open, like Slack. */
+  /** Opens a modal. Like Slack, replaces any modal that is already open. */
   open(user: string, definition: ViewDefinition): OpenView {
     const values = initialValues(definition);
     return this.#set({ id: randomId('V'), user, hash: newHash(), definition, values, errors: {} });
@@ -92,7 +91,7 @@ function newHash(): string {
   return `${Math.floor(Date.now() / 1000)}.${randomBytes(6).toString('base64url')}`;
 }
 
-/** The elements of a block that a person can set or press. */
+/** Returns the interactive elements of a block. */
 export function elementsOf(block: Block): readonly Block[] {
   const all = [
     block['element'],
@@ -117,7 +116,9 @@ function initialValues(definition: ViewDefinition): ViewValues {
   return values;
 }
 
-/** What a person entered survives an update if block id, action id and type are the same. */
+/**
+ * Returns the entered values that survive an update: those whose block ID, action ID and element type are unchanged.
+ */
 function kept(view: OpenView, definition: ViewDefinition): ViewValues {
   const values: Record<string, Record<string, ElementState>> = {};
   for (const block of definition.blocks) {
@@ -132,7 +133,7 @@ function kept(view: OpenView, definition: ViewDefinition): ViewValues {
   return values;
 }
 
-/** What a person enters into an element: a text or an option's value, or several of them. */
+/** A user's input for an element: a text, an option value, or several option values. */
 export type Chosen = string | readonly string[] | null;
 
 /** An option as Slack sends it back. */
@@ -142,9 +143,9 @@ export interface Option {
 }
 
 interface Kind {
-  /** The field in the state: `selected_option`. */
+  /** The name of the field in the element's state, such as `selected_option`. */
   readonly field: string;
-  /** The element's field with its initial value: `initial_option`. */
+  /** The name of the element's field that holds its initial value, such as `initial_option`. */
   readonly initial: string;
   readonly holds: 'text' | 'option' | 'options';
 }
@@ -171,7 +172,7 @@ function initialState(element: Block): ElementState | undefined {
   return { type: element.type, [known.field]: element[known.initial] ?? empty };
 }
 
-/** The state of an element with what a person chose. Throws if the element doesn't offer that. */
+/** Returns an element's state for a user's input. Throws if the element doesn't offer the option. */
 export function stateFor(element: Block, chosen: Chosen, suggested: readonly Option[] = []): ElementState {
   const known = kinds[element.type];
   if (known === undefined) throw new Error(`${element.type} can't be filled in`);
@@ -212,7 +213,7 @@ export function isEmpty(state: ElementState | undefined): boolean {
   );
 }
 
-/** What was chosen or typed, in a readable form. */
+/** Returns the typed text or the labels of the selected options. */
 export function shownState(state: ElementState | undefined): string {
   const known = state === undefined ? undefined : kinds[state.type];
   if (state === undefined || known === undefined) return '';

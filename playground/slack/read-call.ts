@@ -1,3 +1,5 @@
+/** Parses calls to the mock Slack Web API. */
+
 import { channel } from 'node:diagnostics_channel';
 import type { Received } from '../http-stand-in.ts';
 import { type Fields, isFields, stringOf } from './shapes.ts';
@@ -9,7 +11,7 @@ export interface ApiCall {
   readonly args: Fields;
 }
 
-/** Becomes the answer `{ok: false, error}`, with the fields of `extra`. */
+/** An API error, which is sent as `{ok: false, error}` plus the fields of `extra`. */
 export class SlackError extends Error {
   readonly extra: Fields;
 
@@ -19,16 +21,18 @@ export class SlackError extends Error {
   }
 }
 
-/** Has a line for each payload that no app should send. The tests subscribe to it, and fail by what they find there. */
+/** The diagnostics channel that reports each malformed payload. Tests subscribe to it and fail if anything arrives. */
 export const malformedPayloads = 'chatelaine:slack:malformed-payloads';
 
-/** The refusal of a payload for its form alone. An app may pass over the answer, so it is published as well. */
+/**
+ * Creates the error for a malformed payload. It is also published to `malformedPayloads`, since an app may ignore it.
+ */
 export function malformed(code: string, extra: Fields = {}): SlackError {
   channel(malformedPayloads).publish(`${code} ${JSON.stringify(extra)}`);
   return new SlackError(code, extra);
 }
 
-/** Fields that contain JSON if the call is a form. */
+/** These fields contain JSON text if the call is form-encoded. */
 const nested = ['blocks', 'view', 'metadata', 'attachments', 'unfurls'];
 
 /** Throws SlackError invalid_form_data or json_not_object if the body can't be read. */
@@ -70,7 +74,7 @@ function parse(text: string): unknown {
   }
 }
 
-/** A required field. Throws SlackError with the code if it is missing. */
+/** Returns a required argument. Throws a SlackError with `code` if it is missing. */
 export function stringArgument(args: Fields, field: string, code = 'invalid_arguments'): string {
   const value = stringOf(args[field]);
   if (value === '') {
@@ -80,7 +84,7 @@ export function stringArgument(args: Fields, field: string, code = 'invalid_argu
   return value;
 }
 
-/** Booleans may arrive as such, as `true` or as `1`. */
+/** Parses a boolean argument. Slack accepts `true` and `1`, also as strings. */
 export function flag(value: unknown): boolean {
   return value === true || value === 'true' || value === '1' || value === 1;
 }

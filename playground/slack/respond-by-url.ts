@@ -1,3 +1,5 @@
+/** Shows the responses that an app sends to a response_url or in an acknowledgement. */
+
 import type { Received, Reply } from '../http-stand-in.ts';
 import type { Exchange, Origin } from './handouts.ts';
 import type { MethodContext } from './method.ts';
@@ -26,7 +28,7 @@ function parse(body: string): Fields {
     const value = JSON.parse(body) as unknown;
     if (isFields(value)) return value;
   } catch {
-    // Reported below, in Slack's words.
+    // Invalid JSON gets the same error as a non-object, below.
   }
   throw malformed('invalid_payload');
 }
@@ -62,7 +64,7 @@ export function showResponse(
   });
 }
 
-/** Once an answer is in_channel, everybody sees what was typed. */
+/** Posts the command that the user typed, which Slack makes visible to everyone if the response is `in_channel`. */
 function publishCommand({ workspace }: MethodContext, origin: Origin): void {
   if (origin.typed === undefined) return;
   workspace.post({ channel: origin.channel, author: origin.user, text: origin.typed, blocks: [] });

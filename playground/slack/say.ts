@@ -1,3 +1,5 @@
+/** Simulates a user who sends a message or a slash command. */
+
 import type { ActContext, Seen } from './act.ts';
 import type { Delivered } from './delivery.ts';
 import type { Origin } from './handouts.ts';
@@ -11,13 +13,13 @@ export interface Saying {
   readonly user: string;
   readonly channel: string;
   readonly text: string;
-  /** The ts of the message in whose thread it is said. */
+  /** The `ts` of the thread's parent message. */
   readonly thread?: string;
 }
 
 /**
- * Types a line into a channel. A slash command is delivered to the app. Resolves with what the person
- * immediately sees. Throws for an unknown person or channel, which a page can't offer.
+ * Sends a line to a channel. A slash command is delivered to the app. Returns what the user sees immediately. Throws
+ * if the channel doesn't exist or the user isn't a member, which can't happen through the page.
  */
 export async function say(context: ActContext, saying: Saying): Promise<Seen> {
   const { workspace } = context;
@@ -69,7 +71,7 @@ function commandPayload(context: ActContext, channel: Channel, { origin, command
   };
 }
 
-/** With escaping on, people and channels arrive as ids. */
+/** Replaces @user and #channel with their IDs, as Slack does when escaping is enabled for a command. */
 function escapeNames({ workspace }: ActContext, text: string): string {
   return text
     .replace(/(^|\s)@([\w.-]+)/g, (whole, before: string, name: string) => {
@@ -114,7 +116,7 @@ interface Notice {
   readonly text: string;
 }
 
-/** A message from Slack itself, visible only to this person. */
+/** Posts an error message from Slack itself, which only this user can see. */
 function notice({ workspace }: ActContext, saying: Saying, { kind, tookMs, text }: Notice): Seen {
   const channel = workspace.channel(saying.channel)?.id ?? saying.channel;
   const message = workspace.post({
@@ -137,7 +139,7 @@ function postMessage(context: ActContext, channel: Channel, { user, text: typed,
   );
   const message = workspace.post({ channel: channel.id, author: user, text, blocks: [], threadTs: thread });
   const common = { user, text, ts: message.ts, thread_ts: thread, channel: channel.id, event_ts: message.ts };
-  // In direct messages a mention is a message like any other.
+  // In a direct message, a mention arrives as an ordinary message event.
   if (channel.directWith !== undefined)
     void sendEvent(context, { type: 'message', channel_type: 'im', ...common });
   else if (text.includes(`<@${botUser}>`) && channel.members.includes(botUser))
@@ -145,7 +147,7 @@ function postMessage(context: ActContext, channel: Channel, { user, text: typed,
   return { kind: 'posted', tookMs: 0, shown: workspace.entry(message) };
 }
 
-/** Opens the app's Home tab. It shows what the app has published before, until that publishes something else. */
+/** Opens the app's Home tab. It shows the previously published view until the app publishes a new one. */
 export function openHome(context: ActContext, user: string): void {
   const view = context.modals.home(user);
   void sendEvent(context, {

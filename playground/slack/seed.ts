@@ -1,7 +1,8 @@
 /**
- * The workspace that the playground and the tests start with. The ids are exported so that a configuration
- * can refer to people and channels. The tokens are good only for the stand-in on loopback.
+ * The Slack workspace that the playground and the tests start with. The IDs are exported so that a configuration can
+ * refer to users and channels. The tokens only work with the mock on loopback.
  */
+
 export const team = { id: 'T0HOMELAB', name: 'Homelab', domain: 'homelab' } as const;
 
 export const app = {
@@ -14,15 +15,15 @@ export const app = {
 } as const;
 
 export const people = {
-  /** May rotate in the apps' namespaces. */
+  /** Can rotate secrets in the apps' namespaces. */
   requester: 'U0ROBIN01',
-  /** May do everything. */
+  /** Has every permission. */
   admin: 'U0ADA0001',
-  /** May only look. */
+  /** Has read-only access. */
   viewer: 'U0SAM0001',
   guest: 'U0GUEST01',
   deactivated: 'U0GONE001',
-  /** From another workspace, through a shared channel. */
+  /** A user from another workspace, who has access through a shared channel. */
   stranger: 'U0STRANG1',
   otherBot: 'U0OTHRBOT',
 } as const;
@@ -75,7 +76,7 @@ export interface SeedApp {
   readonly shortcuts?: readonly SeedShortcut[];
   /** The events that the app is subscribed to. */
   readonly events?: readonly string[];
-  /** Default: all scopes. Otherwise a method that needs another one returns missing_scope. */
+  /** The token's scopes. Default: all. A method that needs a scope that isn't listed returns missing_scope. */
   readonly scopes?: readonly string[];
 }
 

@@ -1,3 +1,5 @@
+/** The types of messages, blocks and views in the mock Slack. */
+
 /** A JSON object as received, not validated yet. */
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -8,26 +10,26 @@ export interface Block {
   readonly [field: string]: unknown;
 }
 
-/** Blocks as stored by the stand-in. All of them have an id, as on Slack. */
+/** A message's text and blocks. As on Slack, every stored block has an ID. */
 export interface Content {
   readonly text: string;
   readonly blocks: readonly Block[];
 }
 
-/** One state of a message. Edits append a new one, and none is removed. */
+/** One version of a message. Each edit appends a version, and none is ever removed. */
 export interface Version extends Content {
-  /** Milliseconds since 1970. */
+  /** The time in epoch milliseconds. */
   readonly at: number;
 }
 
-/** A message with all its versions. An ephemeral message names the person who sees it. */
+/** A message with all its versions. For an ephemeral message, `onlyFor` is the user who sees it. */
 export interface StoredMessage {
   readonly ts: string;
   readonly channel: string;
   readonly author: string;
   readonly threadTs?: string;
   readonly metadata?: Fields;
-  /** The id that the app gave it. Posting again with the same id returns this message. */
+  /** The app's `client_msg_id`. Posting again with the same ID returns this message. */
   readonly clientId?: string;
   readonly onlyFor?: string;
   /** Set if the message comes from Slack itself, about a failed command. */
@@ -37,23 +39,23 @@ export interface StoredMessage {
   readonly deleted: boolean;
 }
 
-/** How Slack tells a person that the app didn't do what they asked. */
+/** The errors that Slack shows a user when a command fails. */
 export type NoticeKind = 'operation_timeout' | 'dispatch_failed' | 'unknown_command' | 'invalid_response';
 
-/** A message as one person currently sees it. */
+/** A message as one user currently sees it. */
 export interface Entry extends Content {
   readonly ts: string;
   readonly channel: string;
   readonly author: string;
   readonly authorName: string;
   readonly fromApp: boolean;
-  /** "Only visible to you". */
+  /** Whether Slack marks the message "Only visible to you". */
   readonly ephemeral: boolean;
   readonly notice?: NoticeKind;
   readonly threadTs?: string;
   /** 1 if the message was never edited. */
   readonly version: number;
-  /** When it was last changed, in milliseconds since 1970. */
+  /** The time of the last change, in epoch milliseconds. */
   readonly changedAt: number;
 }
 
@@ -74,14 +76,14 @@ export interface ViewDefinition {
   readonly [field: string]: unknown;
 }
 
-/** An open view, with what the person has entered so far. */
+/** An open view, with the values that the user has entered so far. */
 export interface OpenView {
   readonly id: string;
   readonly user: string;
   readonly hash: string;
   readonly definition: ViewDefinition;
   readonly values: ViewValues;
-  /** Shown at the fields, by block id. */
+  /** The errors shown next to the fields, by block ID. */
   readonly errors: Readonly<Record<string, string>>;
 }
 

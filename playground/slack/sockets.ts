@@ -1,3 +1,5 @@
+/** The server side of Slack's Socket Mode. */
+
 import { randomBytes, randomUUID } from 'node:crypto';
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
@@ -14,13 +16,13 @@ const pingMs = 10_000;
 interface SocketHooks {
   readonly appId: string;
   readonly record: (received: Received) => void;
-  /** While this is true, upgrades are cut. */
+  /** While this returns true, WebSocket upgrades are dropped. */
   readonly refused: () => boolean;
   readonly acknowledged: (envelopeId: string, payload: unknown) => void;
   readonly changed: () => void;
 }
 
-/** The server side of Socket Mode: tickets, connections, and the distribution of envelopes. */
+/** Issues connection tickets, accepts connections, and distributes envelopes among them. */
 export class Sockets {
   readonly #hooks: SocketHooks;
   readonly #server = new WebSocketServer({ noServer: true });
@@ -40,14 +42,14 @@ export class Sockets {
     return this.#open.size;
   }
 
-  /** An address that accepts a single connection. `base` starts with ws:. */
+  /** Returns a URL that accepts a single connection. `base` starts with `ws:`. */
   ticketUrl(base: string): string {
     const ticket = randomUUID();
     this.#tickets.add(ticket);
     return `${base}/link/?ticket=${ticket}&app_id=${this.#hooks.appId}`;
   }
 
-  /** Sends an envelope over a random connection, if possible not `not`. Undefined if none is open. */
+  /** Sends an envelope over a random connection, avoiding `not` if possible. Returns undefined if none is open. */
   send(envelope: Fields, not?: WebSocket): WebSocket | undefined {
     const all = [...this.#open];
     const others = all.filter((each) => each !== not);

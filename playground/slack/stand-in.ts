@@ -1,3 +1,5 @@
+/** Starts the mock Slack workspace. */
+
 import {
   type CommonFaults,
   type Received,
@@ -31,8 +33,8 @@ import { type Change, Workspace } from './workspace.ts';
 export interface SlackOptions extends StandInOptions {
   readonly seed?: SlackSeed;
   /**
-   * Below 1, Slack's own durations are shortened: 3 s to acknowledge, 30 min for a response_url, the minutes
-   * of rate limits.
+   * A factor for Slack's time limits. Values below 1 shorten the 3 seconds to acknowledge, the 30 minutes of a
+   * response_url, and the rate limit windows.
    */
   readonly timeScale?: number;
   /** Whether to apply Slack's rate limits. Default: true. */
@@ -45,7 +47,7 @@ interface SlackFaults extends CommonFaults, ApiFaults {
   duplicate: false | 'same' | 'other';
 }
 
-/** A workspace with people, channels and one app, over the real protocols on loopback. */
+/** A workspace with users, channels and one app. It speaks Slack's real protocols on loopback. */
 export interface SlackStandIn {
   readonly url: string;
   /** For `clientOptions.slackApiUrl`. */
@@ -62,35 +64,35 @@ export interface SlackStandIn {
   submit(submitting: Submitting): Promise<Seen>;
   suggest(suggesting: Suggesting): Promise<Suggested>;
   shortcut(using: UsingShortcut): Promise<Seen>;
-  /** A person opens the app's Home tab. */
+  /** Simulates a user opening the app's Home tab. */
   openHome(user: string): void;
-  /** What the app's Home tab shows a person. */
+  /** Returns the Home tab that the app has published for a user. */
   home(user: string): OpenView | undefined;
-  /** Closes the form that a person has open. */
+  /** Closes the modal that a user has open. */
   closeView(user: string): void;
   /** Delivers an event of the Events API, if the app is subscribed to it. */
   event(event: Fields & { readonly type: string }): Promise<Delivered | undefined>;
-  /** What a person currently sees in a channel, including ephemeral messages, oldest first. */
+  /** Returns the messages that a user sees in a channel, including ephemeral ones, oldest first. */
   conversation(user: string, channel: string): readonly Entry[];
-  /** The channels and direct messages that a person sees. Those with the app come last. */
+  /** Returns a user's channels. The direct message channel with the app comes last. */
   channelsOf(user: string): readonly {
     readonly id: string;
     readonly name: string;
     readonly direct: boolean;
     readonly purpose: string;
   }[];
-  /** The view that a person has open. */
+  /** Returns the modal that a user has open. */
   modal(user: string): OpenView | undefined;
   setMember(channel: string, user: string, isMember: boolean): void;
   onChange(listener: (change: Change) => void): () => void;
   /**
-   * Resolves with the result of `condition` as soon as that is neither undefined nor false. Rejects after
-   * `deadlineMs` (5 s), naming `what`.
+   * Resolves with the result of `condition` as soon as it is neither undefined nor false. After `deadlineMs`
+   * (default: 5 seconds), rejects with an error that mentions `what`.
    */
   until<T>(condition: () => T | undefined | false, what: string, deadlineMs?: number): Promise<T>;
   /**
-   * Resolves with the app's last message that a person sees there, as soon as there is one (newer than
-   * `after`, a ts) and none of them is still working (●). Rejects after `deadlineMs` (5 s).
+   * Resolves with the app's last message that a user sees in a channel, once there is one newer than the ts `after`
+   * and none of them is in progress (🔄). Rejects after `deadlineMs` (default: 5 seconds).
    */
   settled(
     where: { readonly user: string; readonly channel: string; readonly after?: string },
@@ -105,7 +107,7 @@ export interface SlackStandIn {
   close(): Promise<void>;
 }
 
-/** Starts the Slack stand-in on 127.0.0.1. */
+/** Starts the mock on 127.0.0.1. */
 export async function startSlack(options: SlackOptions = {}): Promise<SlackStandIn> {
   const scale = options.timeScale ?? 1;
   const workspace = new Workspace(options.seed ?? homelab);
@@ -215,8 +217,8 @@ function channelsOf(workspace: Workspace, user: string): ReturnType<SlackStandIn
 }
 
 /**
- * Waits for a condition, and checks it after every change of the workspace. After the deadline, rejects with
- * what was awaited and the last messages, so that a failing test shows what was there instead.
+ * Checks a condition after every change in the workspace until it holds. The timeout error includes the last
+ * messages, so that a failing test shows what happened instead.
  */
 async function waitUntil<T>(
   workspace: Workspace,

@@ -1,3 +1,5 @@
+/** Dispatches calls to the methods of the mock Slack Web API. */
+
 import type { Received, Reply } from '../http-stand-in.ts';
 import { findUser, type Method, type MethodContext, openDirect } from './method.ts';
 import { chatMethods } from './methods-chat.ts';
@@ -10,13 +12,13 @@ import type { Fields } from './shapes.ts';
 export interface ApiFaults {
   /** The number of further calls that are answered with 429. */
   rateLimited: number;
-  /** The seconds in their Retry-After. */
+  /** The Retry-After value of those responses, in seconds. */
   retryAfter: number;
-  /** The number of further posts that are carried out, but whose connection is cut instead of an answer. */
+  /** The number of upcoming `chat.*` calls that succeed, but whose connection is closed before the response. */
   loseAnswer: number;
   /** apps.connections.open returns internal_error. */
   refuseOpen: boolean;
-  /** Calls of these methods return this error: `{ 'views.open': 'internal_error' }`. */
+  /** Maps methods to the error that they return, such as `{ 'views.open': 'internal_error' }`. */
   failing: Record<string, string>;
 }
 
@@ -60,7 +62,7 @@ function userObject({ workspace }: MethodContext, user: SeedUser): Fields {
     updated: 0,
     profile,
   };
-  // A deactivated account comes without its roles, as on Slack.
+  // As on Slack, a deactivated account is returned without its roles.
   if (user.kind === 'deactivated') return base;
   return {
     ...base,
@@ -171,7 +173,7 @@ export function makeWebApi(
 interface Limit {
   readonly perMinute: number;
   readonly burst: number;
-  /** Counted separately for each value of this argument. */
+  /** The name of an argument. Each of its values has a separate limit. */
   readonly per?: string;
 }
 
@@ -179,17 +181,17 @@ const tier = (perMinute: number): Limit => ({ perMinute, burst: perMinute });
 
 const defaultLimit = tier(50);
 
-/** Token buckets per method (and channel), like Slack's. Times are in milliseconds, by a monotonic clock. */
+/** Keeps a token bucket per method, or per method and channel. Times are milliseconds on a monotonic clock. */
 class RateLimiter {
   readonly #buckets = new Map<string, Bucket>();
   readonly #now: () => number;
 
-  /** `scale` below 1 shortens the minutes, for tests. */
+  /** A `scale` below 1 shortens the rate limit windows, for tests. */
   constructor(scale: number) {
     this.#now = () => performance.now() / scale;
   }
 
-  /** 0 if the call may pass, otherwise the seconds to wait, as in Retry-After. */
+  /** Returns 0 if the call is allowed, and otherwise the Retry-After value in seconds. */
   take(method: string, args: Readonly<Record<string, unknown>>): number {
     const limit = limits[method] ?? defaultLimit;
     const key = limit.per === undefined ? method : `${method} ${String(args[limit.per])}`;
@@ -251,7 +253,9 @@ function limited(seconds: number): Reply {
 
 const usualScopes = ['commands', 'chat:write', 'users:read', 'im:write', 'app_mentions:read', 'im:history'];
 
-/** The token's scopes, which Slack sends with every answer. Default: those of our own manifest. */
+/**
+ * Returns the header with the token's scopes, which Slack sends with every response. Default: our manifest's scopes.
+ */
 function scopesOf(
   method: Method | undefined,
   { scopes = usualScopes }: Tokens,

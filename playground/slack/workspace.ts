@@ -1,8 +1,10 @@
+/** Stores the users, channels and messages of the mock Slack workspace. */
+
 import { randomBytes } from 'node:crypto';
 import type { SeedChannel, SeedUser, SlackSeed } from './seed.ts';
 import type { Block, Content, Entry, NoticeKind, StoredMessage, Version } from './shapes.ts';
 
-/** What has changed. Listeners look up the details. */
+/** Identifies the object that changed. Listeners look up its new state. */
 export type Change =
   | { readonly kind: 'message'; readonly channel: string; readonly ts: string; readonly onlyFor?: string }
   | { readonly kind: 'modal'; readonly user: string }
@@ -10,7 +12,7 @@ export type Change =
   | { readonly kind: 'connections' };
 
 export interface Channel extends SeedChannel {
-  /** The person whose direct messages with the app these are. */
+  /** For a direct message channel, the user that the app is talking to. */
   readonly directWith?: string;
 }
 
@@ -28,13 +30,13 @@ interface Shown {
   readonly entry: Entry;
 }
 
-/** The people, channels and messages of the workspace, with all versions of each message. */
+/** Keeps every version of each message, and notifies listeners of changes. */
 export class Workspace {
   readonly seed: SlackSeed;
   readonly users: ReadonlyMap<string, SeedUser>;
   readonly #channels = new Map<string, Channel>();
   readonly #messages = new Map<string, StoredMessage>();
-  /** The same by channel, and as people see them: whoever waits for a card looks after every change. */
+  /** The messages by channel, as users see them. Cached because waiting tests read them after every change. */
   readonly #shown = new Map<string, Map<string, Shown>>();
   readonly #listeners = new Set<(change: Change) => void>();
   #lastMicros = 0;
@@ -64,7 +66,7 @@ export class Workspace {
     return this.#channels.get(name) ?? this.channels.find((each) => each.name === bare && !each.directWith);
   }
 
-  /** The direct messages between the app and a person. Opens them if there are none yet. */
+  /** Returns the direct message channel between the app and a user, creating it if needed. */
   direct(user: string): Channel {
     const id = `D${user.slice(1)}`;
     const known = this.#channels.get(id);
@@ -120,7 +122,7 @@ export class Workspace {
     this.#store({ ...message, deleted: true });
   }
 
-  /** What a person currently sees in a channel, oldest first. */
+  /** Returns the messages that a user sees in a channel, oldest first. */
   conversation(user: string, channel: string): readonly Entry[] {
     const place = this.channel(channel);
     if (place === undefined || !place.members.includes(user)) return [];
@@ -154,7 +156,7 @@ export class Workspace {
     this.changed({ kind: 'message', channel: message.channel, ts: message.ts, onlyFor: message.onlyFor });
   }
 
-  /** Unique and increasing, like Slack's: seconds and microseconds. */
+  /** Returns a unique, increasing timestamp in Slack's format: seconds and microseconds. */
   #nextTs(): string {
     this.#lastMicros = Math.max(this.#lastMicros + 1, Date.now() * 1000);
     return `${Math.floor(this.#lastMicros / 1e6)}.${String(this.#lastMicros % 1e6).padStart(6, '0')}`;

@@ -1,26 +1,28 @@
+/** Simulates the AppRole logins under `auth/lease` that `/secret lease` relies on. */
+
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../http-stand-in.ts';
 import { noContent, notFound, refuse, type VaultRequest, withData } from './http.ts';
 
-/** What a person may log in for, and whether somebody has let them in. */
+/** One user's request for temporary access to a role. */
 export interface LeasedAccess {
-  /** `database/readonly` */
+  /** The role, such as `database/readonly`. */
   readonly role: string;
   readonly person: string;
-  /** What the bot has asked about; it means something once somebody else has registered it. */
+  /** The AppRole secret ID that the bot looks up. It only grants access after an approver has registered it. */
   readonly ticket: string;
   state: 'asked' | 'approved' | 'open' | 'ended';
-  /** Of the ticket, then of the login. */
+  /** The expiry time of the ticket, or of the login once the user has logged in. */
   endsAt: number;
-  /** As Vault lists it. */
+  /** The login's lease ID, as Vault lists it. */
   login?: string;
 }
 
 const ticketMs = 15 * 60_000;
 
 /**
- * The AppRoles below `auth/lease` and their logins, as `/secret lease` needs them. What people do with a login of their own (approve, log in,
- * log out) are methods here: they have no accounts in the stand-in.
+ * Tracks access requests and their logins. Users have no accounts in the mock, so the steps that they would perform
+ * in Vault themselves (approve, log in, log out) are methods of this class.
  */
 export class AccessLogins {
   readonly #all: LeasedAccess[] = [];
@@ -31,7 +33,7 @@ export class AccessLogins {
     this.#now = now;
   }
 
-  /** Gives a person an AppRole for `database/readonly`. `maxMs` is 0 for none. */
+  /** Gives a user an AppRole for a role such as `database/readonly`. A `maxMs` of 0 means no maximum lifetime. */
   allow(role: string, person: string, maxMs = 4 * 3_600_000): void {
     this.#people.set(`${role} ${person}`, maxMs);
   }
@@ -40,14 +42,14 @@ export class AccessLogins {
     return this.#people.get(`${role} ${person}`);
   }
 
-  /** The newest first. */
+  /** Returns all requests, newest first. */
   all(): readonly LeasedAccess[] {
     for (const each of this.#all)
       if (each.state === 'open' && each.endsAt <= this.#now()) each.state = 'ended';
     return this.#all.toReversed();
   }
 
-  /** What the bot asks about a ticket: until when it is good, if it is registered and was not used. */
+  /** Returns a ticket's expiry time if it is approved and unused. An unknown ticket is recorded as a new request. */
   look(role: string, person: string, ticket: string): number | undefined {
     const known = this.#all.find((each) => each.ticket === ticket);
     if (known?.state === 'approved') return known.endsAt;
@@ -78,7 +80,7 @@ export class AccessLogins {
     return /^(?:sys\/leases\/lookup\/)?auth\/lease\/|^sys\/leases\/lookup$/.test(path);
   }
 
-  /** The policy was already checked. */
+  /** Handles a request that has already passed the policy check. */
   answer({ path, body }: Pick<VaultRequest, 'path' | 'body'>): Reply {
     if (path === 'sys/leases/lookup') return this.#answerLogin(String(body['lease_id']));
     const [, listed] = /^sys\/leases\/lookup\/auth\/lease\/([^/]+\/[^/]+)\/login\/$/.exec(path) ?? [];

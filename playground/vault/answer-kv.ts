@@ -1,3 +1,5 @@
+/** Handles requests to the KV v2 engine of the mock Vault. */
+
 import type { Reply } from '../http-stand-in.ts';
 import {
   emptyNotFound,
@@ -11,11 +13,11 @@ import {
 } from './http.ts';
 import { isData, type KvEntry, KvRefusal, type KvStore, type KvVersion, subkeysOf } from './kv-store.ts';
 
-/** A request to a KV v2 mount: its path without the mount, and how far its replica lags behind. */
+/** A request to a KV v2 mount. `kind` is the endpoint, such as `data`, and `secret` is the path after it. */
 interface KvRequest extends VaultRequest {
   readonly kind: string;
   readonly secret: string;
-  /** Later versions aren't visible yet, because reads from a standby may lag. */
+  /** Versions written after this time aren't visible yet, because reads from a standby can lag. */
   readonly seenUntil: number;
 }
 
@@ -51,7 +53,7 @@ const answers: Readonly<Record<string, Answer>> = {
   'config write': writeConfig,
 };
 
-/** Answers like the KV v2 of OpenBao 2.4, as measured. */
+/** Responds as the KV v2 engine of OpenBao 2.4 was observed to. */
 export function answerKv(store: KvStore, request: KvRequest): Reply {
   const answer = answers[`${request.kind} ${request.operation}`];
   if (answer === undefined) {
@@ -188,8 +190,8 @@ function changeMetadata(store: KvStore, { secret, body, who, operation }: KvRequ
 }
 
 /**
- * A write replaces the whole map, a patch merges into it. Throws KvRefusal at Vault's limits, which apply
- * only to the change.
+ * Returns the custom metadata after a change. A write replaces the whole map, and a patch merges into it. Throws
+ * KvRefusal if the change exceeds Vault's limits, which don't apply to the merged result.
  */
 export function customAfter(
   before: Readonly<Record<string, string>> | undefined,

@@ -1,17 +1,21 @@
+/** Handles the login and token endpoints of the mock Vault. */
+
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../http-stand-in.ts';
 import { noContent, refuse, secondsOf, unknownToken, type VaultRequest, withData } from './http.ts';
 
-/** A role of the Kubernetes login, as created by setup.sh. */
+/** A role of the Kubernetes auth method, as created by setup.sh. */
 export interface KubernetesRole {
   readonly serviceAccount: { readonly namespace: string; readonly name: string };
   readonly policies: readonly string[];
-  /** Milliseconds. */
+  /** The token lifetime in milliseconds. */
   readonly ttl: number;
   readonly maxTtl: number;
 }
 
-/** The account behind a token, like the API server's TokenReview. Undefined if it isn't genuine. */
+/**
+ * Returns the ServiceAccount that a token belongs to, like a TokenReview. Returns undefined if the token is invalid.
+ */
 export type ReviewToken = (
   jwt: string,
 ) => Promise<{ readonly namespace: string; readonly name: string } | undefined>;
@@ -106,13 +110,13 @@ export interface Token {
   readonly accessor: string;
   readonly policies: readonly string[];
   readonly displayName: string;
-  /** The path that created it: `auth/kubernetes/login`. */
+  /** The path that created the token, such as `auth/kubernetes/login`. */
   readonly path: string;
   readonly meta: Readonly<Record<string, string>> | null;
   readonly createdAt: number;
-  /** In milliseconds; 0 never expires. */
+  /** The lifetime in milliseconds. 0 means that the token never expires. */
   readonly ttl: number;
-  /** The maximum total life in milliseconds, which no renewal can exceed; 0 for no limit. */
+  /** The maximum total lifetime in milliseconds, including renewals. 0 means no limit. */
   readonly maxTtl: number;
   readonly renewable: boolean;
   expiresAt: number;
@@ -156,15 +160,15 @@ export class Tokens {
     return token;
   }
 
-  /** The remaining life in milliseconds. Infinity if the token never expires. */
+  /** Returns the remaining lifetime in milliseconds, or Infinity if the token never expires. */
   left(token: Token): number {
     return token.expiresAt - this.#now();
   }
 
-  /** Returns the new remaining life in milliseconds. */
+  /** Renews a token and returns its new remaining lifetime in milliseconds. */
   renew(token: Token, increment: number | undefined): number {
     const end = token.maxTtl === 0 ? Number.POSITIVE_INFINITY : token.createdAt + token.maxTtl;
-    // Read only once: if a millisecond passed in between, the answer in whole seconds would be one less.
+    // Read the clock only once. If it advanced between two reads, the TTL in whole seconds would be one too low.
     const now = this.#now();
     token.expiresAt = Math.min(now + (increment ?? token.ttl), end);
     return token.expiresAt - now;

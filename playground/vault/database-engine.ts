@@ -1,3 +1,5 @@
+/** Simulates the Vault database secrets engine, including the database behind it. */
+
 import { randomBytes } from 'node:crypto';
 import type { Reply } from '../http-stand-in.ts';
 import { noContent, refuse, type VaultRequest, withData } from './http.ts';
@@ -11,16 +13,16 @@ interface Role {
 
 /** Faults of the database that the engine sets passwords in. */
 export interface DatabaseFaults {
-  /** It refuses connections, so that nothing is rotated. */
+  /** The database refuses connections, so nothing can be rotated. */
   databaseDown: boolean;
   /**
-   * So many further rotations reach the database, but Vault dies before its own write: it hands out the old password, which
-   * is dead. Seen on OpenBao 2.4.
+   * The number of upcoming rotations that change the password in the database, after which Vault crashes before
+   * storing it. Vault then keeps serving the old password, which no longer works. Observed with OpenBao 2.4.
    */
   forgetRotation: number;
 }
 
-/** Vault's database engine at `database`, with static roles and any dynamic one, and the database itself. */
+/** The engine mounted at `database`. Static roles must be created first, but any dynamic role name works. */
 export class DatabaseEngine {
   readonly #roles = new Map<string, Role>();
   readonly #accepted = new Map<string, string>();
@@ -32,7 +34,7 @@ export class DatabaseEngine {
     this.#now = now;
   }
 
-  /** As Vault does, sets a password at once; the next one by itself after so many seconds. */
+  /** Creates a static role and sets its first password, as Vault does. `rotationPeriod` is in seconds. */
   create(name: string, user: string, rotationPeriod = 86_400): void {
     this.#roles.set(name, { user, rotationPeriod, password: '', rotatedAt: 0 });
     this.rotate(name);
@@ -42,7 +44,7 @@ export class DatabaseEngine {
     return password !== undefined && this.#accepted.get(user) === password;
   }
 
-  /** What External Secrets reads at `database/static-creds/NAME`. */
+  /** Returns the data at `database/static-creds/NAME`, which External Secrets reads. */
   credentials(name: string): Readonly<Record<string, unknown>> | undefined {
     const role = this.#roles.get(name);
     return (
@@ -55,7 +57,7 @@ export class DatabaseEngine {
     );
   }
 
-  /** What External Secrets reads at `database/creds/NAME`: each time another user, who is never ended here. */
+  /** Returns the data at `database/creds/NAME`. Each read creates a new user, which the mock never revokes. */
   makeUser(role: string): Readonly<Record<string, unknown>> | undefined {
     if (this.#faults.databaseDown) return undefined;
     const [username, password] = [
@@ -89,7 +91,7 @@ export class DatabaseEngine {
     });
   }
 
-  /** Also what Vault does by itself once the rotation period has passed. */
+  /** Rotates a static role's password. Tests also call this to simulate the end of the rotation period. */
   rotate(name: string): boolean {
     const role = this.#roles.get(name);
     if (role === undefined || this.#faults.databaseDown) return false;

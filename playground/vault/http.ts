@@ -1,3 +1,5 @@
+/** Request and response helpers for the mock Vault's HTTP API. */
+
 import { randomUUID } from 'node:crypto';
 import type { Received, Reply } from '../http-stand-in.ts';
 import type { Token } from './auth.ts';
@@ -6,17 +8,17 @@ import { isData } from './kv-store.ts';
 /** A request as the handlers see it. */
 export interface VaultRequest {
   readonly operation: 'read' | 'list' | 'write' | 'patch' | 'delete';
-  /** Without `/v1/`. For a list, it ends in a slash. */
+  /** The path without `/v1/`. For a list request, it ends in a slash. */
   readonly path: string;
   readonly query: URLSearchParams;
   readonly body: Readonly<Record<string, unknown>>;
   readonly contentType: string;
   readonly token: Token | undefined;
-  /** Who is asking, for the page: the actor named by the bot, or else the token's name. */
+  /** The caller to show on the page: the actor named by the bot, or else the token's display name. */
   readonly who: string;
 }
 
-/** Parses a request. Undefined if Vault doesn't have the method, or if the body isn't a JSON object. */
+/** Parses a request. Returns undefined if Vault doesn't support the method, or if the body isn't a JSON object. */
 export function readRequest(
   received: Received,
   find: (id: string) => Token | undefined,
@@ -43,7 +45,7 @@ function whoOf(headers: Received['headers'], token: Token | undefined): string {
   return headers['x-chatelaine-actor'] ?? token?.displayName ?? 'nobody';
 }
 
-/** Node's parser doesn't know Vault's own method LIST, so that can't get here. `?list=true` does the same. */
+/** Node's HTTP parser rejects Vault's LIST method, so only the equivalent `?list=true` is supported. */
 function operationOf(method: string, list: string | null): VaultRequest['operation'] | undefined {
   return method === 'GET' && (list === 'true' || list === '1') ? 'list' : operations[method];
 }
@@ -95,7 +97,7 @@ export function withData(data: unknown, status = 200, more: Readonly<Record<stri
   };
 }
 
-/** An answer with errors, in Vault's words. */
+/** Returns an error response in Vault's format. */
 export function refuse(status: number, ...errors: readonly string[]): Reply {
   return { status, body: { errors } };
 }
@@ -105,7 +107,9 @@ export function framed(error: string): string {
   return `1 error occurred:\n\t* ${error}\n\n`;
 }
 
-/** The answer if a policy refuses. OpenBao 2.4 has no such frame in its answer to unknown tokens. */
+/**
+ * The response when a policy denies a request. OpenBao 2.4 wraps this error in a multierror, but not `unknownToken`.
+ */
 export function deniedByPolicy(): Reply {
   return refuse(403, framed('permission denied'));
 }

@@ -1,11 +1,13 @@
+/** In-memory storage for the mock Vault's KV v2 engine. */
+
 /** One version, as KV v2 stores it. */
 export interface KvVersion {
   readonly version: number;
   /** Absent once destroyed. */
   readonly data: KvData | undefined;
-  /** Milliseconds since 1970. */
+  /** The creation time in epoch milliseconds. */
   readonly at: number;
-  /** In the future if `delete_version_after` applies: the version is readable until then. */
+  /** The deletion time. With `delete_version_after` it is in the future, and the version is readable until then. */
   readonly deletedAt: number | undefined;
   readonly destroyed: boolean;
   /** Who wrote it. Vault itself doesn't record this; it is for tests and for the page. */
@@ -15,7 +17,7 @@ export interface KvVersion {
 export interface KvEntry {
   readonly versions: Map<number, KvVersion>;
   current: number;
-  /** 0 until the first version is dropped, like in the real one. */
+  /** The oldest version that is kept. As in the real engine, it is 0 until the first version is dropped. */
   oldest: number;
   readonly createdAt: number;
   updatedAt: number;
@@ -28,7 +30,7 @@ export interface KvEntry {
   custom: Record<string, string> | undefined;
 }
 
-/** Of a deleted or destroyed version, only its number is left. */
+/** The result of a read. A deleted or destroyed version has only its number, and empty data. */
 export interface ReadSecret {
   readonly version: number;
   readonly data: KvData;
@@ -51,16 +53,16 @@ export interface KvChange {
 
 interface KvWrite {
   readonly data: KvData;
-  /** Absent if the caller gave none. */
+  /** The check-and-set version, if the caller sent one. */
   readonly cas?: number;
   readonly who: string;
-  /** The time of a version from before the start. Default: now. */
+  /** The creation time, for seeding old versions. Default: now. */
   readonly at?: number;
 }
 
 const defaultMaxVersions = 10;
 
-/** A refusal in Vault's own words, with its status. */
+/** An error with Vault's message and HTTP status. */
 export class KvRefusal extends Error {
   readonly status: number;
 
@@ -70,7 +72,7 @@ export class KvRefusal extends Error {
   }
 }
 
-/** The contents of one KV v2 mount, with the rules of OpenBao 2.4 as measured. */
+/** The contents of one KV v2 mount, following the behaviour observed with OpenBao 2.4. */
 export class KvStore {
   readonly config: KvConfig = { maxVersions: 20, casRequired: true, deleteVersionAfter: 0 };
   readonly #entries = new Map<string, KvEntry>();
@@ -81,7 +83,7 @@ export class KvStore {
     this.#now = now;
   }
 
-  /** Returns a function that stops this. */
+  /** Calls the listener after each change. Returns a function that unsubscribes. */
   onChange(listener: (change: KvChange) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -107,7 +109,7 @@ export class KvStore {
     return [...new Set(below.map((path) => path.slice(start.length).replace(/\/.*$/, '/')))].toSorted();
   }
 
-  /** A version as a reader gets it. Default: the newest. Undefined if there is none. */
+  /** Reads a version, by default the newest. Returns undefined if it doesn't exist. */
   read(path: string, wanted?: number): ReadSecret | undefined {
     const entry = this.#entries.get(path);
     const found = entry?.versions.get(wanted ?? entry.current);
@@ -167,7 +169,10 @@ export class KvStore {
     return settings.length === 0 ? undefined : from + Math.min(...settings);
   }
 
-  /** The larger of the path's and the mount's setting applies, so a path can't lower it (measured). */
+  /**
+   * Drops versions beyond `max_versions`. The larger of the path's and the mount's setting applies (observed
+   * behaviour).
+   */
   #dropOld(entry: KvEntry): void {
     const most = Math.max(entry.maxVersions, this.config.maxVersions) || defaultMaxVersions;
     const oldest = entry.current - most + 1;

@@ -1,3 +1,5 @@
+/** Evaluates Vault ACL policies. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
@@ -32,7 +34,7 @@ export function parsePolicy(hcl: string): readonly PolicyRule[] {
   return rules;
 }
 
-/** The position of the brace that closes the one before `from`. */
+/** Returns the position of the closing brace that matches the opening brace just before `from`. */
 function closing(text: string, from: number): number {
   let depth = 1;
   for (let at = from; at < text.length; at += 1) {
@@ -85,7 +87,9 @@ function bestRules(rules: readonly PolicyRule[], path: string): readonly PolicyR
   return matching.filter((rule) => rule.path === matching[0]?.path);
 }
 
-/** What these rules allow on a path, as sys/capabilities-self reports it: `deny` if it is nothing. */
+/**
+ * Returns the capabilities on a path, as sys/capabilities-self reports them. No capabilities are reported as `deny`.
+ */
 export function capabilitiesOn(rules: readonly PolicyRule[], path: string): readonly string[] {
   const all = new Set(bestRules(rules, path).flatMap(({ capabilities }) => capabilities));
   return all.size === 0 || all.has('deny') ? ['deny'] : [...all].toSorted();
@@ -110,7 +114,10 @@ function matches(pattern: string, path: string): boolean {
   return new RegExp(`^${form}$`).test(path);
 }
 
-/** Vault's order: a later first wildcard is more specific, then no `*`, fewer `+`, greater length. */
+/**
+ * Compares paths by Vault's priority rules: a later first wildcard wins, then no trailing `*`, then fewer `+`, then
+ * length.
+ */
 function compare(a: string, b: string): number {
   return (
     firstWildcard(a) - firstWildcard(b) ||
@@ -127,14 +134,14 @@ function firstWildcard(path: string): number {
 
 const folder = join(import.meta.dirname, '..', '..', 'manifests', 'vault');
 
-/** What the policy `default` grants, as far as it matters here. */
+/** The rules of the built-in `default` policy that matter here. */
 const defaultPolicy = `
 path "auth/token/lookup-self" { capabilities = ["read"] }
 path "auth/token/renew-self" { capabilities = ["update"] }
 path "auth/token/revoke-self" { capabilities = ["update"] }
 `;
 
-/** The policies of a cluster, read from manifests/vault, so that the bot runs with its own. */
+/** Loads the policies from manifests/vault, so that the bot runs with the policy that it ships with. */
 export function loadPolicies(): Map<string, readonly PolicyRule[]> {
   const policies = new Map([['default', parsePolicy(defaultPolicy)]]);
   for (const name of ['chatelaine', 'external-secrets']) {

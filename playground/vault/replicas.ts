@@ -1,10 +1,12 @@
+/** Simulates sealing and leader election for the nodes of the mock Vault. */
+
 import { randomBytes, randomUUID } from 'node:crypto';
 
 const threshold = 3;
 const shares = 5;
 const version = '2.4.0';
 
-/** One server of the cluster. Each is sealed separately. */
+/** One Vault node. Each node is sealed separately. */
 export interface ReplicaState {
   readonly name: string;
   sealed: boolean;
@@ -12,16 +14,16 @@ export interface ReplicaState {
   nonce: string;
 }
 
-/** Tracks who is sealed and who is active: Raft elects one of the unsealed, if they are the majority. */
+/** Tracks which nodes are sealed and which is active. Raft only elects a leader if a majority is unsealed. */
 export class Replicas {
   readonly all: readonly ReplicaState[];
-  /** The Shamir shares of this run. */
+  /** The unseal keys, which are generated at startup. */
   readonly unsealKeys: readonly string[];
   readonly #clusterName = `vault-cluster-${randomBytes(4).toString('hex')}`;
   readonly #clusterId = randomUUID();
   readonly #addressOf: (name: string) => string;
   #active: string | undefined;
-  /** Standbys keep naming the last leader that they knew. */
+  /** Standbys keep reporting the last leader that they knew. */
   #lastActive: string;
   #activeSince = new Date();
 
@@ -59,7 +61,7 @@ export class Replicas {
     this.#elect();
   }
 
-  /** As if enough shares had been given. */
+  /** Unseals a node as if enough unseal keys had been submitted. */
   unseal(name: string): void {
     const replica = this.find(name);
     replica.sealed = false;
@@ -68,8 +70,8 @@ export class Replicas {
   }
 
   /**
-   * Gives one share. As in the real one, an invalid share is noticed only at the end: then all shares are
-   * discarded, and this returns false.
+   * Submits one unseal key. As in the real Vault, an invalid key is only detected once the threshold is reached. All
+   * submitted keys are then discarded, and this returns false.
    */
   give(name: string, key: string): boolean {
     const replica = this.find(name);
@@ -132,7 +134,7 @@ export class Replicas {
     };
   }
 
-  /** sys/storage/raft/autopilot/state. A sealed replica receives no entries, and isn't in contact. */
+  /** Returns sys/storage/raft/autopilot/state. A sealed node is out of contact and receives no log entries. */
   autopilot(): object {
     const servers = this.all.map(({ name, sealed }) => ({
       id: name,

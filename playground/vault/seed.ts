@@ -1,16 +1,21 @@
+/** The initial secrets in the homelab's Vault. */
+
 import { randomBytes } from 'node:crypto';
 import { timeOf } from './http.ts';
 import type { KvStore } from './kv-store.ts';
 
-/** A secret that the playground starts with. Each version gets newly generated values at the start. */
+/** A secret that the playground starts with. The values of each version are generated at startup. */
 export interface SeedSecret {
   readonly path: string;
-  /** Properties, each with the kind of value that such an app uses. */
+  /** The secret's keys, each with the kind of value that the app typically uses. */
   readonly properties: Readonly<Record<string, 'hex' | 'password' | 'token' | 'key' | 'user'>>;
-  /** The newest version. Each earlier one was written some weeks before. */
+  /** The newest version. Versions are dated three weeks apart. */
   readonly version: number;
   readonly custom?: Readonly<Record<string, string>>;
-  /** Who wrote the newest versions, newest first. Goes into custom_metadata, as KV v2 has no author. */
+  /**
+   * The authors of the newest versions, newest first. Stored in custom_metadata, because KV v2 doesn't record
+   * authors.
+   */
   readonly writtenBy?: readonly string[];
 }
 
@@ -24,7 +29,7 @@ function locations(known: Readonly<Record<string, string>>): Readonly<Record<str
   return { 'chatelaine-locations': entries.join(',') };
 }
 
-/** The homelab: paths below the mount `kv`, as its ExternalSecrets read them. */
+/** The homelab's secrets, with paths relative to the `kv` mount. */
 export const homelab: VaultSeed = [
   {
     path: 'media/jellyfin',
@@ -69,7 +74,7 @@ export const homelab: VaultSeed = [
     path: 'home/home-assistant',
     properties: { 'recorder-key': 'key', 'mqtt-password': 'password' },
     version: 1,
-    // Nobody has said yet where else the other property is used.
+    // It hasn't been recorded yet where else `mqtt-password` is used.
     custom: vaultOnly('recorder-key'),
   },
   {
@@ -145,12 +150,12 @@ function timeOfVersion({ version }: SeedSecret, number: number, newest: number):
   return newest - (version - number) * 21 * day;
 }
 
-/** The properties of one version, with newly generated values. */
+/** Generates the data of one version. */
 export function drawVersion({ properties }: SeedSecret): Readonly<Record<string, string>> {
   return Object.fromEntries(Object.entries(properties).map(([name, kind]) => [name, draw(kind)]));
 }
 
-/** The `custom_metadata` for a newest version written at `newest`. Empty if nothing is known. */
+/** Returns the `custom_metadata` of a secret whose newest version was written at `newest`. It may be empty. */
 export function customOf(secret: SeedSecret, newest: number): Readonly<Record<string, string>> {
   const { version, writtenBy = [] } = secret;
   const records = writtenBy.map((who, back) => {

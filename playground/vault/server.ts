@@ -1,3 +1,5 @@
+/** Authorizes and routes requests to the mock Vault. */
+
 import { parseDuration } from '../../src/core/text.ts';
 import type { Received, Reply } from '../http-stand-in.ts';
 import { AccessLogins } from './access.ts';
@@ -39,13 +41,13 @@ interface ServerOptions {
 }
 
 const minute = 60_000;
-/** As created by manifests/vault/setup.sh. */
+/** The Kubernetes auth roles that manifests/vault/setup.sh creates. */
 const roles: readonly [string, KubernetesRole][] = ['chatelaine', 'external-secrets'].map((name) => [
   name,
   { serviceAccount: { namespace: name, name }, policies: [name], ttl: 15 * minute, maxTtl: 8 * 60 * minute },
 ]);
 
-/** What all replicas share, and the answers of each. */
+/** Holds the state that all nodes share, and handles requests for each node. */
 export class VaultServer {
   readonly rootToken: string;
   readonly store: KvStore;
@@ -71,15 +73,15 @@ export class VaultServer {
     this.rootToken = this.tokens.create({ policies: ['root'], ttl: 0, displayName: 'root' }).id;
   }
 
-  /** Answers as the replica with this name. */
+  /** Handles a request as the named node. */
   handle(name: string, received: Received): Promise<Reply> | Reply {
     const request = readRequest(received, (id) => this.tokens.find(id));
     if (request === undefined) return refuse(400, 'error parsing JSON');
     const open = answerOpenSys(this.replicas, name, request);
     if (open !== undefined) return open;
     if (this.replicas.find(name).sealed) return refuse(503, 'Vault is sealed');
-    // Seen on OpenBao 2.4 during an election, or if none is possible: standbys redirect to the last leader
-    // that they knew.
+    // During an election, or if no leader can be elected, standbys redirect to the last leader that they knew.
+    // Observed with OpenBao 2.4.
     if (this.replicas.active === undefined) {
       return { status: 307, headers: { location: `${this.replicas.lastActiveAddress}${received.url}` } };
     }
@@ -104,8 +106,8 @@ export class VaultServer {
   }
 
   /**
-   * Writing to a path without metadata needs `create`, to one with metadata `update`. Whatever can't be
-   * created needs `update`.
+   * Returns the capability that a request needs. Writing a KV path that has no metadata yet needs `create`. All other
+   * writes need `update`.
    */
   #capabilityFor({ path, operation }: Pick<VaultRequest, 'path' | 'operation'>): string {
     if (operation !== 'write') return operation;
@@ -126,7 +128,7 @@ export class VaultServer {
     return this.#answerSetting(request);
   }
 
-  /** Policies, roles of the Kubernetes login, and headers of the audit log, as an administrator sets them. */
+  /** Reads or writes an admin setting: a policy, a Kubernetes auth role or an audited request header. */
   #answerSetting(request: VaultRequest): Reply {
     const [, kind, name = ''] = settingPath.exec(request.path) ?? [];
     if (kind === undefined) return noRoute(request.path);
@@ -211,7 +213,7 @@ function readRole(body: VaultRequest['body']): KubernetesRole {
   };
 }
 
-/** As Vault answers: lists where names were given, and seconds. */
+/** Returns a role as Vault reports it, with comma-separated names as lists and durations in seconds. */
 function describeRole(body: VaultRequest['body']): Readonly<Record<string, unknown>> {
   const entries = Object.entries(body).map(([key, value]) => {
     if (key.endsWith('ttl')) return [key, (parseDuration(textOf(value)) || 0) / 1000];
@@ -224,7 +226,9 @@ function noRoute(path: string): Reply {
   return refuse(404, `no handler for route "${path}". route entry not found.`);
 }
 
-/** Paths that need no token, and that even a sealed replica answers. Undefined for any other path. */
+/**
+ * Serves the `sys` paths that need no token, most of which also work while sealed. Returns undefined for other paths.
+ */
 function answerOpenSys(replicas: Replicas, name: string, request: VaultRequest): Reply | undefined {
   const { path, operation } = request;
   if (path === 'sys/seal-status' && operation === 'read')

@@ -1,3 +1,5 @@
+/** Starts the mock Vault, which imitates an OpenBao cluster. */
+
 import {
   type CommonFaults,
   type HttpStandIn,
@@ -16,32 +18,32 @@ import { plantSeed, type VaultSeed } from './seed.ts';
 import { VaultServer } from './server.ts';
 
 export interface VaultStandInOptions extends StandInOptions {
-  /** Asks the cluster whose token a login uses. Without this, nobody can log in with Kubernetes auth. */
+  /** Asks the cluster which ServiceAccount a token belongs to. If absent, Kubernetes auth logins fail. */
   readonly reviewToken?: ReviewToken;
   readonly seed?: VaultSeed;
-  /** Default: 3. */
+  /** The number of nodes. Default: 3. */
   readonly replicas?: number;
   readonly now?: () => number;
 }
 
-/** Faults that can be switched at runtime. Those that are numbers of requests count down by themselves. */
+/** Faults that can be switched at runtime. Those that count requests decrease automatically. */
 export interface VaultFaults extends CommonFaults, DatabaseFaults {
   /** Every request for secrets is refused, as if its policy had been removed. */
   denied: boolean;
-  /** So many further writes of values conflict with a version that somebody else has just written. */
+  /** The number of upcoming data writes that conflict with a version that another client has just written. */
   conflict: number;
-  /** So many further writes of values are carried out, but the connection is cut instead of an answer. */
+  /** The number of upcoming data writes that succeed, but whose connection is closed before the response. */
   loseAnswer: number;
   /** How far reads from standbys lag behind, in milliseconds. */
   standbyLag: number;
 }
 
 export interface VaultStandIn {
-  /** The service's address. It reaches the active replica, and a sealed one only if no other is left. */
+  /** The service URL. It routes to the active node, and to a sealed node only if all are sealed. */
   readonly url: string;
   readonly rootToken: string;
   readonly unsealKeys: readonly string[];
-  /** Each replica with its own address. */
+  /** The nodes, each with its own URL. */
   readonly replicas: readonly { readonly name: string; readonly url: string }[];
   readonly faults: VaultFaults;
   /** Creates a token. `ttl` and `maxTtl` are in seconds, 0 for none. */
@@ -50,13 +52,13 @@ export interface VaultStandIn {
   expireTokens(): void;
   seal(replica: string): void;
   unseal(replica: string): void;
-  /** Names of the sealed replicas. */
+  /** Returns the names of the sealed nodes. */
   sealed(): readonly string[];
   /** All paths in the mount `kv`. */
   list(): readonly string[];
   /** A version of a path in the mount `kv`. Default: the newest. Undefined if there is none. */
   read(path: string, version?: number): ReadSecret | undefined;
-  /** Writes a whole new version as somebody else, and returns its number. */
+  /** Writes a complete new version as another client, and returns its number. */
   write(path: string, data: Readonly<Record<string, unknown>>, who: string): number;
   /** All stored versions, newest first, with who wrote them. */
   versions(path: string): readonly {
@@ -67,19 +69,19 @@ export interface VaultStandIn {
   custom(path: string): Readonly<Record<string, string>>;
   /** The engine at `database`, and the database in which it sets passwords. */
   readonly database: DatabaseEngine;
-  /** Who is let in to what, for a while. */
+  /** The temporary access requests of `/secret lease`. */
   readonly access: AccessLogins;
-  /** What the simulated External Secrets Operator reads. */
+  /** The interface through which the simulated External Secrets Operator reads this Vault. */
   readonly forSync: VaultForSync;
-  /** Returns a function that stops this. */
+  /** Calls the listener after each KV change. Returns a function that unsubscribes. */
   onChange(listener: (change: KvChange) => void): () => void;
-  /** The number of open connections to the service and to all replicas. */
+  /** Returns the number of open connections to the service and all nodes. */
   connections(): Promise<number>;
   dropConnections(): void;
   close(): Promise<void>;
 }
 
-/** Starts a stand-in for an OpenBao with several replicas, on loopback, with KV v2 at `kv`. */
+/** Starts the mock on loopback, with several nodes and KV v2 mounted at `kv`. */
 export async function startVault(options: VaultStandInOptions = {}): Promise<VaultStandIn> {
   const { replicas: count = 3, now = Date.now, seed = [], port, ...common } = options;
   const http: HttpStandIn[] = [];
@@ -118,7 +120,9 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   return { ...handleOf(server), ...addressesOf(http, addresses) };
 }
 
-/** Like a Service in front of pods: sealed replicas aren't ready, so it uses them only as a last resort. */
+/**
+ * Routes a request as a Kubernetes Service would. Sealed nodes aren't ready, so they are only used as a last resort.
+ */
 function throughService(server: VaultServer, received: Received): Promise<Reply> | Reply {
   const { all, active } = server.replicas;
   const name = active ?? all.find(({ sealed }) => !sealed)?.name ?? all[0]?.name ?? '';

@@ -64,7 +64,9 @@ export function describeDetails(
     case 'confirmation':
       return [`It claims that ${confirmationTexts[record.confirmation.item].claim}.`];
     case 'proposal':
-      return ['If you delete the record, the pull request stays as it is, and the bot no longer follows it.'];
+      return [
+        'If you delete the record, close the pull request too: the bot will no longer check its approval.',
+      ];
     case 'deleted-path': {
       const { actor, at, requestId, replyTo } = record.deletedPath;
       return [

@@ -3,10 +3,11 @@ import { type Call, untilAborted } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
+import { listSome } from '../ports/inspector.ts';
 import { exitCodes, sanitise } from '../terminal/cli.ts';
 import { applyDecision, type Decision } from './apply.ts';
 import type { ProposalSources } from './convert-proposal.ts';
-import { findOldLeases, type OldLease } from './old-leases.ts';
+import { findForeignLeases, findOldLeases, type OldLease } from './old-leases.ts';
 import { type Reviewer, reviewOldLeases } from './review.ts';
 
 /* The dialogue of `chatelaine migrate`: review every record, confirm once, then apply the answers. */
@@ -23,6 +24,7 @@ export interface MigrateOptions extends ProposalSources {
 /** Returns the exit code. Throws if the Leases can't be listed, or the key is wrong; nothing has changed then. */
 export async function migrate(options: MigrateOptions, call: Call): Promise<number> {
   const all = await findOldLeases(options.store, call);
+  reportForeign(await findForeignLeases(options.store, call), options);
   if (all.length === 0) {
     print(options, ['No records from the old release were found.']);
     return exitCodes.done;
@@ -44,6 +46,17 @@ export async function migrate(options: MigrateOptions, call: Call): Promise<numb
 
 function print({ write }: Pick<MigrateOptions, 'write'>, lines: readonly string[]): void {
   write(`${lines.map(sanitise).join('\n')}\n\n`);
+}
+
+const maxForeignListed = 20;
+
+function reportForeign(names: readonly string[], options: MigrateOptions): void {
+  if (names.length === 0) return;
+  print(options, [
+    `These Leases have no valid signature, but are not from the old release: ${listSome(names, maxForeignListed)}.`,
+    'This command never changes them. If you removed a signing key too early, add it again.',
+    'Otherwise find out who wrote them, then delete them yourself.',
+  ]);
 }
 
 async function dryRun(all: readonly OldLease[], options: MigrateOptions, call: Call): Promise<number> {

@@ -1,9 +1,8 @@
-import { gunzipSync } from 'node:zlib';
 import type { z } from 'zod';
 import type { Call } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
 import { journalName } from '../engine/journal.ts';
-import type { RecordKind, RecordStore } from '../engine/records.ts';
+import { parseRecordText } from '../engine/record-text.ts';
+import type { RecordStore } from '../engine/records.ts';
 import { type Freeze, freezeRecord } from '../freeze/freeze.ts';
 import type { Lease } from '../ports/cluster.ts';
 import type { DeletedPath } from '../proposals/proposal.ts';
@@ -75,6 +74,13 @@ export async function findOldLeases(store: RecordStore, call: Call): Promise<rea
   );
 }
 
+/** Names of the unverifiable Leases that the old release did not write. The migration leaves them alone. */
+export async function findForeignLeases(store: RecordStore, call: Call): Promise<readonly string[]> {
+  const isOld = (lease: Lease): boolean => isOldFormat(lease) && readers.has(store.roleOf(lease) ?? '');
+  const all = await store.listRecords(call);
+  return all.filter((lease) => !store.isSigned(lease) && !isOld(lease)).map(({ name }) => name);
+}
+
 /** A Lease with a signature or a record annotation belongs to a later release, even if this one can't read it. */
 export function isOldFormat({ annotations }: Lease): boolean {
   return annotations[signatureAnnotation] === undefined && annotations[recordAnnotation] === undefined;
@@ -86,33 +92,16 @@ function isSignedOverOldFreezes(store: RecordStore, lease: Lease): boolean {
     lease.annotations[oldFreezesAnnotation] !== undefined &&
     !isOldFormat(lease) &&
     store.roleOf(lease) === freezeRecord.role &&
-    isReadable(store, freezeRecord, lease)
+    store.read(freezeRecord, lease).rejected === undefined
   );
 }
 
-export function isReadable<T>(store: RecordStore, kind: RecordKind<T>, lease: Lease): boolean {
-  try {
-    store.decode(kind, lease);
-    return true;
-  } catch (error) {
-    if (!isFault(error, 'record-rejected')) throw error;
-    return false;
-  }
-}
-
-function parseRecordText<T>(schema: z.ZodType<T>, text: string): T | undefined {
-  try {
-    const plain = text.startsWith('gzip:')
-      ? gunzipSync(Buffer.from(text.slice(5), 'base64'), { maxOutputLength: 8 * 1024 * 1024 }).toString()
-      : text;
-    return schema.parse(JSON.parse(plain));
-  } catch {
-    return undefined;
-  }
+function parseText<T>(schema: z.ZodType<T>, text: string): T | undefined {
+  return schema.safeParse(parseRecordText(text).content).data;
 }
 
 function parseAnnotation<T>(schema: z.ZodType<T>, lease: Lease, annotation: string): T | undefined {
-  return parseRecordText(schema, lease.annotations[annotation] ?? '');
+  return parseText(schema, lease.annotations[annotation] ?? '');
 }
 
 function readFreezes(lease: Lease): readonly OldRecord[] {
@@ -152,7 +141,7 @@ function readJournal(lease: Lease): readonly OldRecord[] {
   const journal =
     compressed === undefined
       ? parseAnnotation(OldJournal, lease, 'chatelaine.dev/journal')
-      : parseRecordText(OldJournal, `gzip:${compressed}`);
+      : parseText(OldJournal, `gzip:${compressed}`);
   if (journal === undefined) return [invalid];
   return journal.phase === 'working' ? [{ kind: 'operation', journal }] : [];
 }

@@ -1,10 +1,8 @@
-import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { silentLog } from '../core/log.ts';
 import { RecordStore, type RecordStoreOptions } from '../engine/records.ts';
 import type { Lease } from '../ports/cluster.ts';
-import { isReadable, signatureAnnotation } from './old-leases.ts';
+import { signatureAnnotation } from './old-leases.ts';
 
 /*
  * Checks that the configured key is the running bot's own. The bot would ignore records signed with any other key, and
@@ -20,12 +18,11 @@ export const runInBotPod =
  */
 export async function assertBotKey(options: RecordStoreOptions, call: Call): Promise<void> {
   const keys = { bot: options.keys.bot, terminal: [], agent: [] };
-  const store = new RecordStore({ ...options, keys, log: silentLog });
+  const store = new RecordStore({ ...options, keys });
   const signed = (await store.listAll(call)).filter((lease) => signaturesOf(lease).length > 0);
   const verifies = (lease: Lease, signatures: readonly string[]): boolean => {
     const annotations = { ...lease.annotations, [signatureAnnotation]: signatures.join(' ') };
-    const kind = { role: store.roleOf(lease) ?? '', schema: z.unknown() };
-    return isReadable(store, kind, { ...lease, annotations });
+    return store.isSigned({ ...lease, annotations });
   };
   if (signed.some((lease) => verifies(lease, signaturesOf(lease).slice(1))))
     throw wrongKey('signing.keys holds a terminal key or an agent key, not the bot’s key', runInBotPod);

@@ -366,6 +366,15 @@ describe('records of the new release', () => {
   });
 });
 
+test('Leases with an unknown key or an unknown role are named, but not offered', async () => {
+  const cluster = await upgraded();
+  await cluster.put('proposal-aaaaaaaa', 'proposal', { 'chatelaine.dev/signature': 'unknown' });
+  await cluster.put('stranger', 'stranger', {});
+  const { text } = await cluster.run(acceptAll);
+  expect(text).toContain('are not from the old release: proposal-aaaaaaaa, stranger.');
+  expect(text).toContain('Sign 7 records and delete 6?');
+});
+
 describe('the signing key', () => {
   test.each<[string, SigningKeys, RegExp]>([
     ['the terminal key', { bot: botKeys.terminal, terminal: [], agent: [] }, /terminal key or an agent key/],

@@ -246,6 +246,14 @@ describe('a terminal', () => {
     expect(await read(leases)).toEqual(['ours', 'typed']);
   });
 
+  test('can’t plant an unreadable record of a kind that only the bot may sign', async () => {
+    const leases = new FakeLeases();
+    const anything = { role: 'memo', schema: z.unknown(), terminalMaySign: () => true };
+    await recordsIn(leases, { keys }).of(anything).keep('another form', call);
+    const found = await recordsIn(leases).of({ role: 'memo', schema: Note }).get(call);
+    expect(found?.rejected?.problem).toBe('unsigned');
+  });
+
   test('can’t speak for anybody in Slack', async () => {
     const leases = new FakeLeases();
     const records = recordsIn(leases, { keys });

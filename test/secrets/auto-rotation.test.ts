@@ -7,7 +7,7 @@ import { stateOfDue } from '../../src/secrets/rotate-many.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, openHouse, shownText } from '../support/house.ts';
-import { contentOf, recordsIn, signedInFormat } from '../support/records.ts';
+import { contentOf, putSigned, recordsIn, signedInFormat } from '../support/records.ts';
 
 test('what is due is rotated once, at night, one after the other', async () => {
   const house = openHouse();
@@ -55,7 +55,11 @@ test('what is due is rotated once, at night, one after the other', async () => {
   };
   await aWhile();
   expect(rotated).toEqual([]);
+  const unreadable = putSigned(house.leases, 'auto-rotations', 'auto-rotations', { night: 'another form' });
   now = Date.parse('2099-01-02T03:00:00Z');
+  await aWhile();
+  expect(rotated).toEqual([]);
+  house.leases.stored.delete(unreadable.name);
   await until('it is rotated', () => rotated.length > 0);
   await aWhile();
   expect(rotated).toEqual([

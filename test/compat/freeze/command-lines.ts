@@ -1,0 +1,75 @@
+/* Generates command lines that together use every command, alias, argument and choice. */
+import { type CommandArgument, type CommandSyntax, listCommands, parseLine } from '../support/product.ts';
+import type { CommandSample, Samples } from '../support/releases.ts';
+
+/** Valid values for the arguments that don't accept just any word. */
+const sampleValues: Readonly<Record<string, readonly string[]>> = {
+  target: ['media/app'],
+  length: ['32'],
+  version: ['1'],
+  before: ['2026-01-01T00:00:00Z'],
+  every: ['90d', '12w', 'never'],
+  since: ['12h', '7d'],
+  by: ['U0ADA0001'],
+  for: ['1h'],
+  role: ['database/readonly'],
+  dns: ['web.example.org'],
+  properties: ['one two'],
+  reason: ['two words'],
+};
+
+/** Throws if the current code refuses one of the lines. */
+export function sampleCommands(): Samples['commands'] {
+  const lines = listCommands().flatMap(linesOf);
+  const refused = lines.filter((line) => parseLine(line) === undefined);
+  if (refused.length > 0) throw new Error(`Add valid values to sampleValues for:\n${refused.join('\n')}`);
+  return Object.fromEntries(lines.map((line) => [line, parseLine(line) as CommandSample]));
+}
+
+function linesOf(command: CommandSyntax): readonly string[] {
+  const shortest = lineWith(command, {});
+  const family = command.name.split(' ')[0];
+  return [
+    shortest,
+    ...command.aliases.map((alias) => shortest.replace(command.name, `${family} ${alias}`)),
+    ...command.args.flatMap((argument) =>
+      valuesOf(argument).flatMap((value) => {
+        const line = lineWith(command, { ...prerequisitesOf(argument), [argument.key]: value });
+        const hasKeyword = command.keywords.includes(argument.key);
+        return hasKeyword ? [line, line.replace(`--${argument.flag}`, argument.flag)] : [line];
+      }),
+    ),
+  ];
+}
+
+function valuesOf({ key, isSwitch, choices }: CommandArgument): readonly string[] {
+  if (isSwitch) return ['yes', 'no'];
+  return choices.length > 0 ? choices : (sampleValues[key] ?? ['word']);
+}
+
+function prerequisitesOf({ onlyWith }: CommandArgument): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(Object.entries(onlyWith).map(([key, values]) => [key, values[0]]));
+}
+
+function lineWith(command: CommandSyntax, chosen: Readonly<Record<string, string | undefined>>): string {
+  const values: Readonly<Record<string, string | undefined>> = {
+    ...dependentArguments(command.name, chosen['category']),
+    ...Object.fromEntries(
+      command.args.filter((each) => each.isRequired).map((each) => [each.key, valuesOf(each)[0]]),
+    ),
+    ...chosen,
+  };
+  const flags = command.args.flatMap(({ key, flag, isSwitch }) => {
+    const value = values[key];
+    if (value === undefined || command.positional.includes(key)) return [];
+    return isSwitch ? `--${value === 'no' ? 'no-' : ''}${flag}` : `--${flag} ${value}`;
+  });
+  return [command.name, ...command.positional.flatMap((key) => values[key] ?? []), ...flags].join(' ');
+}
+
+/** Arguments that a command needs although its schema calls them optional. */
+function dependentArguments(command: string, category: string | undefined): Readonly<Record<string, string>> {
+  if (command === 'secret policy') return { properties: 'one', every: '30d' };
+  if (command !== 'secret new') return {};
+  return category === 'certificate' ? { dns: 'web.example.org' } : { properties: 'one' };
+}

@@ -1,0 +1,103 @@
+/* Finds the changes between two versions of a JSON Schema that would break existing documents. */
+import { isDeepStrictEqual } from 'node:util';
+import { Ajv } from 'ajv';
+
+export interface JsonSchema {
+  readonly $ref?: string;
+  readonly type?: string | readonly string[];
+  readonly properties?: Readonly<Record<string, JsonSchema>>;
+  readonly additionalProperties?: JsonSchema | boolean;
+  readonly items?: JsonSchema;
+  readonly anyOf?: readonly JsonSchema[];
+  readonly oneOf?: readonly JsonSchema[];
+  readonly allOf?: readonly JsonSchema[];
+  readonly required?: readonly string[];
+  readonly enum?: readonly unknown[];
+  readonly const?: unknown;
+  readonly default?: unknown;
+  readonly [keyword: string]: unknown;
+}
+
+const lowerLimits = ['minimum', 'exclusiveMinimum', 'minLength', 'minItems'];
+const upperLimits = ['maximum', 'exclusiveMaximum', 'maxLength', 'maxItems'];
+
+/** Returns one line for each key, choice, type, default or range that `after` no longer has. Additions are fine. */
+export function breakingChanges(before: JsonSchema, after: JsonSchema): readonly string[] {
+  const expand = (root: JsonSchema, schema: JsonSchema): readonly JsonSchema[] => {
+    if (schema.$ref !== undefined) return expand(root, resolve(root, schema.$ref));
+    const { anyOf, oneOf, ...shared } = schema;
+    const variants = anyOf ?? oneOf;
+    return variants?.flatMap((each) => expand(root, { ...shared, ...each })) ?? [schema];
+  };
+  // Each old variant must fit one of the new variants. If none fits, the closest one is reported.
+  const compare = (was: JsonSchema, is: JsonSchema, path: string): readonly string[] =>
+    expand(before, was).flatMap((old) => {
+      const results = expand(after, is).map((each) => compareVariants(old, each, path));
+      return results.toSorted((a, b) => a.length - b.length)[0] ?? [];
+    });
+  const compareVariants = (was: JsonSchema, is: JsonSchema, path: string): readonly string[] => [
+    ...narrowedRules(was, is).map((rule) => `${path || '.'}: ${rule}`),
+    ...Object.entries(was.properties ?? {}).flatMap(([key, old]) => {
+      const now = is.properties?.[key];
+      return now === undefined ? [`${path}.${key}: removed`] : compare(old, now, `${path}.${key}`);
+    }),
+    ...(was.items && is.items ? compare(was.items, is.items, `${path}[]`) : []),
+    ...(typeof was.additionalProperties === 'object' && typeof is.additionalProperties === 'object'
+      ? compare(was.additionalProperties, is.additionalProperties, `${path}.*`)
+      : []),
+  ];
+  return compare(before, after, '');
+}
+
+function resolve(root: JsonSchema, reference: string): JsonSchema {
+  const keys = reference.split('/').slice(1);
+  return keys.reduce((schema, key) => schema[key] as JsonSchema, root);
+}
+
+function narrowedRules(was: JsonSchema, is: JsonSchema): readonly string[] {
+  const types = is.type === undefined ? undefined : [is.type].flat();
+  const acceptsType = (type: string): boolean =>
+    types === undefined || types.includes(type) || (type === 'integer' && types.includes('number'));
+  const choices = choicesOf(is);
+  const limit = (schema: JsonSchema, name: string, absent: number): number => Number(schema[name] ?? absent);
+  return [
+    ...[was.type ?? []].flat().flatMap((type) => (acceptsType(type) ? [] : `no longer of type ${type}`)),
+    ...(choicesOf(was) ?? ['any value']).flatMap((choice) =>
+      choices === undefined || choices.includes(choice) ? [] : `no longer accepts ${JSON.stringify(choice)}`,
+    ),
+    ...(is.required ?? []).flatMap((key) => (was.required?.includes(key) ? [] : `${key} is now required`)),
+    ...lowerLimits.flatMap((name) =>
+      limit(is, name, -Infinity) > limit(was, name, -Infinity) ? `higher ${name}` : [],
+    ),
+    ...upperLimits.flatMap((name) =>
+      limit(is, name, Infinity) < limit(was, name, Infinity) ? `lower ${name}` : [],
+    ),
+    ...('default' in was && !keepsDefault(was.default, is.default) ? ['different default'] : []),
+  ];
+}
+
+function choicesOf(schema: JsonSchema): readonly unknown[] | undefined {
+  return 'const' in schema ? [schema.const] : schema.enum;
+}
+
+/** The default of a whole section may gain keys. An absent list means the same as an empty one. */
+function keepsDefault(was: unknown, is: unknown): boolean {
+  if (is === undefined) return isDeepStrictEqual(was, []);
+  if (!isObject(was) || !isObject(is)) return isDeepStrictEqual(was, is);
+  return Object.entries(was).every(([key, value]) => keepsDefault(value, is[key]));
+}
+
+export function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+const ajv = new Ajv({ strict: false, validateFormats: false, allErrors: true, unicodeRegExp: false });
+
+/** Returns one line for each rule of the schema that the value breaks. */
+export function violations(schema: JsonSchema, value: unknown): readonly string[] {
+  const validate = ajv.compile(schema);
+  if (validate(value)) return [];
+  return (validate.errors ?? []).map(
+    ({ instancePath, keyword, params }) => `${instancePath}: ${keyword} ${JSON.stringify(params)}`,
+  );
+}

@@ -1,0 +1,130 @@
+/* Reads the frozen samples in ../releases, which has one directory for each release. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import type { Block } from '../../../playground/slack/shapes.ts';
+import type { JsonSchema } from './json-schema.ts';
+
+/** By environment variable. */
+export type SigningKeys = Readonly<Record<'SIGNING_KEYS' | 'TERMINAL_KEYS' | 'AGENT_KEYS', string>>;
+
+export interface CommandSample {
+  readonly command: string;
+  readonly permission: string;
+  readonly args: object;
+}
+
+export interface MetadataSample {
+  readonly version: number;
+  readonly keys: readonly string[];
+  readonly custom: Readonly<Record<string, string>>;
+}
+
+export interface PullRequestSample {
+  readonly title: string;
+  readonly body: string;
+  readonly branch: string;
+  readonly head: string;
+  readonly commitMessage: string;
+  /** The new content of each changed file, or null if the file is deleted. */
+  readonly files: Readonly<Record<string, string | null>>;
+}
+
+export interface MessageSample {
+  readonly ts: string;
+  readonly channel: string;
+  readonly text: string;
+  readonly blocks: readonly Block[];
+}
+
+export interface TerminalSample {
+  readonly exitCode: number;
+  /** Paths and types, such as `table.columns: array`. Empty if the output is not JSON. */
+  readonly fields: readonly string[];
+  readonly state?: string | undefined;
+}
+
+export interface McpTool {
+  readonly name: string;
+  readonly inputSchema: JsonSchema;
+  readonly annotations?: { readonly readOnlyHint?: boolean };
+}
+
+/** Sorted lists of names, by category. A list may grow, but must not lose an entry. */
+export type NameLists = Readonly<Record<string, readonly string[]>>;
+
+/** The JSON files of a release, by path without the extension. */
+export interface Samples {
+  about: { readonly version: string; readonly frozenAt: string; readonly keys: SigningKeys };
+  commands: Readonly<Record<string, CommandSample>>;
+  shortcuts: readonly string[];
+  terminal: Readonly<Record<string, TerminalSample>>;
+  mcp: {
+    readonly protocolVersion: string;
+    readonly tools: readonly McpTool[];
+    readonly resultFields: readonly string[];
+  };
+  metrics: NameLists;
+  /** Annotations, metadata keys and other names that the bot writes to other systems. */
+  names: NameLists;
+  steps: NameLists;
+  locks: NameLists;
+  'configuration/schema': JsonSchema;
+  'chart/values.schema': JsonSchema;
+  'stored/record-schemas': Readonly<Record<string, JsonSchema>>;
+  'stored/state-schemas': Readonly<Record<string, JsonSchema>>;
+  /** The Leases of a running installation, except journals. */
+  'stored/leases': Readonly<Record<string, KubeObject>>;
+  /** Each operation, at each step that it saved. */
+  'stored/journals': Readonly<Record<string, KubeObject>>;
+  'stored/metadata': Readonly<Record<string, MetadataSample>>;
+  /** Open pull requests, in order from #1. */
+  'stored/pull-requests': readonly PullRequestSample[];
+  'stored/messages': readonly MessageSample[];
+  /** The path of a one-time link that has not been used. */
+  'stored/link': string;
+}
+
+export interface Release {
+  readonly name: string;
+  readonly directory: string;
+  read<Name extends keyof Samples>(name: Name): Samples[Name];
+  text(path: string): string;
+}
+
+export const repositoryRoot = join(import.meta.dirname, '..', '..', '..');
+
+export const releasesDirectory = join(import.meta.dirname, '..', 'releases');
+
+export function openRelease(name: string, directory = join(releasesDirectory, name)): Release {
+  const text = (path: string): string => readFileSync(join(directory, path), 'utf8');
+  return { name, directory, text, read: (sample) => JSON.parse(text(`${sample}.json`)) as never };
+}
+
+/** Oldest first. */
+export const releases: readonly Release[] = readdirSync(releasesDirectory, { withFileTypes: true })
+  .filter((entry) => entry.isDirectory())
+  .map(({ name }) => openRelease(name))
+  .toSorted((a, b) => a.read('about').frozenAt.localeCompare(b.read('about').frozenAt));
+
+export function newestRelease(): Release {
+  const newest = releases.at(-1);
+  if (newest === undefined) throw new Error(`${releasesDirectory} has no release`);
+  return newest;
+}
+
+/** Reads a file of the current code. */
+export function readProjectFile(path: string): string {
+  return readFileSync(join(repositoryRoot, path), 'utf8');
+}
+
+/** Returns `category: name` for each frozen name that the current code lacks. */
+export function missingNames(frozen: NameLists, current: NameLists): readonly string[] {
+  return Object.entries(frozen).flatMap(([category, names]) =>
+    names.filter((name) => !current[category]?.includes(name)).map((name) => `${category}: ${name}`),
+  );
+}
+
+export function sortedSet(names: Iterable<string>): readonly string[] {
+  return [...new Set(names)].toSorted();
+}

@@ -1,0 +1,129 @@
+/*
+ * Uses every kind of operation and record once. Freezing a release stores what this leaves behind, and the tests run
+ * it again on the current code. Only add to it: the samples of earlier releases depend on these names.
+ */
+import { ada, eventually, type Installation, robin } from './installation.ts';
+import { journalOf, roleOf } from './leases.ts';
+import { setMetadata } from './restore.ts';
+
+/** The pull requests that `startWork` leaves open, by number. */
+export const pullRequests = {
+  newSecret: 1,
+  newKey: 2,
+  removal: 3,
+  certificate: 4,
+  adoption: 5,
+  encrypted: 6,
+};
+
+/** The Vault paths whose metadata `startWork` writes. */
+export const pathsWithMetadata = [
+  'media/jellyfin',
+  'home/homarr',
+  'home/home-assistant',
+  'home/paperless',
+  'home/wallabag',
+  'network/cloudflared',
+];
+
+/** Leaves open pull requests, policies, a freeze, incidents and a one-time link, whose path it returns. */
+export async function startWork(installation: Installation): Promise<string> {
+  const { vault, slack } = installation.world;
+  const run = (line: string, user = ada): Promise<void> => runOrThrow(installation, line, user);
+  await run('/secret rotate media/radarr RADARR_API_KEY --kind hex --length 40 --reason frozen', robin);
+
+  await run('/secret new media/jellyseerr api-key --kind hex --length 44 --reason frozen', robin);
+  await run('/secret new media/prowlarr EXTRA_KEY', robin);
+  await run('/secret remove media/tautulli --confirm', robin);
+  await run('/secret new network/web --category certificate --dns web.example.org');
+  await run('/secret adopt home/home-assistant recorder-key --user hass', robin);
+  await run('/secret new home/restic password --category bootstrap', robin);
+  await run('/secret new home/homarr deploy --kind ssh --path home/homarr', robin);
+  await mergeAndApply(installation, 7);
+  await run('/secret remove home/plex --confirm', robin);
+  await mergeAndApply(installation, 8);
+
+  await run('/secret rotate media/jellyfin api-key --kind hex --length 48', robin);
+  await run('/secret policy media/jellyfin api-key --every 91d --auto');
+  await run('/secret policy home/home-assistant every 83d');
+  await run('/secret policy home/home-assistant mqtt-password --location shared');
+  await run('/secret rotate home/paperless db-password');
+  await run('/secret rotate home/miniflux');
+  await run('/secret policy home/miniflux every 47d');
+  await run('/secret sync home/wallabag --restart');
+  await run('/secret rotate home/wallabag');
+  await run('/secret rotate home/reports');
+  await run('/secret rotate network/envoy-gateway');
+  await run('/secret leaked media/sonarr --confirm');
+  await run('/vault confirm age-key --note in-the-safe');
+  await installation.send('/secret lease database/readonly --for 1h --reason invoices', robin);
+  await eventually('the access request', () => hasJournal(installation, 'access'));
+  await installation.enterValue(
+    await requestLink(installation, 'network/external-dns api-token'),
+    'throw-away',
+  );
+  await eventually('the entered value', () => hasJournal(installation, 'set', 'closed'));
+  await run('/secret status media/jellyfin');
+  await run('/secret freeze database --reason over-already');
+  await run('/secret thaw database');
+  await run('/secret freeze observability --reason grafana-is-moving');
+  // These two only ask a question, with buttons.
+  await run('/secret remove media/sonarr');
+  await setMetadata(installation.world, 'home/mealie', {});
+  await run('/secret rotate home/mealie session-key');
+  const link = await requestLink(installation, 'network/cloudflared tunnel-token');
+  slack.openHome(ada);
+  vault.seal('vault-2');
+  await eventually('the alert', () => installation.messages().some(({ text }) => text.includes('vault-2')));
+  return link;
+}
+
+/** Runs the operations that would change what `startWork` left behind. */
+export async function finishWork(installation: Installation): Promise<void> {
+  const { vault } = installation.world;
+  vault.unseal('vault-2');
+  await runOrThrow(installation, '/vault snapshot', ada);
+  await installation.resultOf('the undo', async () => {
+    await installation.send('/secret undo media/radarr --version 2');
+    await eventually('the undo to wait for a person', () => hasJournal(installation, 'set-by-hand'));
+    vault.write('radarr', vault.read('radarr', 2)?.data ?? {}, 'ada');
+  });
+  await mergeAndApply(installation, pullRequests.adoption);
+  await mergeAndApply(installation, pullRequests.encrypted);
+}
+
+async function runOrThrow(installation: Installation, line: string, user: string): Promise<void> {
+  const { outcome, errorCode } = await installation.run(line, user);
+  if (outcome === 'failure') throw new Error(`${line} failed with the error code ${errorCode}`);
+}
+
+function journalsOf(installation: Installation, kind: string, phase?: string): readonly string[] {
+  const journals = installation.leases().filter((lease) => roleOf(lease) === 'journal');
+  return journals
+    .filter(
+      (lease) =>
+        journalOf(lease).kind === kind && (phase ?? journalOf(lease).phase) === journalOf(lease).phase,
+    )
+    .map(({ metadata }) => metadata.name);
+}
+
+function hasJournal(installation: Installation, kind: string, phase?: string): boolean {
+  return journalsOf(installation, kind, phase).length > 0;
+}
+
+async function mergeAndApply(installation: Installation, pullRequest: number): Promise<void> {
+  const applied = (): readonly string[] => journalsOf(installation, 'apply', 'closed');
+  const before = applied();
+  await installation.approveAndMerge(pullRequest);
+  await eventually(`#${pullRequest} to be applied`, () => applied().some((name) => !before.includes(name)));
+}
+
+async function requestLink(installation: Installation, target: string): Promise<string> {
+  const links = (): readonly string[] =>
+    JSON.stringify(installation.messages()).match(/\/value\/[\w-]{43}/g) ?? [];
+  const before = links();
+  const find = (): string | undefined => links().find((link) => !before.includes(link));
+  await runOrThrow(installation, `/secret set ${target}`, ada);
+  await eventually(`the link for ${target}`, () => find() !== undefined);
+  return find() ?? '';
+}

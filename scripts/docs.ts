@@ -4,12 +4,15 @@ import { chartSchema } from './describe-chart.ts';
 import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema } from './describe-configuration.ts';
 import { metricsPage } from './describe-metrics.ts';
+import { resultPage, resultSchema } from './describe-result.ts';
 
 /** The pages that are made from the source, by their path. A test holds that they are up to date. */
 export function documents(): Readonly<Record<string, string>> {
   return {
     'docs/commands.md': commandsPage(),
     'docs/configuration.md': configurationPage(),
+    'docs/json-output.md': resultPage(),
+    'docs/reference/result.schema.json': `${JSON.stringify(resultSchema(), undefined, 2)}\n`,
     'docs/metrics.md': metricsPage(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,

@@ -153,7 +153,17 @@ export const CommandResult = z.strictObject({
   version: z.literal(resultVersion).describe('Version of this format'),
   command: text('Command name, such as `secret rotate`. Absent if no command was run').optional(),
   outcome: z
-    .enum(['done', 'answered', 'waiting', 'partial', 'not-started', 'in-progress', 'failed', 'invalid'])
+    .enum([
+      'done',
+      'warning',
+      'answered',
+      'waiting',
+      'partial',
+      'not-started',
+      'in-progress',
+      'failed',
+      'invalid',
+    ])
     .describe('See [Outcomes](#outcomes)'),
   error: z
     .strictObject({

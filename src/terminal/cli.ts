@@ -74,6 +74,7 @@ export function print(
 
 const exitCodeByOutcome: Readonly<Record<CommandResult['outcome'], number>> = {
   done: exitCodes.done,
+  warning: exitCodes.done,
   answered: exitCodes.done,
   waiting: exitCodes.done,
   partial: exitCodes.partial,

@@ -57,8 +57,7 @@ function outcomeOf(
   { isOperation, error, operation }: Pick<CommandResult, 'error' | 'operation'> & { isOperation: boolean },
 ): CommandResult['outcome'] {
   if (isReadOnly(command)) return error === undefined ? 'answered' : 'failed';
-  // Without an operation there is nothing to verify: the warning is advice, such as about an unknown key.
-  if (!isOperation && state === 'warning') return 'done';
+  if (!isOperation && state === 'warning') return 'warning';
   // Every ExternalSecret has synced, but a workload can't be verified.
   if (state === 'info' && isOperation && operation === 'sync') return 'partial';
   return outcomes[state];

@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
 import { app } from '../../playground/slack/seed.ts';
+import type { CommandResult } from '../../src/core/result.ts';
 import { hunt, type Quarry } from './hunt.ts';
 import { openShell, type Ran, type RunOptions, type Shell } from './run-terminal.ts';
 
@@ -99,7 +100,42 @@ describe.concurrent('the exit code and the words', () => {
   });
 });
 
+describe('without a signing key', () => {
+  const over = { signing: undefined };
+
+  test.each([
+    ['secret list', 'freezes', 'Couldn’t check freezes'],
+    ['vault status', 'freezes', 'Couldn’t check freezes'],
+    ['secret activity', 'freezes', 'Couldn’t check freezes and pull requests'],
+    ['vault readiness', 'confirmations', 'no signing key'],
+  ])('%s answers, and says that it couldn’t check %s', async (line, source, words) => {
+    const { code, out } = await run(`${line} --output json`, { over });
+    const { result } = JSON.parse(out) as { readonly result: CommandResult };
+    expect(code).toBe(0);
+    expect(result.unchecked).toContain(source);
+    expect(result.freezes).toBeUndefined();
+    expect(out).toContain(words);
+  });
+
+  test.each(['secret rotate home/mealie', 'secret policy home/mealie --every 30d', 'secret thaw'])(
+    '%s is refused',
+    async (line) => {
+      const { code, out } = await run(line, { over });
+      expect(code).toBe(1);
+      expect(out).toContain('This terminal has no signing key. Only read-only commands work without one.');
+    },
+  );
+});
+
 describe.concurrent('a configuration that is wrong', () => {
+  test('is a result with an error code in JSON output', async () => {
+    const { code, out } = await run('secret list --output json', { config: 'vault: 1' });
+    expect(code).toBe(1);
+    expect(JSON.parse(out)).toMatchObject({
+      result: { outcome: 'failed', error: { code: 'config-invalid' } },
+    });
+  });
+
   test('every fault at once, each with its line and key, and never what was found there', async () => {
     const config = [
       'slack: { botToken: xoxb-typed-in-the-wrong-place }',

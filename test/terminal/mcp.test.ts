@@ -4,10 +4,12 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { commands } from '../../commands/index.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
+import { CommandResult } from '../../src/core/result.ts';
 import { type Dispatcher, type DispatchRequest, parseWords } from '../../src/dispatcher/command.ts';
 import { rights } from '../../src/permissions/permissions.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { serveMcp } from '../../src/terminal/mcp.ts';
+import { externalSecret } from '../support/fake-cluster.ts';
 import { canary, grant, type House, openHouse } from '../support/house.ts';
 
 const Said = z.object({
@@ -20,7 +22,12 @@ type Said = z.infer<typeof Said>;
 
 const ToolResult = z.object({
   content: z.tuple([z.object({ type: z.literal('text'), text: z.string() })]),
-  structuredContent: z.object({ state: z.string(), title: z.string(), lines: z.array(z.string()) }),
+  structuredContent: z.object({
+    state: z.string(),
+    title: z.string(),
+    lines: z.array(z.string()),
+    result: CommandResult,
+  }),
   isError: z.boolean(),
 });
 
@@ -259,5 +266,20 @@ describe('a call that takes long', () => {
     expect(structuredContent).toMatchObject({ state: 'working', title: 'Rotating' });
     expect(structuredContent.lines[0]).toContain('Don’t start it again');
     expect(isError).toBe(false);
+  });
+});
+
+test('a tool returns the result object, with long lists cut', async () => {
+  const house = openHouse({ grants: [grant(3, 'agent', ['read'], ['*'])] });
+  for (let index = 0; index < 301; index += 1)
+    house.cluster.add(externalSecret(`many/app-${index}`, ['many/app']));
+  const client = connect(house);
+  const { result } = (await client.call('secret_list', { namespace: 'many' })).structuredContent;
+  expect(result).toMatchObject({ outcome: 'answered', truncated: true });
+  expect(result.externalSecrets).toHaveLength(300);
+  const refused = await client.call('secret_sync', { target: 'media/jellyfin' });
+  expect(refused.structuredContent.result).toMatchObject({
+    outcome: 'failed',
+    error: { code: 'not-permitted' },
   });
 });

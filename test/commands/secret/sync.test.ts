@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Namespace, PropertyName, ResourceName } from '../../../src/core/names.ts';
+import { VaultPath } from '../../../src/core/names.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { mediaPerson, openHouse, shownText, syncPerson } from '../../support/house.ts';
 import { expectUntouched, wordsOf } from '../../support/read-card.ts';
@@ -118,6 +119,22 @@ describe('secret sync', () => {
       expect((await house.ask('secret sync media/sonarr --restart')).state).toBe('success');
       expect(house.cluster.restarted).toEqual(['media/sonarr']);
     });
+  });
+
+  test.each([
+    ['after the only version', 1, 3, 'success'],
+    ['before External Secrets was sure to have the only version', 1, 0.5, 'info'],
+    ['before the only version', 1, -3, 'info'],
+    ['after a later version, so it may have adopted older pods', 2, 3, 'info'],
+  ])('of a StatefulSet that was created %s', async (_, versions, hours, state) => {
+    const house = openHouse();
+    house.vault.put('media/plex', { token: 'old' }, {}, versions);
+    house.cluster.add(externalSecret('media/plex', ['media/plex#token']));
+    const { updatedTime } = await house.vault.metadata(VaultPath.parse('media/plex'));
+    const createdAt = new Date(Date.parse(updatedTime) + hours * 3_600_000).toISOString();
+    house.cluster.run(workload('media/plex', { kind: 'StatefulSet', createdAt }));
+    expect((await house.ask('secret sync media/plex')).state).toBe(state);
+    expect(house.cluster.restarted).toEqual([]);
   });
 
   test("says why a reader can't be synced", async () => {

@@ -1,9 +1,12 @@
 /** The mock GitHub API's routes for Git objects, references and file contents. */
 
 import type { Reply } from '../http-stand-in.ts';
+import { settleBranch } from './pull-lifecycle.ts';
 import type { TreeChange } from './repository.ts';
-import { type GitHostRequest, notFound, type Route, refuse, textOf } from './request.ts';
-import { type GitHostState, headOf, settleBranch } from './state.ts';
+import type { GitHostRequest, Route } from './request.ts';
+import { notFound, refuse, textOf } from './request.ts';
+import type { GitHostState } from './state.ts';
+import { headOf } from './state.ts';
 
 const invalid = (message: string): Reply => refuse(422, message);
 

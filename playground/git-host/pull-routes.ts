@@ -1,8 +1,11 @@
 /** The mock GitHub API's routes for pull requests, including their reviews, comments, labels and commit statuses. */
 
 import type { Reply } from '../http-stand-in.ts';
-import { type GitHostRequest, notFound, pageOf, type Route, refuse, textOf, time } from './request.ts';
-import { close, type GitHostState, headOf, open, type PullRequest } from './state.ts';
+import { close, open } from './pull-lifecycle.ts';
+import type { GitHostRequest, Route } from './request.ts';
+import { notFound, pageOf, refuse, textOf, time } from './request.ts';
+import type { GitHostState, PullRequest } from './state.ts';
+import { headOf } from './state.ts';
 
 export const pullRoutes: readonly Route[] = [
   { method: 'GET', path: /^\/pulls$/, answer: listPulls },

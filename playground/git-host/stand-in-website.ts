@@ -1,14 +1,9 @@
 /** Implements `GitHostWebsite` for the mock Git host. */
 
+import { readDiff } from './read-diff.ts';
 import type { GitHostStandIn } from './stand-in.ts';
 import type { PullRequest } from './state.ts';
-import {
-  type GitHostWebsite,
-  type PullAction,
-  type PullShown,
-  readDiff,
-  type StatusShown,
-} from './website.ts';
+import type { GitHostWebsite, PullAction, PullShown, StatusShown } from './website.ts';
 
 export function standInHost(gitHost: GitHostStandIn): GitHostWebsite {
   return {

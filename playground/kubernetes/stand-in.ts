@@ -2,33 +2,38 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Handler, type StandInOptions, startHttpStandIn } from '../http-stand-in.ts';
-import { type ReviewedToken, Tokens } from './api/access.ts';
-import {
-  admitAnnotationsOnly,
-  admitSnapshotJobOnly,
-  policyInForce,
-  snapshotParameter,
-  snapshotPolicyName,
-} from './api/admission.ts';
-import type { AskPod } from './api/answer-object.ts';
-import { isObject, type KubeObject, type Manifest, textAt } from './api/kube-object.ts';
+import type { Handler, StandInOptions } from '../http-stand-in.ts';
+import { startHttpStandIn } from '../http-stand-in.ts';
+import type { VaultForSync } from '../vault/for-sync.ts';
+import { policyInForce } from './api/admission.ts';
+import { admitAnnotationsOnly, policyName } from './api/admission-annotations.ts';
+import { admitSnapshotJobOnly, snapshotParameter, snapshotPolicyName } from './api/admission-snapshot-job.ts';
+import type { KubeObject, Manifest } from './api/kube-object.ts';
+import { isObject, textAt } from './api/kube-object.ts';
 import { Watches } from './api/list-and-watch.ts';
 import { ObjectApi, wholeSeconds } from './api/object-api.ts';
-import { type Change, ObjectStore } from './api/object-store.ts';
+import type { AskPod } from './api/object-handlers.ts';
+import type { Change } from './api/object-store.ts';
+import { ObjectStore } from './api/object-store.ts';
 import { typeOfKind } from './api/resource-types.ts';
 import { serveApi } from './api/server.ts';
+import type { ReviewedToken } from './api/tokens.ts';
+import { Tokens } from './api/tokens.ts';
 import { startCertManager } from './cert-manager.ts';
 import { Passwords, startCloudNativePg } from './cloud-native-pg.ts';
-import { type ControllerParts, type Timing, together, usualTiming } from './controller.ts';
-import { collectGarbage, startJobs, startReloader, startRollouts } from './controller-manager.ts';
+import type { ControllerParts, Timing } from './controller.ts';
+import { together, usualTiming } from './controller.ts';
 import { startOperator } from './external-secrets/operator.ts';
-import type { VaultForSync } from './external-secrets/provider.ts';
-import { type KubernetesFaults, newFaults } from './faults.ts';
+import type { KubernetesFaults } from './faults.ts';
+import { newFaults } from './faults.ts';
 import type { ReadTree } from './flux/build.ts';
 import { startFlux } from './flux/flux.ts';
+import { collectGarbage } from './garbage-collector.ts';
+import { startJobs } from './jobs.ts';
 import { administrator, putObject } from './put-object.ts';
 import { readYaml } from './read-yaml.ts';
+import { startReloader } from './reloader.ts';
+import { startRollouts } from './rollouts.ts';
 
 /** The initial objects of a cluster. Their namespaces are created automatically. */
 export interface KubernetesSeed {
@@ -101,7 +106,7 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     admit(request) {
       if (faults.noAdmissionPolicy) return;
       const get = (kind: string, name: string): KubeObject | undefined => store.get(kind, undefined, name);
-      if (policyInForce(get)) admitAnnotationsOnly(request);
+      if (policyInForce(get, policyName)) admitAnnotationsOnly(request);
       if (!policyInForce(get, snapshotPolicyName)) return;
       const { namespace, name } = snapshotParameter(get);
       admitSnapshotJobOnly(request, store.get('CronJob', namespace, name));

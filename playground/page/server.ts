@@ -6,7 +6,7 @@ import type { GitHostWebsite } from '../git-host/website.ts';
 import { type Received, type Reply, startHttpStandIn } from '../http-stand-in.ts';
 import { people } from '../slack/seed.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
-import { perform, type Stage } from './acts.ts';
+import { perform, type Stage } from './actions.ts';
 import type { PagePanel, PageSwitch } from './panels.ts';
 import { streamChanges } from './stream.ts';
 

@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { accounts } from '../git-host/seed.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
-import type { Stage } from './acts.ts';
+import type { Stage } from './actions.ts';
 import { showPanels } from './panels.ts';
 
 /** How often panels are polled while the page is open, in milliseconds. */

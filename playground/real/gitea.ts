@@ -4,14 +4,8 @@
  */
 
 import { z } from 'zod';
-import {
-  type GitHostWebsite,
-  type PullAction,
-  type PullShown,
-  type ReviewShown,
-  readDiff,
-  type StatusShown,
-} from '../git-host/website.ts';
+import { readDiff } from '../git-host/read-diff.ts';
+import type { GitHostWebsite, PullAction, PullShown, ReviewShown, StatusShown } from '../git-host/website.ts';
 import type { GitAccount } from './servers.ts';
 
 /** How often Gitea is polled while the page is open, in milliseconds. */

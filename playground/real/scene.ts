@@ -3,29 +3,27 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { z } from 'zod';
 import { pageOnLoopback, peopleOnHost, signingKeys, usualConfiguration } from '../configuration.ts';
 import { issuer } from '../git-host/seed.ts';
 import type { Received } from '../http-stand-in.ts';
-import { slackPanel, slackSwitches } from '../page/panels.ts';
+import { slackPanel, slackSwitches } from '../page/slack-panel.ts';
 import type { Scene } from '../scene.ts';
-import { app, type SlackSeed } from '../slack/seed.ts';
-import { type SlackStandIn, startSlack } from '../slack/stand-in.ts';
+import type { SlackSeed } from '../slack/seed.ts';
+import { app } from '../slack/seed.ts';
+import type { SlackStandIn } from '../slack/stand-in.ts';
+import { startSlack } from '../slack/stand-in.ts';
 import { homelab } from '../vault/seed.ts';
-import { Lookout, panelsOf } from './panels.ts';
-import {
-  applyByFlux,
-  homelabObjects,
-  isSettled,
-  namespacesOf,
-  type PlantedRepository,
-  plantObjects,
-  plantRepository,
-  plantSecrets,
-} from './seed.ts';
-import { bot, type Servers } from './servers.ts';
-import { type Kubelet, switchesOf } from './switches.ts';
-import { type AskVault, askVault } from './vault.ts';
+import type { BotFiles } from './bot-files.ts';
+import { keepTokens } from './bot-files.ts';
+import { panelsOf } from './panels.ts';
+import { Lookout } from './poller.ts';
+import { homelabObjects, isSettled, namespacesOf, plantObjects, plantSecrets } from './seed.ts';
+import type { PlantedRepository } from './seed-repository.ts';
+import { applyByFlux, plantRepository } from './seed-repository.ts';
+import type { Servers } from './servers.ts';
+import type { Kubelet } from './switches.ts';
+import { switchesOf } from './switches.ts';
+import { askVault } from './vault.ts';
 
 interface RealSceneOptions {
   /** Records the requests that the mock Slack receives. The real servers keep their own logs. */
@@ -136,56 +134,4 @@ async function writeConfiguration({ servers, slack, files, planted, git: more }:
   };
   await writeFile(path, stringify(configuration));
   return path;
-}
-
-/** The files that a bot pod would have mounted. */
-interface BotFiles {
-  readonly kubernetesToken: string;
-  readonly vaultToken: string;
-  readonly gitToken: string;
-  readonly ca: string;
-  /** Stops renewing the tokens. */
-  close(): void;
-}
-
-/** Tokens expire after an hour. Like a kubelet, the playground writes new ones well before that. */
-const renewMs = 25 * 60_000;
-
-const Login = z.object({
-  data: z.object({ kubernetes_host: z.string(), kubernetes_ca_cert: z.string() }),
-});
-
-/** Writes the bot's files. Periodically renews its two tokens, and the token that Vault uses for TokenReviews. */
-async function keepTokens(servers: Servers, ask: AskVault): Promise<BotFiles> {
-  const { folder, ca } = servers;
-  const files = {
-    kubernetesToken: join(folder, 'bot-kubernetes-token'),
-    vaultToken: join(folder, 'bot-vault-token'),
-    gitToken: join(folder, 'bot-git-token'),
-    ca: join(folder, 'bot-ca.crt'),
-  };
-  await writeFile(files.ca, ca);
-  await writeFile(files.gitToken, servers.git.bot.token, { mode: 0o600 });
-  const write = async (): Promise<void> => {
-    await writeFile(files.kubernetesToken, await servers.tokenOf(bot), { mode: 0o600 });
-    await writeFile(files.vaultToken, await servers.tokenOf(bot, 'vault'), { mode: 0o600 });
-  };
-  await write();
-  const timer = setInterval(() => {
-    // If Vault stays sealed or a server stays down until the tokens expire, logins fail, as they would in a cluster.
-    void Promise.allSettled([write(), renewReviewer(servers, ask)]);
-  }, renewMs);
-  timer.unref();
-  return { ...files, close: () => clearInterval(timer) };
-}
-
-async function renewReviewer(servers: Servers, ask: AskVault): Promise<void> {
-  const token = await servers.tokenOf({ namespace: 'security', name: 'vault' });
-  const { data } = Login.parse(await ask('GET', 'auth/kubernetes/config'));
-  await ask('POST', 'auth/kubernetes/config', {
-    kubernetes_host: data.kubernetes_host,
-    kubernetes_ca_cert: data.kubernetes_ca_cert,
-    token_reviewer_jwt: token,
-    disable_local_ca_jwt: true,
-  });
 }

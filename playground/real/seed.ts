@@ -1,14 +1,13 @@
 /** Seeds the real Vault and Kubernetes API server with the homelab's data. */
 
 import { z } from 'zod';
-import { accounts, gitHostSeed, homelabFiles, seedFlux } from '../git-host/seed.ts';
-import type { GitHostWebsite } from '../git-host/website.ts';
 import { seedHomelab } from '../kubernetes/seed.ts';
-import { workloadKinds } from '../scene.ts';
-import { customOf, drawVersion, type SeedSecret, type VaultSeed } from '../vault/seed.ts';
+import { workloadKinds } from '../page/cluster-rows.ts';
+import type { SeedSecret, VaultSeed } from '../vault/seed.ts';
+import { customOf, drawVersion } from '../vault/seed.ts';
 import { waitFor } from '../wait-for.ts';
-import { giteaHost } from './gitea.ts';
-import { bot, type GitAccount, NamedManifest, type Servers } from './servers.ts';
+import type { Servers } from './servers.ts';
+import { bot, NamedManifest } from './servers.ts';
 import type { AskVault } from './vault.ts';
 
 /** Writes the homelab's secrets to a real Vault. They get as many versions as in the mock, but all are created now. */
@@ -125,139 +124,8 @@ async function policyInForce(servers: Servers): Promise<void> {
   }
 }
 
-/** The homelab's repository on the real Git host. */
-export interface PlantedRepository {
-  /** `owner/name`. */
-  readonly repository: string;
-  /** The URL that Flux fetches from. */
-  readonly url: string;
-  /** The text of the key file that decrypts its bootstrap secrets. */
-  readonly identity: string;
-  readonly host: GitHostWebsite;
-}
-
-const { required } = gitHostSeed;
-const name = 'homelab';
-/** A minimal CRD, so that HelmReleases can be stored. helm-controller doesn't run here, so nothing reconciles them. */
-const helmReleases: NamedManifest = {
-  apiVersion: 'apiextensions.k8s.io/v1',
-  kind: 'CustomResourceDefinition',
-  metadata: { name: 'helmreleases.helm.toolkit.fluxcd.io' },
-  spec: {
-    group: 'helm.toolkit.fluxcd.io',
-    names: {
-      kind: 'HelmRelease',
-      listKind: 'HelmReleaseList',
-      plural: 'helmreleases',
-      singular: 'helmrelease',
-    },
-    scope: 'Namespaced',
-    versions: [
-      {
-        name: 'v2',
-        served: true,
-        storage: true,
-        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
-      },
-    ],
-  },
-};
-
-/** Creates the repository, the users' accounts and the branch protection that the guide recommends. */
-export async function plantRepository(servers: Servers): Promise<PlantedRepository> {
-  const { git } = servers;
-  const key = await git.makeAgeKey();
-  const [planted, people] = await Promise.all([
-    git.begin(
-      name,
-      homelabFiles({ recipient: key.recipient, signer: { selfSigned: {} }, hasDatabases: false }),
-    ),
-    joinAll(servers),
-  ]);
-  const at = `repos/${planted.path}`;
-  for (const each of [git.bot, ...people.values()]) {
-    await git.admin.need('PUT', `${at}/collaborators/${each.name}`, { permission: 'write' });
-  }
-  await git.admin.need('POST', `${at}/branch_protections`, {
-    rule_name: 'main',
-    enable_push: false,
-    enable_status_check: true,
-    status_check_contexts: required,
-  });
-  const host = giteaHost({ repository: planted.path, required, admin: git.admin, people });
-  return { repository: planted.path, url: planted.url, identity: key.identity, host };
-}
-
-/**
- * Makes Flux run the cluster from the repository. Resolves when Flux has applied everything, and cert-manager
- * has issued the certificates in it. The namespaces must exist.
- */
-export async function applyByFlux(servers: Servers, { url, identity }: PlantedRepository): Promise<void> {
-  await servers.apply([helmReleases, ...fluxNamespaces().map((each) => ageSecret(each, identity))]);
-  await waitFor(() => isServed(servers, helmReleases), 'the kind HelmRelease to be served', 20_000);
-  await servers.apply(seedFlux(url).map((object) => NamedManifest.parse(object)));
-  const lists = [
-    '/apis/kustomize.toolkit.fluxcd.io/v1/kustomizations',
-    '/apis/cert-manager.io/v1/certificates',
-  ];
-  let waiting: readonly string[] = [];
-  const areReady = async (): Promise<boolean> => {
-    waiting = (await Promise.all(lists.map((path) => notReady(servers, path)))).flat();
-    return waiting.length === 0;
-  };
-  await waitFor(areReady, 'Flux to apply the homelab', 120_000).catch((error: Error) => {
-    throw new Error([error.message, ...waiting].join('\n'));
-  });
-}
-
-async function joinAll({ git }: Servers): Promise<ReadonlyMap<string, GitAccount>> {
-  const joined = await Promise.all(Object.values(accounts).map((each) => git.join(each)));
-  return new Map(joined.map((each) => [each.name, each]));
-}
-
-/** Returns the namespaces that need the age key. Flux looks for it in the namespace of each Kustomization. */
-function fluxNamespaces(): readonly string[] {
-  const own = seedHomelab()
-    .objects.filter(({ kind }) => kind === 'Namespace')
-    .map(({ metadata }) => metadata.name ?? '');
-  return [...own, 'cert-manager', 'flux-system'];
-}
-
-function ageSecret(namespace: string, identity: string): NamedManifest {
-  const metadata = { name: 'sops-age', namespace };
-  return { apiVersion: 'v1', kind: 'Secret', metadata, stringData: { 'age.agekey': identity } };
-}
-
-const Condition = z.object({ type: z.string(), status: z.string(), message: z.string().optional() });
-const Conditions = z.object({
-  metadata: z.object({ namespace: z.string().optional(), name: z.string() }),
-  status: z.object({ conditions: conditionsOf(Condition) }).prefault({}),
-});
-const List = z.object({ items: z.array(Conditions) });
-
-function has({ status }: z.infer<typeof Conditions>, type: string): boolean {
-  return status.conditions.some((each) => each.type === type && each.status === 'True');
-}
-
-/** Returns a message for each object at `path` that isn't Ready. */
-async function notReady({ adminApi }: Servers, path: string): Promise<readonly string[]> {
-  const { items } = List.parse(await adminApi.need('GET', path));
-  if (items.length === 0) return [`nothing at ${path}`];
-  return items
-    .filter((each) => !has(each, 'Ready'))
-    .map(({ metadata, status }) => {
-      const { message = 'no status yet' } = status.conditions.find(({ type }) => type === 'Ready') ?? {};
-      return `${metadata.namespace}/${metadata.name}: ${message}`;
-    });
-}
-
-async function isServed({ adminApi }: Servers, { metadata }: NamedManifest): Promise<boolean> {
-  const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${metadata.name}`;
-  return has(Conditions.parse(await adminApi.need('GET', path)), 'Established');
-}
-
 /** Returns a schema for a list of conditions. Controllers write null until the first condition exists. */
-function conditionsOf<T extends z.ZodType>(condition: T) {
+export function conditionsOf<T extends z.ZodType>(condition: T) {
   return z
     .array(condition)
     .nullish()

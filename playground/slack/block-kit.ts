@@ -4,8 +4,22 @@
  * here.
  */
 
-import { malformed, type SlackError } from './read-call.ts';
-import { type Block, type Fields, isFields, listOf, type ViewDefinition } from './shapes.ts';
+import type { SlackError } from './read-call.ts';
+import { malformed } from './read-call.ts';
+import type { Block, Fields, ViewDefinition } from './shapes.ts';
+import { isFields, listOf } from './shapes.ts';
+import type { Problem, Rule } from './validation-rules.ts';
+import {
+  anything,
+  boolean,
+  byType,
+  formatProblem,
+  list,
+  number,
+  object,
+  oneOf,
+  string,
+} from './validation-rules.ts';
 import { withIds } from './workspace.ts';
 
 const mostMessageBlocks = 50;
@@ -99,96 +113,6 @@ export function checkSuggestions(answer: unknown): readonly string[] {
   const problems: Problem[] = [];
   list(selectOption, 100, 0)((answer as { options?: unknown }).options, '/options', problems);
   return problems.map(formatProblem);
-}
-
-/** A problem in a payload, with its location as a JSON pointer. */
-interface Problem {
-  readonly message: string;
-  readonly pointer: string;
-}
-
-/** Checks a value and appends its problems to `problems`. */
-type Rule = (value: unknown, pointer: string, problems: Problem[]) => void;
-
-/** Formats a problem as Slack does. */
-function formatProblem(problem: Problem): string {
-  return `${problem.message} [json-pointer:${problem.pointer}]`;
-}
-
-/** Accepts any value. Checking it is left to the app's own tests. */
-const anything: Rule = () => {};
-
-const boolean: Rule = (value, pointer, problems) => {
-  if (typeof value !== 'boolean') problems.push({ message: 'must provide a boolean', pointer });
-};
-
-const number: Rule = (value, pointer, problems) => {
-  if (typeof value !== 'number') problems.push({ message: 'must provide a number', pointer });
-};
-
-/** It is unclear whether Slack counts UTF-16 units or characters. Counting units is stricter. */
-function string(most: number, least = 0): Rule {
-  return (value, pointer, problems) => {
-    if (typeof value !== 'string') problems.push({ message: 'must provide a string', pointer });
-    else if (value.length > most)
-      problems.push({ message: `must be less than ${most + 1} characters`, pointer });
-    else if (value.length < least)
-      problems.push({ message: `must be more than ${least - 1} characters`, pointer });
-  };
-}
-
-function oneOf(...values: readonly string[]): Rule {
-  return (value, pointer, problems) => {
-    if (!values.includes(String(value))) problems.push({ message: 'must be a valid enum value', pointer });
-  };
-}
-
-/** An array of `least` to `most` items that all follow a rule. */
-function list(of: Rule, most: number, least = 1): Rule {
-  return (value, pointer, problems) => {
-    if (!Array.isArray(value)) {
-      problems.push({ message: 'must provide an array', pointer });
-      return;
-    }
-    if (value.length > most) problems.push({ message: `no more than ${most} items allowed`, pointer });
-    if (value.length < least) problems.push({ message: `must provide at least ${least} items`, pointer });
-    for (const [index, each] of value.entries()) of(each, `${pointer}/${index}`, problems);
-  };
-}
-
-/** An object with these fields and no others. Those that end in `?` are optional. */
-function object(fields: Readonly<Record<string, Rule>>): Rule {
-  const rules = new Map(Object.entries(fields).map(([key, rule]) => [key.replace(/\?$/, ''), rule]));
-  const needed = Object.keys(fields).filter((key) => !key.endsWith('?'));
-  return (value, pointer, problems) => {
-    if (!isFields(value)) {
-      problems.push({ message: 'must provide an object', pointer });
-      return;
-    }
-    for (const key of needed) {
-      if (value[key] === undefined) problems.push({ message: `missing required field: ${key}`, pointer });
-    }
-    for (const [key, each] of Object.entries(value)) {
-      const rule = rules.get(key);
-      if (rule === undefined) problems.push({ message: `invalid additional property: ${key}`, pointer });
-      else rule(each, `${pointer}/${key}`, problems);
-    }
-  };
-}
-
-/** Chooses a rule by the value's `type`. */
-function byType(rules: Readonly<Record<string, Rule>>): Rule {
-  return (value, pointer, problems) => {
-    const type = isFields(value) ? value['type'] : undefined;
-    const rule = typeof type === 'string' ? rules[type] : undefined;
-    if (rule !== undefined) rule(value, pointer, problems);
-    else if (type === undefined) problems.push({ message: 'missing required field: type', pointer });
-    else
-      problems.push({
-        message: `unsupported type: ${typeof type === 'string' ? type : typeof type}`,
-        pointer: `${pointer}/type`,
-      });
-  };
 }
 
 /** A plain_text object of 1 to `most` characters. */

@@ -1,10 +1,10 @@
 /** Types and lookups shared by the methods of the mock Slack Web API. */
 
-import type { Handouts } from './handouts.ts';
 import type { Modals } from './modals.ts';
 import { SlackError, stringArgument } from './read-call.ts';
 import type { SeedUser } from './seed.ts';
 import type { Fields } from './shapes.ts';
+import type { Handouts } from './short-lived-ids.ts';
 import type { Sockets } from './sockets.ts';
 import type { Channel, Workspace } from './workspace.ts';
 

@@ -1,19 +1,12 @@
 /** Tracks the modal and the Home tab that each Slack user sees. */
 
 import { randomBytes } from 'node:crypto';
+import { initialState } from './element-state.ts';
 import { SlackError } from './read-call.ts';
-import {
-  actionIdOf,
-  type Block,
-  type ElementState,
-  isFields,
-  listOf,
-  type OpenView,
-  stringOf,
-  type ViewDefinition,
-  type ViewValues,
-} from './shapes.ts';
-import { randomId, type Workspace } from './workspace.ts';
+import type { Block, ElementState, OpenView, ViewDefinition, ViewValues } from './shapes.ts';
+import { actionIdOf, isFields, listOf } from './shapes.ts';
+import type { Workspace } from './workspace.ts';
+import { randomId } from './workspace.ts';
 
 /** Stores each user's open modal and Home tab, with their hashes, entered values and field errors. */
 export class Modals {
@@ -131,95 +124,4 @@ function kept(view: OpenView, definition: ViewDefinition): ViewValues {
     }
   }
   return values;
-}
-
-/** A user's input for an element: a text, an option value, or several option values. */
-export type Chosen = string | readonly string[] | null;
-
-/** An option as Slack sends it back. */
-export interface Option {
-  readonly text: { readonly type: string; readonly text: string };
-  readonly value: string;
-}
-
-interface Kind {
-  /** The name of the field in the element's state, such as `selected_option`. */
-  readonly field: string;
-  /** The name of the element's field that holds its initial value, such as `initial_option`. */
-  readonly initial: string;
-  readonly holds: 'text' | 'option' | 'options';
-}
-
-const option: Kind = { field: 'selected_option', initial: 'initial_option', holds: 'option' };
-const options: Kind = { field: 'selected_options', initial: 'initial_options', holds: 'options' };
-const text: Kind = { field: 'value', initial: 'initial_value', holds: 'text' };
-
-const kinds: Readonly<Record<string, Kind>> = {
-  plain_text_input: text,
-  number_input: text,
-  static_select: option,
-  external_select: option,
-  radio_buttons: option,
-  multi_static_select: options,
-  multi_external_select: options,
-};
-
-/** The state of an untouched element. Undefined for an element without state (a button). */
-function initialState(element: Block): ElementState | undefined {
-  const known = kinds[element.type];
-  if (known === undefined) return undefined;
-  const empty = known.holds === 'options' ? [] : null;
-  return { type: element.type, [known.field]: element[known.initial] ?? empty };
-}
-
-/** Returns an element's state for a user's input. Throws if the element doesn't offer the option. */
-export function stateFor(element: Block, chosen: Chosen, suggested: readonly Option[] = []): ElementState {
-  const known = kinds[element.type];
-  if (known === undefined) throw new Error(`${element.type} can't be filled in`);
-  const values = chosen === null || chosen === '' ? [] : [chosen].flat();
-  const found = (): readonly Option[] => values.map((value) => findOption(element, value, suggested));
-  const content = {
-    text: () => values[0] ?? null,
-    option: () => found()[0] ?? null,
-    options: () => found(),
-  }[known.holds]();
-  return { type: element.type, [known.field]: content };
-}
-
-/** The options that the element itself lists. */
-export function ownOptions(element: Block): readonly Option[] {
-  const initial = [element['initial_option'], ...listOf(element['initial_options'])].filter(isFields);
-  return [...listOf(element['options']), ...initial] as readonly Option[];
-}
-
-function findOption(element: Block, value: string, suggested: readonly Option[]): Option {
-  const found = [...ownOptions(element), ...suggested].find(
-    (each) => each.value === value || each.text.text === value,
-  );
-  if (found === undefined) throw new Error(`${actionIdOf(element)} does not offer ${value}`);
-  return found;
-}
-
-/** Whether nothing was entered. */
-export function isEmpty(state: ElementState | undefined): boolean {
-  if (state === undefined) return true;
-  const known = kinds[state.type];
-  const content = known === undefined ? undefined : state[known.field];
-  return (
-    content === null ||
-    content === undefined ||
-    content === '' ||
-    (Array.isArray(content) && content.length === 0)
-  );
-}
-
-/** Returns the typed text or the labels of the selected options. */
-export function shownState(state: ElementState | undefined): string {
-  const known = state === undefined ? undefined : kinds[state.type];
-  if (state === undefined || known === undefined) return '';
-  const content = state[known.field];
-  const parts = Array.isArray(content) ? content : [content];
-  return parts
-    .map((each) => (isFields(each) ? stringOf((each['text'] as Option['text']).text) : stringOf(each)))
-    .join(', ');
 }

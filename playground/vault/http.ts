@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Received, Reply } from '../http-stand-in.ts';
-import type { Token } from './auth.ts';
 import { isData } from './kv-store.ts';
+import type { Token } from './tokens.ts';
 
 /** A request as the handlers see it. */
 export interface VaultRequest {

@@ -3,17 +3,11 @@
 import { parseDuration } from '../../src/core/text.ts';
 import type { Received, Reply } from '../http-stand-in.ts';
 import { AccessLogins } from './access.ts';
-import { answerKv } from './answer-kv.ts';
-import {
-  type Auth,
-  answerLogin,
-  answerToken,
-  type KubernetesRole,
-  type ReviewToken,
-  type Token,
-  Tokens,
-} from './auth.ts';
+import type { Auth, KubernetesRole, ReviewToken } from './auth.ts';
+import { answerLogin, answerToken } from './auth.ts';
 import { DatabaseEngine } from './database-engine.ts';
+import type { VaultFaults } from './faults.ts';
+import type { VaultRequest } from './http.ts';
 import {
   deniedByPolicy,
   emptyNotFound,
@@ -23,13 +17,15 @@ import {
   secondsOf,
   textOf,
   unknownToken,
-  type VaultRequest,
   withData,
 } from './http.ts';
+import { answerKv } from './kv-handlers.ts';
 import { KvStore } from './kv-store.ts';
-import { capabilitiesOn, isAllowed, loadPolicies, type PolicyRule, parsePolicy } from './policy.ts';
+import type { PolicyRule } from './policy.ts';
+import { capabilitiesOn, isAllowed, loadPolicies, parsePolicy } from './policy.ts';
 import { Replicas } from './replicas.ts';
-import type { VaultFaults } from './stand-in.ts';
+import type { Token } from './tokens.ts';
+import { Tokens } from './tokens.ts';
 
 const mount = 'kv';
 

@@ -1,20 +1,16 @@
 /** Starts the mock Vault, which imitates an OpenBao cluster. */
 
-import {
-  type CommonFaults,
-  type HttpStandIn,
-  noFaults,
-  type Received,
-  type Reply,
-  type StandInOptions,
-  startHttpStandIn,
-} from '../http-stand-in.ts';
-import { type VaultForSync, vaultForSync } from '../kubernetes/external-secrets/provider.ts';
+import type { HttpStandIn, Received, Reply, StandInOptions } from '../http-stand-in.ts';
+import { noFaults, startHttpStandIn } from '../http-stand-in.ts';
 import type { AccessLogins } from './access.ts';
 import type { ReviewToken } from './auth.ts';
-import type { DatabaseEngine, DatabaseFaults } from './database-engine.ts';
+import type { DatabaseEngine } from './database-engine.ts';
+import type { VaultFaults } from './faults.ts';
+import type { VaultForSync } from './for-sync.ts';
+import { vaultForSync } from './for-sync.ts';
 import type { KvChange, KvStore, ReadSecret } from './kv-store.ts';
-import { plantSeed, type VaultSeed } from './seed.ts';
+import type { VaultSeed } from './seed.ts';
+import { plantSeed } from './seed.ts';
 import { VaultServer } from './server.ts';
 
 export interface VaultStandInOptions extends StandInOptions {
@@ -24,18 +20,6 @@ export interface VaultStandInOptions extends StandInOptions {
   /** The number of nodes. Default: 3. */
   readonly replicas?: number;
   readonly now?: () => number;
-}
-
-/** Faults that can be switched at runtime. Those that count requests decrease automatically. */
-export interface VaultFaults extends CommonFaults, DatabaseFaults {
-  /** Every request for secrets is refused, as if its policy had been removed. */
-  denied: boolean;
-  /** The number of upcoming data writes that conflict with a version that another client has just written. */
-  conflict: number;
-  /** The number of upcoming data writes that succeed, but whose connection is closed before the response. */
-  loseAnswer: number;
-  /** How far reads from standbys lag behind, in milliseconds. */
-  standbyLag: number;
 }
 
 export interface VaultStandIn {

@@ -1,12 +1,16 @@
 import type { Browser, Page } from 'playwright-core';
-import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
+import type { TestContext } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import { pageOnLoopback } from '../../playground/configuration.ts';
-import { slackPanel } from '../../playground/page/panels.ts';
-import { type PageServer, startPage } from '../../playground/page/server.ts';
+import type { PageServer } from '../../playground/page/server.ts';
+import { startPage } from '../../playground/page/server.ts';
+import { slackPanel } from '../../playground/page/slack-panel.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
-import { noChromium, type Opened, openPage, say, startChromium, takePicture } from './start-chromium.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
+import type { Opened } from './start-chromium.ts';
+import { noChromium, openPage, say, startChromium, takePicture } from './start-chromium.ts';
 
 /*
  * What people fill in, in front of the whole bot: the form of `/secret new`, and the one-time page for what only they have.

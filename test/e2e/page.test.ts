@@ -1,12 +1,16 @@
 import type { App } from '@slack/bolt';
 import type { Browser } from 'playwright-core';
-import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
-import { slackPanel, slackSwitches } from '../../playground/page/panels.ts';
-import { type PageServer, startPage } from '../../playground/page/server.ts';
+import type { TestContext } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
+import type { PageServer } from '../../playground/page/server.ts';
+import { startPage } from '../../playground/page/server.ts';
+import { slackPanel, slackSwitches } from '../../playground/page/slack-panel.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
+import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
+import { startSlack } from '../../playground/slack/stand-in.ts';
 import { startEchoApp } from '../playground/slack/echo-app.ts';
-import { noChromium, type Opened, openPage, say, startChromium } from './start-chromium.ts';
+import type { Opened } from './start-chromium.ts';
+import { noChromium, openPage, say, startChromium } from './start-chromium.ts';
 
 /* What the page shows and does for any app; the real bot uses it in playground.test.ts. */
 

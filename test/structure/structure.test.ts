@@ -39,7 +39,7 @@ describe('the structure', () => {
   });
 
   test('no files import each other in a circle', () => {
-    expect(circles(bot)).toEqual([]);
+    expect(circles([...bot, ...playground])).toEqual([]);
   });
 
   test('a command that people are shown is run by a test on the real servers', () => {

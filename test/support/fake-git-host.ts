@@ -1,16 +1,11 @@
+import { close, newestStatus, open, settleBranch } from '../../playground/git-host/pull-lifecycle.ts';
 import { Repository } from '../../playground/git-host/repository.ts';
-import {
-  close,
-  headOf,
-  newestStatus,
-  newRepositoryState,
-  open,
-  type PullRequest,
-  type RepositoryState,
-  settleBranch,
-} from '../../playground/git-host/state.ts';
-import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
-import { BranchName, type CommitId, RepositoryName } from '../../src/core/names.ts';
+import type { PullRequest, RepositoryState } from '../../playground/git-host/state.ts';
+import { headOf, newRepositoryState } from '../../playground/git-host/state.ts';
+import type { ErrorCode } from '../../src/core/errors.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
+import type { CommitId } from '../../src/core/names.ts';
+import { BranchName, RepositoryName } from '../../src/core/names.ts';
 import type {
   Ancestry,
   Change,

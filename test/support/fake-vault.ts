@@ -1,5 +1,5 @@
 import { AccessLogins } from '../../playground/vault/access.ts';
-import { customAfter } from '../../playground/vault/answer-kv.ts';
+import { customAfter } from '../../playground/vault/kv-handlers.ts';
 import {
   type KvEntry,
   KvRefusal,

@@ -1,8 +1,6 @@
-import {
-  ProviderError,
-  type VaultForSync,
-  vaultForSync,
-} from '../../playground/kubernetes/external-secrets/provider.ts';
+import { ProviderError } from '../../playground/kubernetes/external-secrets/provider.ts';
+import type { VaultForSync } from '../../playground/vault/for-sync.ts';
+import { vaultForSync } from '../../playground/vault/for-sync.ts';
 import { KvStore } from '../../playground/vault/kv-store.ts';
 
 /** What the simulated External Secrets reads in tests that need no Vault beside it. */

@@ -101,3 +101,8 @@ export function sameJson(a: unknown, b: unknown): boolean {
 export function keyOf(namespace: string | undefined, name: string): string {
   return namespace === undefined ? `/${name}` : `${namespace}/${name}`;
 }
+
+export function objectAt(value: unknown, key: string): Readonly<Record<string, never>> {
+  const found = valueAt(value, key);
+  return (isObject(found) ? found : {}) as Readonly<Record<string, never>>;
+}

@@ -1,31 +1,23 @@
 /** Reads and writes objects with the semantics of the Kubernetes API server. */
 
 import { randomUUID } from 'node:crypto';
-import { z } from 'zod';
-import { ExternalSecretSpec } from '../external-secrets/spec.ts';
-import { jobDefaults, withOwnLabels } from './admission.ts';
-import { checkObject } from './check-object.ts';
-import {
-  isObject,
-  type Json,
-  type KubeObject,
-  type Manifest,
-  type Metadata,
-  sameJson,
-} from './kube-object.ts';
+import { defaultObject, withOwnLabels } from './defaults.ts';
+import type { KubeObject, Manifest, Metadata } from './kube-object.ts';
+import { sameJson } from './kube-object.ts';
 import type { ObjectStore } from './object-store.ts';
-import { type ResourceType, typeOfKind } from './resource-types.ts';
+import type { ResourceType } from './resource-types.ts';
+import { typeOfKind } from './resource-types.ts';
 import {
   alreadyExists,
   badRequest,
   conflict,
-  type FieldFault,
   invalid,
   notFound,
   preconditionFailed,
   StatusError,
   versionRequired,
 } from './status-errors.ts';
+import { checkObject } from './validation.ts';
 
 /** The authenticated sender of a request. */
 export interface Caller {
@@ -307,76 +299,6 @@ function nextObject(
 function sameContent(a: KubeObject, b: KubeObject): boolean {
   const content = ({ metadata: _m, status: _s, ...rest }: KubeObject): unknown => rest;
   return sameJson(content(a), content(b));
-}
-
-/** Fills in the API server's defaults, limited to the fields that this project reads. */
-function defaultObject(type: ResourceType, object: Manifest): Manifest {
-  switch (type.kind) {
-    case 'ExternalSecret':
-      return { ...object, spec: externalSecretSpec(type, object) };
-    case 'Deployment':
-      return withSpec(object, {
-        replicas: 1,
-        strategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: '25%', maxSurge: '25%' } },
-        revisionHistoryLimit: 10,
-        progressDeadlineSeconds: 600,
-      });
-    case 'StatefulSet':
-      return withSpec(object, {
-        replicas: 1,
-        podManagementPolicy: 'OrderedReady',
-        updateStrategy: { type: 'RollingUpdate', rollingUpdate: { partition: 0 } },
-        revisionHistoryLimit: 10,
-      });
-    case 'DaemonSet':
-      return withSpec(object, {
-        updateStrategy: { type: 'RollingUpdate', rollingUpdate: { maxUnavailable: 1, maxSurge: 0 } },
-        revisionHistoryLimit: 10,
-      });
-    case 'CronJob':
-      return withSpec(object, { concurrencyPolicy: 'Allow', suspend: false });
-    case 'Job':
-      return withSpec(object, jobDefaults);
-    case 'Secret':
-      return { type: 'Opaque', ...object };
-    case 'Namespace':
-      return namespace(object);
-    default:
-      return object;
-  }
-}
-
-function withSpec(object: Manifest, defaults: Readonly<Record<string, Json>>): Manifest {
-  const spec = object['spec'];
-  return { ...object, spec: { ...defaults, ...(isObject(spec) ? spec : {}) } };
-}
-
-function namespace(object: Manifest): Manifest {
-  const name = object.metadata.name ?? '';
-  const labels = { ...object.metadata.labels, 'kubernetes.io/metadata.name': name };
-  return {
-    ...object,
-    metadata: { ...object.metadata, labels },
-    spec: { finalizers: ['kubernetes'] },
-    status: { phase: 'Active' },
-  };
-}
-
-function externalSecretSpec(type: ResourceType, object: Manifest): ExternalSecretSpec {
-  const result = ExternalSecretSpec.safeParse(object['spec'] ?? {});
-  if (result.success) return result.data;
-  throw invalid(type, object.metadata.name ?? '', result.error.issues.map(faultOf));
-}
-
-function faultOf(issue: z.core.$ZodIssue): FieldFault {
-  const field = issue.path.reduce<string>(
-    (path, step) => (typeof step === 'number' ? `${path}[${step}]` : `${path}.${String(step)}`),
-    'spec',
-  );
-  const missing = issue.code === 'invalid_type' && issue.message.includes('received undefined');
-  return missing
-    ? { field, reason: 'FieldValueRequired', message: 'Required value' }
-    : { field, reason: 'FieldValueInvalid', message: 'Invalid value' };
 }
 
 /** Throws Invalid if the content of an immutable Secret changes. */

@@ -1,43 +1,21 @@
 /** Simulates the External Secrets Operator. */
 
-import { type JsonObject, type KubeObject, keyOf, textAt } from '../api/kube-object.ts';
-import { type ObjectApi, wholeSeconds } from '../api/object-api.ts';
-import { typeOfKind } from '../api/resource-types.ts';
+import type { VaultForSync } from '../../vault/for-sync.ts';
+import type { KubeObject } from '../api/kube-object.ts';
+import { keyOf, textAt } from '../api/kube-object.ts';
 import { StatusError } from '../api/status-errors.ts';
-import {
-  type Controller,
-  type ControllerParts,
-  controllerOf,
-  pause,
-  type Ready,
-  together,
-  WorkQueue,
-  withReady,
-} from '../controller.ts';
+import type { Controller, ControllerParts } from '../controller.ts';
+import { controllerOf, pause, together } from '../controller.ts';
+import { WorkQueue } from '../work-queue.ts';
 import { runClusterExternalSecrets } from './cluster-external-secrets.ts';
-import { EventRecorder, operatorCaller } from './events.ts';
-import {
-  findStore,
-  readyCondition,
-  type StoreRef,
-  sealedRefusal,
-  type VaultForSync,
-  VaultReader,
-  vaultOf,
-} from './provider.ts';
-import {
-  type Begun,
-  beginReconcile,
-  finishReconcile,
-  type Next,
-  type Reconciler,
-  readValues,
-} from './reconcile.ts';
-
-export interface OperatorParts extends ControllerParts {
-  readonly vault: VaultForSync;
-  readonly events: EventRecorder;
-}
+import { EventRecorder } from './events.ts';
+import type { StoreRef } from './find-store.ts';
+import { findStore } from './find-store.ts';
+import type { OperatorParts } from './operator-parts.ts';
+import { VaultReader } from './provider.ts';
+import type { Begun, Next, Reconciler } from './reconcile.ts';
+import { beginReconcile, finishReconcile, readValues } from './reconcile.ts';
+import { runStores } from './stores.ts';
 
 /** Starts the simulated External Secrets Operator. Reconciles all existing objects before it returns. */
 export function startOperator(parts: ControllerParts & { readonly vault: VaultForSync }): Controller {
@@ -139,81 +117,4 @@ class Targets {
   writersOf({ metadata }: KubeObject): Iterable<string> {
     return this.#writers.get(keyOf(metadata.namespace, metadata.name)) ?? [];
   }
-}
-
-const kinds = ['SecretStore', 'ClusterSecretStore'];
-
-/** Updates the status of stores when they change, and every five minutes. */
-function runStores(parts: OperatorParts): Controller & { hasten(): void } {
-  const { api, timing } = parts;
-  const queue = new WorkQueue(1, async (key) => {
-    const [kind = '', namespace = '', name = ''] = key.split('/');
-    await pause(timing.reconcileMs / 2);
-    const store = api.store.get(kind, namespace === '' ? undefined : namespace, name);
-    if (store === undefined) return;
-    validateStore(parts, store);
-    queue.add(key, timing.storeRetryMs);
-  });
-  const all = (): readonly KubeObject[] => kinds.flatMap((kind) => api.store.list(kind));
-  for (const store of all()) {
-    validateStore(parts, store);
-    queue.add(keyOfStore(store), timing.storeRetryMs);
-  }
-  const stops = kinds.map((kind) =>
-    api.store.listen(kind, ({ object, previous }) => {
-      if (!onlyStatusChanged(object, previous)) queue.add(keyOfStore(object), timing.reconcileMs / 4);
-    }),
-  );
-  return {
-    /**
-     * Schedules an early check of the stores that are Ready. Otherwise a playground user would have to wait for the
-     * next regular check to see the effect of a seal. Recovery after an unseal isn't sped up, because users should
-     * learn about that delay.
-     */
-    hasten() {
-      const well = all().filter((store) => readyCondition(store)?.['status'] === 'True');
-      for (const store of well) queue.add(keyOfStore(store), Math.max(1, timing.reconcileMs));
-    },
-    ...controllerOf(queue, stops),
-  };
-}
-
-function keyOfStore({ kind, metadata }: KubeObject): string {
-  return `${kind}/${metadata.namespace ?? ''}/${metadata.name}`;
-}
-
-function onlyStatusChanged(object: KubeObject, previous: KubeObject | undefined): boolean {
-  if (previous === undefined) return false;
-  const { generation, annotations, labels } = object.metadata;
-  const before = previous.metadata;
-  return generation === before.generation && annotations === before.annotations && labels === before.labels;
-}
-
-interface StoreValidator {
-  readonly api: ObjectApi;
-  readonly events: EventRecorder;
-  readonly now: () => Date;
-  readonly vault: VaultForSync;
-}
-
-/** Logs in to a store's Vault, and reports in its status whether that worked. */
-function validateStore({ api, events, now, vault }: StoreValidator, store: KubeObject): void {
-  const sealed = vault.sealed();
-  const ready: Ready = sealed
-    ? { status: 'False', reason: 'InvalidProviderConfig', message: 'unable to create client' }
-    : { status: 'True', reason: 'Valid', message: 'store validated' };
-  if (sealed) {
-    events.record(store, 'Warning', 'InvalidProviderConfig', sealedRefusal(vaultOf(store).server));
-  } else {
-    events.record(store, 'Normal', 'Valid', 'store validated');
-  }
-  const conditions = withReady(store, ready, wholeSeconds(now()));
-  const capabilities = sealed ? {} : { capabilities: 'ReadWrite' };
-  const status = { ...store.status, ...capabilities, conditions } as JsonObject;
-  const { namespace, name } = store.metadata;
-  const change = (current: KubeObject): KubeObject => ({ ...current, status });
-  api.patch(typeOfKind(store.kind), { namespace, name }, change, {
-    caller: operatorCaller,
-    subresource: 'status',
-  });
 }

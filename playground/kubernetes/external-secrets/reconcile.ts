@@ -1,15 +1,23 @@
 /** The steps of one ExternalSecret reconcile. */
 
-import { type JsonObject, type KubeObject, textAt, valueAt } from '../api/kube-object.ts';
-import { type ObjectApi, wholeSeconds } from '../api/object-api.ts';
+import type { JsonObject, KubeObject } from '../api/kube-object.ts';
+import { textAt, valueAt } from '../api/kube-object.ts';
+import type { ObjectApi } from '../api/object-api.ts';
+import { wholeSeconds } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
 import { StatusError } from '../api/status-errors.ts';
 import { withReady } from '../controller.ts';
-import { type EventRecorder, operatorCaller } from './events.ts';
+import type { EventRecorder } from './events.ts';
+import { operatorCaller } from './events.ts';
+import { goDurationMs, normaliseGoDuration } from './go-duration.ts';
 import { syncedVersion } from './hashes.ts';
-import { ProviderError, type ReaderOf, readProvider, type Values } from './provider.ts';
+import type { Values } from './provider.ts';
+import { ProviderError } from './provider.ts';
+import type { ReaderOf } from './read-provider.ts';
+import { readProvider } from './read-provider.ts';
 import { ExternalSecretSpec } from './spec.ts';
-import { isSecretValid, type Outcome, targetName, writeSecret } from './write-secret.ts';
+import type { Outcome } from './write-secret.ts';
+import { isSecretValid, targetName, writeSecret } from './write-secret.ts';
 
 export interface Reconciler {
   readonly api: ObjectApi;
@@ -167,36 +175,4 @@ function nextRefreshMs(object: KubeObject, spec: ExternalSecretSpec, now: Date):
   const refreshed = textAt(object, 'status', 'refreshTime');
   if (refreshed === undefined) return interval;
   return Math.max(1, Date.parse(refreshed) + interval - now.getTime());
-}
-
-const unitMs: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-};
-
-/** Converts a Go duration, such as `1h30m`, `90s` or `0`, to milliseconds. */
-function goDurationMs(text: string): number {
-  let sum = 0;
-  for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)) {
-    sum += Number(amount) * (unitMs[unit ?? 's'] ?? 0);
-  }
-  return sum;
-}
-
-/**
- * Formats a duration as Go prints it, so `1h` becomes `1h0m0s`. External Secrets does this to every refreshInterval.
- */
-export function normaliseGoDuration(text: string): string {
-  const ms = goDurationMs(text);
-  if (ms > 0 && ms < 1_000) return `${ms}ms`;
-  const seconds = (ms % 60_000) / 1_000;
-  const minutes = Math.floor(ms / 60_000) % 60;
-  const hours = Math.floor(ms / 3_600_000);
-  if (hours > 0) return `${hours}h${minutes}m${seconds}s`;
-  return minutes > 0 ? `${minutes}m${seconds}s` : `${seconds}s`;
 }

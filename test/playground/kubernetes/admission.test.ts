@@ -1,14 +1,14 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
+import { policyMessages, policyName } from '../../../playground/kubernetes/api/admission-annotations.ts';
 import {
-  policyMessages,
-  policyName,
   snapshotMessages,
   snapshotPolicyName,
-} from '../../../playground/kubernetes/api/admission.ts';
+} from '../../../playground/kubernetes/api/admission-snapshot-job.ts';
 import { readManifests } from '../../servers/manifests.ts';
-import { call, callAsAdmin, externalSecret, externalSecrets, startWorld, type World } from './support.ts';
+import type { World } from './support.ts';
+import { call, callAsAdmin, externalSecret, externalSecrets, startWorld } from './support.ts';
 
 const readyCondition = { type: 'Ready', status: 'True', reason: 'Ready', message: 'up to date' };
 let world: World;

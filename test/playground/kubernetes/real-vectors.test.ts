@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
+import { normaliseGoDuration } from '../../../playground/kubernetes/external-secrets/go-duration.ts';
 import {
   dataHash,
   objectHash,
   syncedVersion,
 } from '../../../playground/kubernetes/external-secrets/hashes.ts';
-import { buildPath } from '../../../playground/kubernetes/external-secrets/provider.ts';
-import { normaliseGoDuration } from '../../../playground/kubernetes/external-secrets/reconcile.ts';
+import { buildPath } from '../../../playground/kubernetes/external-secrets/vault-paths.ts';
 
 // All of these were read off External Secrets 0.20.4 at work, but for the paths, which are its own comment's.
 

@@ -1,5 +1,5 @@
 import { afterEach, expect, test } from 'vitest';
-import { WorkQueue } from '../../../playground/kubernetes/controller.ts';
+import { WorkQueue } from '../../../playground/kubernetes/work-queue.ts';
 import { until } from './support.ts';
 
 let queue: WorkQueue;

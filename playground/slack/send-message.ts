@@ -1,13 +1,13 @@
 /** Simulates a user who sends a message or a slash command. */
 
-import type { ActContext, Seen } from './act.ts';
 import type { Delivered } from './delivery.ts';
-import type { Origin } from './handouts.ts';
-import { viewObject } from './methods-views.ts';
+import { sendEvent } from './events.ts';
 import { SlackError } from './read-call.ts';
-import { showResponse } from './respond-by-url.ts';
-import { type Fields, type NoticeKind, stringOf } from './shapes.ts';
-import { type Channel, randomId } from './workspace.ts';
+import { showResponse } from './responses.ts';
+import type { Fields, NoticeKind } from './shapes.ts';
+import type { Origin } from './short-lived-ids.ts';
+import type { ActContext, Seen } from './user-action.ts';
+import type { Channel } from './workspace.ts';
 
 export interface Saying {
   readonly user: string;
@@ -145,64 +145,4 @@ function postMessage(context: ActContext, channel: Channel, { user, text: typed,
   else if (text.includes(`<@${botUser}>`) && channel.members.includes(botUser))
     void sendEvent(context, { type: 'app_mention', ...common });
   return { kind: 'posted', tookMs: 0, shown: workspace.entry(message) };
-}
-
-/** Opens the app's Home tab. It shows the previously published view until the app publishes a new one. */
-export function openHome(context: ActContext, user: string): void {
-  const view = context.modals.home(user);
-  void sendEvent(context, {
-    type: 'app_home_opened',
-    user,
-    channel: context.workspace.direct(user).id,
-    tab: 'home',
-    event_ts: (Date.now() / 1000).toFixed(6),
-    ...(view === undefined ? {} : { view: viewObject(context, view) }),
-  });
-}
-
-/** Milliseconds before each retry (docs.slack.dev/apis/events-api): none, one minute, five minutes. */
-const retryAfterMs = [0, 60_000, 300_000];
-
-/**
- * Delivers an event to the app if it is subscribed to it, and retries until it is acknowledged. Resolves with
- * the last attempt, or with undefined if the app isn't subscribed.
- */
-export async function sendEvent(
-  context: ActContext,
-  event: Fields & { readonly type: string },
-): Promise<Delivered | undefined> {
-  const { seed } = context.workspace;
-  // Apps subscribe to `message.im`, and receive `message`.
-  const { channel_type: where } = event;
-  const subscription = where === undefined ? event.type : `${event.type}.${stringOf(where)}`;
-  if (seed.app.events?.includes(subscription) !== true) return undefined;
-  const payload = {
-    token: 'deprecated-verification-token',
-    team_id: seed.team.id,
-    api_app_id: seed.app.id,
-    event,
-    type: 'event_callback',
-    event_id: randomId('Ev'),
-    event_time: Math.floor(Date.now() / 1000),
-    authorizations: [
-      { team_id: seed.team.id, user_id: seed.app.botUser, is_bot: true, is_enterprise_install: false },
-    ],
-  };
-  let delivered = await context.delivery.send('events_api', payload, { retry_attempt: 0, retry_reason: '' });
-  for (const [index, wait] of retryAfterMs.entries()) {
-    if (delivered.kind === 'acknowledged') break;
-    const retry_reason = delivered.kind === 'operation_timeout' ? 'timeout' : 'connection_failed';
-    await pause(wait * context.scale);
-    delivered = await context.delivery.send('events_api', payload, {
-      retry_attempt: index + 1,
-      retry_reason,
-    });
-  }
-  return delivered;
-}
-
-function pause(milliseconds: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, milliseconds).unref();
-  });
 }

@@ -1,8 +1,11 @@
 /** Validates objects as the Kubernetes API server does, with the same error messages. */
 
-import { isObject, type JsonObject, type Manifest, textAt, valueAt } from './kube-object.ts';
-import { groupVersionOf, type ResourceType } from './resource-types.ts';
-import { type FieldFault, invalid, StatusError } from './status-errors.ts';
+import type { JsonObject, Manifest } from './kube-object.ts';
+import { isObject, textAt, valueAt } from './kube-object.ts';
+import type { ResourceType } from './resource-types.ts';
+import { groupVersionOf } from './resource-types.ts';
+import type { FieldFault } from './status-errors.ts';
+import { badRequest, invalid, StatusError } from './status-errors.ts';
 
 const label = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';
 const subdomain = new RegExp(`^${label}(\\.${label})*$`);
@@ -153,4 +156,15 @@ function specFaults(type: ResourceType, object: Manifest): readonly FieldFault[]
     faults.push({ field: 'spec.leaseTransitions', reason: 'FieldValueInvalid', message });
   }
   return faults;
+}
+
+/** Parses a request body as a JSON object. Throws BadRequest. */
+export function readJson(text: string): JsonObject {
+  try {
+    const value: unknown = JSON.parse(text);
+    if (isObject(value)) return value;
+  } catch {
+    // Invalid JSON gets the same error as a non-object, below.
+  }
+  throw badRequest('the object provided is unrecognized: json parse error');
 }

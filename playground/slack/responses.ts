@@ -1,11 +1,11 @@
 /** Shows the responses that an app sends to a response_url or in an acknowledgement. */
 
 import type { Received, Reply } from '../http-stand-in.ts';
-import type { Exchange, Origin } from './handouts.ts';
 import type { MethodContext } from './method.ts';
 import { readContent } from './methods-chat.ts';
 import { flag, malformed, SlackError } from './read-call.ts';
 import { type Fields, isFields, type StoredMessage, stringOf } from './shapes.ts';
+import type { Exchange, Origin } from './short-lived-ids.ts';
 
 /** Answers a POST to a response_url with `ok`, or with 404 if it is used up, expired or unknown. */
 export function respondByUrl(context: MethodContext, received: Received): Reply {

@@ -2,13 +2,13 @@
 
 import type { Received, Reply } from '../../http-stand-in.ts';
 import type { KubernetesFaults } from '../faults.ts';
-import { answerTokenRequest, readJson, type Tokens } from './access.ts';
-import { checkShape } from './check-object.ts';
 import { textAt } from './kube-object.ts';
-import { listObjects, type Watches } from './list-and-watch.ts';
+import type { Watches } from './list-and-watch.ts';
+import { listObjects } from './list-and-watch.ts';
 import type { Caller, ObjectApi, Preconditions, WriteOptions } from './object-api.ts';
 import { readPatch } from './patches.ts';
 import { groupVersionOf } from './resource-types.ts';
+import { answerTokenRequest } from './reviews.ts';
 import type { Route, Verb } from './route.ts';
 import {
   badRequest,
@@ -18,6 +18,8 @@ import {
   noSuchResource,
   StatusError,
 } from './status-errors.ts';
+import type { Tokens } from './tokens.ts';
+import { checkShape, readJson } from './validation.ts';
 
 export interface ApiServer {
   readonly api: ObjectApi;

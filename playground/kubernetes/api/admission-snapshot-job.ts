@@ -1,0 +1,116 @@
+/**
+ * Implements manifests/chart/templates/snapshots/snapshot-job-only.yaml in TypeScript, because the mock has no CEL.
+ * It checks the same requests in the same order, with the same messages. A test compares the two, and the real API
+ * server runs the CEL expressions.
+ */
+
+import { account } from './admission.ts';
+import { jobDefaults, ownLabels } from './defaults.ts';
+import type { KubeObject } from './kube-object.ts';
+import { objectAt, sameJson, textAt, valueAt } from './kube-object.ts';
+import type { AdmissionRequest } from './object-api.ts';
+import { qualifiedResource } from './resource-types.ts';
+import { StatusError } from './status-errors.ts';
+
+export const snapshotPolicyName = 'chatelaine-snapshot-job-only';
+
+const known = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
+
+export const snapshotMessages = {
+  kind: 'chatelaine may do nothing to Jobs and CronJobs but make a Job',
+  place: 'chatelaine may make a Job only beside its CronJob, under a name of its own',
+  metadata: "chatelaine may give a Job no metadata but those of the CronJob's jobTemplate",
+  owner: 'a Job that chatelaine makes is owned by the CronJob, and by nothing else',
+  spec: "the spec of a Job that chatelaine makes is that of the CronJob's jobTemplate",
+  selector: 'a Job that chatelaine makes selects its own pods',
+  pods: "the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate",
+  podMetadata:
+    "the metadata of the pods of a Job that chatelaine makes are those of the CronJob's jobTemplate",
+} as const;
+
+/** Throws Invalid (422) with the policy's message if the bot's account creates any Job other than the snapshot Job. */
+export function admitSnapshotJobOnly(request: AdmissionRequest, cronJob: KubeObject | undefined): void {
+  const { caller, type, object } = request;
+  if (caller.username !== account || type.group !== 'batch') return;
+  const { name } = object.metadata;
+  const refuse = (message: string): StatusError =>
+    new StatusError(422, 'Invalid', `${qualifiedResource(type)} "${name}" is forbidden: ${message}`, {
+      name,
+      group: type.group,
+      kind: type.resource,
+      causes: [{ message }],
+    });
+  const denied = `ValidatingAdmissionPolicy '${snapshotPolicyName}' with binding '${snapshotPolicyName}' denied request`;
+  if (cronJob === undefined)
+    throw refuse(
+      `${denied}: failed to configure binding: no params found for policy binding with \`Deny\` parameterNotFoundAction`,
+    );
+  const wrong = jobProblem(request, cronJob);
+  if (wrong !== undefined) throw refuse(`${denied}: ${wrong}`);
+}
+
+function jobProblem(
+  { operation, type, object, subresource }: AdmissionRequest,
+  cronJob: KubeObject,
+): string | undefined {
+  if (operation !== 'CREATE' || type.resource !== 'jobs' || subresource !== undefined)
+    return snapshotMessages.kind;
+  const wanted = objectAt(cronJob.spec, 'jobTemplate');
+  return metadataProblem(object, cronJob, wanted) ?? jobSpecProblem(object, wanted);
+}
+
+function metadataProblem({ metadata }: KubeObject, cronJob: KubeObject, wanted: object): string | undefined {
+  const { name, uid, namespace } = cronJob.metadata;
+  const isBeside = metadata.namespace === namespace && metadata.name.startsWith(`${name}-asked-`);
+  if (!isBeside || !/^[a-z0-9]{8,24}$/.test(metadata.name.slice(`${name}-asked-`.length)))
+    return snapshotMessages.place;
+  const allowed = [...known, 'resourceVersion', 'labels', 'annotations', 'ownerReferences'];
+  const same = (key: string): boolean =>
+    sameJson(objectAt(metadata, key), objectAt(valueAt(wanted, 'metadata'), key));
+  if (!Object.keys(metadata).every((key) => allowed.includes(key)) || !same('labels') || !same('annotations'))
+    return snapshotMessages.metadata;
+  const owner = { apiVersion: 'batch/v1', kind: 'CronJob', name, uid, controller: true };
+  return sameJson(metadata.ownerReferences, [owner]) ? undefined : snapshotMessages.owner;
+}
+
+function jobSpecProblem({ metadata, spec = {} }: KubeObject, wanted: object): string | undefined {
+  const wantedSpec = objectAt(wanted, 'spec');
+  const rest = without(spec, ['template', 'selector']);
+  if (!sameJson(rest, { ...withoutDefaults(rest, wantedSpec), ...without(wantedSpec, ['template']) }))
+    return snapshotMessages.spec;
+  const selector = { matchLabels: { 'batch.kubernetes.io/controller-uid': metadata.uid } };
+  if (!sameJson(spec['selector'], selector)) return snapshotMessages.selector;
+  const [pods, wantedPods] = [objectAt(spec, 'template'), objectAt(wantedSpec, 'template')];
+  if (!sameJson(pods['spec'], wantedPods['spec'])) return snapshotMessages.pods;
+  const [podMetadata, wantedMetadata] = [objectAt(pods, 'metadata'), objectAt(wantedPods, 'metadata')];
+  const labels = { ...objectAt(wantedMetadata, 'labels'), ...ownLabels(metadata) };
+  const apart = ['labels', 'creationTimestamp'];
+  return sameJson(podMetadata['labels'], labels) &&
+    sameJson(without(podMetadata, apart), without(wantedMetadata, apart)) &&
+    sameJson(Object.keys(without(pods, ['metadata', 'spec'])), [])
+    ? undefined
+    : snapshotMessages.podMetadata;
+}
+
+/** Returns the default values in a Job's spec that the CronJob doesn't set itself. */
+function withoutDefaults(spec: object, wanted: object): object {
+  return Object.fromEntries(
+    Object.entries(jobDefaults).filter(([key, value]) => !(key in wanted) && valueAt(spec, key) === value),
+  );
+}
+
+function without(value: object, keys: readonly string[]): object {
+  return Object.fromEntries(Object.entries(value).filter(([key]) => !keys.includes(key)));
+}
+
+/** The CronJob that the policy's binding names. */
+export function snapshotParameter(get: (kind: string, name: string) => KubeObject | undefined): {
+  readonly namespace: string;
+  readonly name: string;
+} {
+  const binding = get('ValidatingAdmissionPolicyBinding', snapshotPolicyName);
+  return {
+    namespace: textAt(binding, 'spec', 'paramRef', 'namespace') ?? '',
+    name: textAt(binding, 'spec', 'paramRef', 'name') ?? '',
+  };
+}

@@ -1,0 +1,97 @@
+/** Simulates a user who searches in a select whose options come from the app. */
+
+import { checkSuggestions } from './block-kit.ts';
+import type { Option } from './element-state.ts';
+import type { Pointed, Pressing } from './interaction-target.ts';
+import { pointAt } from './interaction-target.ts';
+import { messageObject } from './methods-chat.ts';
+import { viewObject } from './methods-views.ts';
+import { malformed } from './read-call.ts';
+import type { Block, Fields } from './shapes.ts';
+import { actionIdOf, listOf } from './shapes.ts';
+import type { ActContext } from './user-action.ts';
+import { payloadBase } from './user-action.ts';
+
+export interface Suggesting extends Omit<Pressing, 'value' | 'values'> {
+  /** The text typed so far. */
+  readonly value: string;
+}
+
+/** The options that the user sees under the field, or the reason why there are none. */
+export interface Suggested {
+  readonly kind:
+    | 'options'
+    | 'too_short'
+    | 'closed'
+    | 'operation_timeout'
+    | 'dispatch_failed'
+    | 'invalid_response';
+  readonly options: readonly Option[];
+}
+
+/** The options suggested for each element so far. Users can only choose from these. */
+const offered = new WeakMap<ActContext['workspace'], Map<string, readonly Option[]>>();
+
+/** Returns all options suggested for an element so far. */
+export function suggestedFor({ workspace }: ActContext, element: Block): readonly Option[] {
+  return offered.get(workspace)?.get(actionIdOf(element)) ?? [];
+}
+
+/** Asks the app for options. It has three seconds to answer. */
+export async function suggest(context: ActContext, suggesting: Suggesting): Promise<Suggested> {
+  if (isGone(context, suggesting)) return { kind: 'closed', options: [] };
+  const pointed = pointAt(context, suggesting);
+  const least =
+    typeof pointed.element['min_query_length'] === 'number' ? pointed.element['min_query_length'] : 3;
+  if (suggesting.value.length < least) return { kind: 'too_short', options: [] };
+  const payload = {
+    ...payloadBase(context, suggesting.user),
+    type: 'block_suggestion',
+    action_id: pointed.element['action_id'],
+    block_id: pointed.block.block_id,
+    value: suggesting.value,
+    ...suggestionPlace(context, pointed),
+  };
+  const delivered = await context.delivery.send('interactive', payload);
+  if (delivered.kind !== 'acknowledged') return { kind: delivered.kind, options: [] };
+  return remember(context, pointed.element, readSuggestions(delivered.payload));
+}
+
+/**
+ * Whether the field no longer exists. The user can submit the modal, or the app can replace the field, during a
+ * search.
+ */
+function isGone({ modals }: ActContext, { viewId, blockId }: Suggesting): boolean {
+  if (viewId === undefined) return false;
+  const blocks = modals.find(viewId)?.definition.blocks ?? [];
+  return !blocks.some(({ block_id: id }) => blockId === undefined || id === blockId);
+}
+
+function suggestionPlace(context: ActContext, { place }: Pointed): Fields {
+  if ('view' in place) {
+    return { container: { type: 'view', view_id: place.view.id }, view: viewObject(context, place.view) };
+  }
+  const { channel, ts } = place.message;
+  return {
+    container: { type: 'message', message_ts: ts, channel_id: channel },
+    channel: { id: channel },
+    message: messageObject(context, place.message),
+  };
+}
+
+function readSuggestions(answer: Fields): Suggested {
+  const errors = checkSuggestions(answer);
+  if (errors.length > 0) {
+    malformed('invalid_suggestions', { errors });
+    return { kind: 'invalid_response', options: [] };
+  }
+  return { kind: 'options', options: listOf(answer['options']) as readonly Option[] };
+}
+
+function remember({ workspace }: ActContext, element: Block, suggested: Suggested): Suggested {
+  const known = offered.get(workspace) ?? new Map<string, readonly Option[]>();
+  const id = actionIdOf(element);
+  known.set(id, [...suggested.options, ...(known.get(id) ?? [])]);
+  offered.set(workspace, known);
+  return suggested;
+}

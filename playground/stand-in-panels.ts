@@ -1,0 +1,74 @@
+/** Builds the page's status panels for the mock servers. */
+
+import { externalSecretRows, workloadKinds, workloadRows } from './page/cluster-rows.ts';
+import type { PagePanel, PanelRow } from './page/panels.ts';
+import { slackPanel } from './page/slack-panel.ts';
+import type { World } from './world.ts';
+
+/** Returns the panels that the page shows next to the conversation. They never contain secret values. */
+export function panelsOf(world: World): readonly PagePanel[] {
+  const { kubernetes } = world;
+  return [
+    { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
+    { id: 'access', title: 'Access by /secret lease', rows: () => accessRows(world) },
+    { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },
+    {
+      id: 'external-secrets',
+      title: 'ExternalSecrets',
+      rows: () => externalSecretRows(kubernetes.objects('ExternalSecret')),
+    },
+    {
+      id: 'workloads',
+      title: 'Workloads',
+      rows: () => workloadRows(workloadKinds.flatMap((kind) => kubernetes.objects(kind))),
+    },
+    slackPanel(world.slack),
+  ];
+}
+
+function replicaRows({ vault }: World): readonly PanelRow[] {
+  const sealed = vault.sealed();
+  return vault.replicas.map(({ name }) => {
+    const isSealed = sealed.includes(name);
+    return {
+      id: name,
+      label: name,
+      badge: isSealed ? { text: 'sealed', tone: 'bad' } : { text: 'unsealed', tone: 'good' },
+      actions: [
+        isSealed
+          ? { id: 'unseal', label: 'Unseal', run: () => vault.unseal(name) }
+          : { id: 'seal', label: 'Seal', run: () => vault.seal(name) },
+      ],
+    };
+  });
+}
+
+/** Returns one row per access request, with the actions that people perform with their own Vault logins. */
+function accessRows({ vault: { access } }: World): readonly PanelRow[] {
+  return access.all().map((each) => {
+    const acts = {
+      asked: [{ id: 'approve', label: 'Approve as somebody else', run: () => access.approve(each) }],
+      approved: [{ id: 'log-in', label: `Log in as ${each.person}`, run: () => access.logIn(each) }],
+      open: [{ id: 'log-out', label: 'Log out', run: () => access.logOut(each) }],
+      ended: [],
+    };
+    const tone = each.state === 'open' ? ('good' as const) : ('quiet' as const);
+    return {
+      id: each.ticket,
+      label: `${each.person}: ${each.role}`,
+      badge: { text: each.state, tone },
+      actions: acts[each.state],
+    };
+  });
+}
+
+function secretRows({ vault }: World): readonly PanelRow[] {
+  return vault.list().map((path) => {
+    const [newest] = vault.versions(path);
+    return {
+      id: path,
+      label: `kv/${path}`,
+      ...(newest === undefined ? {} : { badge: { text: `v${newest.version}`, tone: 'quiet' as const } }),
+    };
+  });
+}

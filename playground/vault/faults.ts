@@ -1,0 +1,16 @@
+/** The faults that can be injected into the mock Vault. */
+
+import type { CommonFaults } from '../http-stand-in.ts';
+import type { DatabaseFaults } from './database-engine.ts';
+
+/** Faults that can be switched at runtime. Those that count requests decrease automatically. */
+export interface VaultFaults extends CommonFaults, DatabaseFaults {
+  /** Every request for secrets is refused, as if its policy had been removed. */
+  denied: boolean;
+  /** The number of upcoming data writes that conflict with a version that another client has just written. */
+  conflict: number;
+  /** The number of upcoming data writes that succeed, but whose connection is closed before the response. */
+  loseAnswer: number;
+  /** How far reads from standbys lag behind, in milliseconds. */
+  standbyLag: number;
+}

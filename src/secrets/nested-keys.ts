@@ -136,11 +136,11 @@ function protectObject(
 ): Protection | undefined {
   if ((lookUp(tree, name) ?? null) === null) return undefined;
   const inside = findLeaves(tree).names.filter((each) => each.startsWith(`${name}.`));
-  const commands = inside.slice(0, 5).map((each) => `\`/secret ${verb} ${target} ${each}\``);
+  const listed = `${inside.slice(0, 10).join(', ')}${inside.length > 10 ? ' and others' : ''}`;
   return {
     code: 'not-rotatable',
     wrong: `\`${name}\` is an object, and a new value would replace all the keys inside it`,
-    next: commands.length === 0 ? changeInVault(target) : `Name the key to change: ${commands.join(' or ')}.`,
+    next: inside.length === 0 ? changeInVault(target) : `Name the key to ${verb} instead: ${listed}.`,
   };
 }
 

@@ -35,7 +35,7 @@ export function findProtections(
     if (location === 'external') return undefined;
     // A stored `vault-only` is not enough: it is the honest answer for a key that only the app has.
     if (suspected.includes(name) && !isConfirmedRotatable(custom, name)) return suspectedKey(target, name);
-    return !hasFormat && hasUnreadableRecipe(custom, name) ? unreadableRecipe(target, name) : undefined;
+    return !hasFormat && hasUnreadableRecipe(custom, name) ? unreadableRecipe(name) : undefined;
   };
   return new Map(
     properties.flatMap((name): [PropertyName, Protection][] => {
@@ -53,11 +53,12 @@ export function assertUnprotected(doing: string, protections: ReadonlyMap<Proper
   }
 }
 
+// A full command in `next` becomes a button. None is given here, because replacing the key must be deliberate.
 export function encryptionKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
     wrong: `\`${name}\` is marked as an encryption key, so a new value would make the app’s stored data unreadable`,
-    next: `Change it with the app’s own procedure, then enter the new key: \`/secret set ${target} ${name} --replace-encryption-key\`.`,
+    next: `Change it with the app’s own procedure. Then enter the new key for ${target} with the \`set\` command and \`--replace-encryption-key\`.`,
   };
 }
 
@@ -77,10 +78,10 @@ function suspectedKey(target: string, name: PropertyName): Protection {
   };
 }
 
-function unreadableRecipe(target: string, name: PropertyName): Protection {
+function unreadableRecipe(name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
     wrong: `the format stored for \`${name}\` is not recognised, so the app might reject a new value`,
-    next: `Choose the format with \`/secret rotate ${target} ${name} --kind KIND\`.`,
+    next: 'Rotate this key on its own, and choose the format with `--kind`.',
   };
 }

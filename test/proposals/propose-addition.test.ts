@@ -47,6 +47,14 @@ describe('a new property for an existing secret', () => {
     expect(house.gitHost.did[0]).toBe(`commit ${fileOf('jellyfin')}`);
   });
 
+  test('is refused if its name refers to a nested key', async () => {
+    const house = openProposingHouse();
+    house.vault.put('media/jellyfin', { 'api-key': 'a', smtp: { password: 'b' } });
+    const card = await house.ask('secret new media/jellyfin smtp.password --category application');
+    expect(wordsOf(card)).toContain('a key inside the object smtp');
+    expect(house.gitHost.did).toEqual([]);
+  });
+
   test('is generated after the merge beside the existing properties, and goes live', async () => {
     const house = openProposingHouse();
     await house.ask(ask);

@@ -49,6 +49,11 @@ describe('a rotation policy', () => {
     expect(parseDays(text)).toBe(days);
   });
 
+  test('with an unknown field is a reminder, and is not rotated automatically', () => {
+    const [policy] = readRotationPolicies(metadataOf({ 'chatelaine-every': 'key=90d|U0ADMIN|paused' }));
+    expect([policy?.days, policy?.autoBy]).toEqual([90, undefined]);
+  });
+
   test('of a whole secret counts from the current version, whoever wrote it', () => {
     const custom = rotationPolicyPatch(metadataOf({}), [], 90);
     expect(readRotationPolicies(metadataOf(custom))).toEqual([

@@ -226,6 +226,18 @@ describe('a new property', () => {
     },
   );
 
+  test('that would hide a nested key is not written', async () => {
+    const vault = new FakeVault(Date.now);
+    vault.put(path, { smtp: { password: 'theirs' } });
+    const call = { signal: new AbortController().signal, requestId: 'test' };
+    const context = { state: {}, save: async () => undefined, vault, call, clock: sleepingClock() };
+    const values = new Map([[PropertyName.parse('smtp.password'), new SecretValue('ours')]]);
+    await expect(writeValues(context, values, { target: 'media/jellyfin', path })).rejects.toMatchObject({
+      code: 'vault-conflict',
+    });
+    expect(vault.writes).toEqual([]);
+  });
+
   test('that somebody else has written by then is left alone', async () => {
     const told = await play({}, { properties: { 'api-key': 'theirs' } });
     expect(told.error).toMatchObject({

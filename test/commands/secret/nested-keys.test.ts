@@ -95,6 +95,12 @@ describe.each<[string, unknown, readonly SecretRead[], string]>([
 });
 
 describe('secrets with structure', () => {
+  test('the refusal for an object says why, and has no button that would rotate its settings', async () => {
+    const card = await houseWith({ smtp }).ask('secret rotate wiki/wiki smtp');
+    expect(wordsOf(card)).toContain('smtp is an object');
+    expect(card.actions).toBeUndefined();
+  });
+
   test('a key is rotated even though a top-level key extends its name', async () => {
     const house = houseWith({ id: canary, 'id.pub': 'public' }, [
       reads(`${path}#id`),
@@ -117,6 +123,19 @@ describe('secrets with structure', () => {
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('/secret policy wiki/wiki smtp.user --location vault-only');
     expect(wordsOf(card)).toContain('1 unnamed key of wiki/wiki');
+  });
+
+  test('only a nested key adds a field to the journal, so older releases can read all others', async () => {
+    const house = houseWith({ smtp, 'tls.key': canary }, [reads(path)]);
+    const journals: string[] = [];
+    const patch = house.vault.patch.bind(house.vault);
+    house.vault.patch = (...given) => {
+      journals.push(JSON.stringify([...house.leases.stored.values()]));
+      return patch(...given);
+    };
+    await house.ask('secret rotate wiki/wiki tls.key --location vault-only');
+    await house.ask('secret rotate wiki/wiki smtp.password --location vault-only');
+    expect(journals.map((each) => each.includes('isNested'))).toEqual([false, true]);
   });
 
   test('undo restores a whole version, objects included', async () => {

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { VaultPath } from '../../../src/core/names.ts';
 import { externalSecret, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { admin, grant, type House, mediaPerson, openHouse } from '../../support/house.ts';
@@ -132,6 +133,15 @@ test('nobody goes back to a user whose password Vault may have forgotten', async
   );
   expect((await house.ask('secret rotate home/wallabag')).state).toBe('success');
   expect((await house.ask('secret undo home/wallabag')).state).toBe('success');
+});
+
+test('undo is refused if the metadata names an unknown user as being changed', async () => {
+  const house = openHouseWith();
+  await house.ask('secret rotate home/wallabag');
+  await house.vault.annotate(VaultPath.parse(path), {
+    'chatelaine-login-changing': 'wallabag-a|other-format',
+  });
+  expect(wordsOf(await house.ask('secret undo home/wallabag'))).toContain('Vault was setting a new password');
 });
 
 test('after a switch that stopped, a sync restarts what may have read the last login from a file', async () => {

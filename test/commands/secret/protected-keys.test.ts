@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { PropertyName } from '../../../src/core/names.ts';
+import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
+import { stateOfDue } from '../../../src/secrets/rotate-many.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
-import { canary, type House, openHouse } from '../../support/house.ts';
+import { admin, canary, type House, openHouse } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
@@ -48,6 +49,21 @@ describe.each<[string, string, Record<string, string>, string]>([
   ])('is left alone by %s', async (line) => {
     const house = houseWith(key, custom);
     expect(wordsOf(await house.ask(line))).toContain(reason);
+    expect(house.vault.writes).toEqual([]);
+  });
+
+  test('is left alone by a schedule that already exists', async () => {
+    const house = houseWith(key, { 'chatelaine-locations': `${key}=vault-only`, ...custom });
+    const due = {
+      target: 'flows/app',
+      path: VaultPath.parse('flows/app'),
+      property: PropertyName.parse(key),
+    };
+    const settings = { rotationsPerDay: 5, pauseSeconds: 0, syncSeconds: 5, rolloutSeconds: 5 };
+    const state = stateOfDue([due], { since: new Date().toISOString(), settings });
+    const start = { id: 'night', kind: 'rotate-many', state, actor: admin, requestId: 'night', locks: [] };
+    const card = await house.operations.start({ ...start, replyTo: { channel: 'C0ALERTS' } });
+    expect(card && wordsOf(card)).toContain(reason);
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -99,7 +115,8 @@ describe('encryption keys', () => {
 
   test('set replaces a marked key only with --replace-encryption-key, and the mark stays', async () => {
     const house = houseWith('key', marked);
-    expect((await house.ask('secret set flows/app key')).state).toBe('failure');
+    const refusal = await house.ask('secret set flows/app key');
+    expect([refusal.state, refusal.actions]).toEqual(['failure', undefined]);
     const card = await house.ask('secret set flows/app key --replace-encryption-key');
     const found = await house.store.find(card.links?.[0]?.url.split('/').at(-1) ?? '', call);
     if (found === undefined) throw new Error('no link');
@@ -121,6 +138,13 @@ describe('unreadable metadata', () => {
     expect((await house.ask('secret set flows/app key')).state).toBe('failure');
     await house.ask('secret policy flows/app key --location external');
     expect((await house.ask('secret set flows/app key')).links).toHaveLength(1);
+  });
+
+  test('versions with unreadable records count towards the daily limit', async () => {
+    const house = houseWith('key', { 'chatelaine-versions': 'v7=x,v6=x,v5=x,v4=x,v3=x' });
+    expect(wordsOf(await house.ask('secret rotate flows/app key --location vault-only'))).toContain(
+      '5 times in 24 hours',
+    );
   });
 
   test('--kind replaces an unknown format', async () => {

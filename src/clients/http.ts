@@ -1,3 +1,5 @@
+/** Sends HTTP requests with bounded retries, for the Vault, Kubernetes and Git clients. */
+
 import { Readable } from 'node:stream';
 import { Agent, type Dispatcher } from 'undici';
 import type { Clock } from '../core/call.ts';
@@ -6,27 +8,28 @@ import { ChatelaineError, describeConnectionFault, isFault } from '../core/error
 /** How a request is sent and retried. */
 export interface ExchangeOptions {
   readonly clock: Clock;
-  /** From 0 to 1. Adds jitter to retries, so that several replicas of the bot don't come back all at once. */
+  /** Returns a number from 0 to 1. Adds jitter, so that several bot pods don't all retry at the same moment. */
   readonly random?: () => number;
-  /** As a gerund: "writing kv/media/jellyfin". */
+  /** The action as a gerund, for error messages: "writing kv/media/jellyfin". */
   readonly doing: string;
-  /** For all attempts together. */
+  /** The timeout for all attempts together. */
   readonly timeoutMs: number;
-  /** It changes nothing, or is idempotent. */
+  /** Whether the request is read-only or idempotent. */
   readonly isRepeatable: boolean;
-  /** Whether a retry may get another answer. By default after a server error (5xx). */
+  /** Whether a retry could get a different response. Default: true for server errors (5xx). */
   readonly isTransient?: (answer: Answer) => boolean;
-  /** Makes the caller's own error for a request that got no answer. */
+  /** Creates the caller's own error for a request that got no response. */
   readonly toFault: (error: NoAnswer) => ChatelaineError;
 }
 
 const maxRepetitions = 2;
 
 /**
- * Sends a request and returns the answer, whatever its status. Retries a repeatable request if the connection
- * or the server failed, and any request that was never sent, or that the server refused because there are too
- * many (429). Throws what `toFault` makes. If the caller's signal ended the request, throws the signal's
- * reason instead, unless a write may already have been done.
+ * Sends a request and returns the response, whatever its status. A repeatable request is retried after a connection
+ * or server error. Any request is retried if it was never sent or was rate limited (429).
+ *
+ * If no response arrives, throws the error from `toFault`. If the caller's signal aborted the request, throws the
+ * signal's reason instead, unless a write may already have been applied.
  */
 export async function exchange(
   options: ExchangeOptions,
@@ -59,10 +62,10 @@ async function attempt(
   }
 }
 
-/** If the server asks for a longer wait, the caller gets the answer and decides. */
+/** If the server asks for a longer wait than this, the response is returned and the caller decides. */
 const maxRetryAfterMs = 3_000;
 
-/** Milliseconds until the next attempt; undefined if there must not be one. */
+/** Returns the milliseconds to wait before the next attempt, or undefined if the request must not be retried. */
 function pauseAfter(
   outcome: Answer | NoAnswer,
   repetition: number,
@@ -88,13 +91,13 @@ export function isServerFault({ status }: Pick<Answer, 'status'>): boolean {
   return status >= 500;
 }
 
-/** How long the server asks us to wait; at most a day. */
+/** Returns the wait that the Retry-After header asks for, capped at one day. */
 export function retryAfterMs(answer: Answer): number | undefined {
   const seconds = Number(answer.header('retry-after') ?? 'none');
   return seconds >= 0 ? Math.min(seconds, 86_400) * 1000 : undefined;
 }
 
-/** The caller's own reason if it is a fault. Anything else means that time ran out. */
+/** Returns the signal's reason if it is a `ChatelaineError`. Any other reason is treated as a timeout. */
 export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineError {
   if (isFault(reason)) return reason;
   return new ChatelaineError({
@@ -107,10 +110,13 @@ export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineE
   });
 }
 
-/** One for all: a new one takes a stack trace, which costs more than the rest of `withTimeout`. */
+/**
+ * Shared by all calls, because creating an exception captures a stack trace, which costs more than the rest of
+ * `withTimeout`.
+ */
 const isOver = new DOMException('it is over', 'AbortError');
 
-/** Runs work with a signal that is also aborted after this many milliseconds, and once the work has ended. */
+/** Runs `work` with a signal that is also aborted on timeout, and when the work finishes. */
 export async function withTimeout<T>(
   clock: Clock,
   signal: AbortSignal,
@@ -132,7 +138,7 @@ export async function withTimeout<T>(
   }
 }
 
-/** The connections to one server. */
+/** A connection pool for one server. */
 export class Transport {
   /** PEM of the CA that signed the server's certificate. With it, no other CA is trusted. */
   readonly #ca: string | undefined;
@@ -145,7 +151,8 @@ export class Transport {
 
   #open(): Agent {
     return new Agent({
-      // Node 24.21 has been seen to write empty HTTP/2 frames without end: the process stood still, and took gigabytes.
+      // Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the process and used gigabytes of
+      // memory.
       allowH2: false,
       connections: 8,
       pipelining: 1,
@@ -160,8 +167,8 @@ export class Transport {
   }
 
   /**
-   * Makes further requests use new connections. A Service chooses a replica when a connection is opened, so a
-   * connection that is kept alive would get the same refusal forever after its replica was sealed.
+   * Makes later requests use new connections. A Kubernetes Service picks a pod when a connection opens, so a
+   * keep-alive connection to a sealed Vault node would be refused forever.
    */
   reconnect(): void {
     const old = this.#agent;
@@ -169,7 +176,7 @@ export class Transport {
     old.close().catch(() => undefined);
   }
 
-  /** Cuts open connections. */
+  /** Closes all connections, including those with requests in progress. */
   async close(): Promise<void> {
     await this.#agent.destroy();
   }
@@ -183,7 +190,10 @@ export interface Request {
   readonly signal: AbortSignal;
 }
 
-/** `body` is undefined if there was none, or if it was too long or not JSON; `isJson` tells these apart. */
+/**
+ * `body` is undefined if the response was empty, too long or not JSON. `isJson` is true for an empty response, and
+ * false in the other two cases.
+ */
 export interface Answer {
   readonly status: number;
   readonly body: unknown;
@@ -192,9 +202,9 @@ export interface Answer {
 }
 
 /**
- * Sends one request, without retries. Follows no redirect, which would take the token, and to Vault the
- * value, to whatever host it names; uses no proxy from the environment; limits the size of answers. Throws
- * NoAnswer.
+ * Sends one request, without retries, and limits the response size. It ignores proxy environment variables. It
+ * doesn't follow redirects, which would send the token (and, for Vault, the secret value) to any host that the
+ * response names. Throws NoAnswer.
  */
 export async function sendOnce(
   dispatcher: Dispatcher,
@@ -211,21 +221,22 @@ export async function sendOnce(
       headers: { ...headers, ...(bytes && { 'content-length': String(bytes.length) }) },
       body: bytes && Readable.from(yieldOnce(bytes, progress)),
       signal,
-      // After a DELETE with a body, undici would close the connection: a handshake for each released lock.
+      // By default, undici closes the connection after a DELETE with a body, which would cost a handshake for every
+      // released lock.
       reset: false,
     });
     const content = parseJson(await readText(response.body));
     return { status: response.statusCode, ...content, header: (name) => firstOf(response.headers[name]) };
   } catch (error) {
-    // Without the cause, which contains the token and the value.
+    // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionFault(error);
     throw new NoAnswer(bytes === undefined ? !isUnsent : progress.isSent, why);
   }
 }
 
 /**
- * undici pulls the body once the connection is open and the request is about to be written. Before that,
- * nothing of it can have reached the server, whatever goes wrong.
+ * Records when the request is sent. undici reads the body only once the connection is open and it is about to write
+ * the request. If a failure happens before then, nothing can have reached the server.
  */
 async function* yieldOnce(body: Uint8Array, progress: { isSent: boolean }): AsyncGenerator<Uint8Array> {
   progress.isSent = true;
@@ -262,14 +273,14 @@ function firstOf(header: string | string[] | undefined): string | undefined {
 }
 
 /**
- * A request without an answer, described in words of our own: a library's error contains the request, and
- * with it the token, and to Vault the value.
+ * The error for a request that got no response. It replaces the library's error, which contains the request and
+ * therefore the token (and, for Vault, the secret value).
  */
 export class NoAnswer extends Error {
   override readonly name = 'NoAnswer';
-  /** Whether any part of it may have reached the server. */
+  /** Whether any part of the request may have reached the server. */
   readonly isSent: boolean;
-  /** In words that follow the server's name: "refused the connection". */
+  /** The cause, worded to follow the server's name: "refused the connection". */
   readonly why: string;
 
   constructor(isSent: boolean, why: string) {

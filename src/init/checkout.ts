@@ -1,3 +1,5 @@
+/** Accesses the local clone of the cluster's repository. */
+
 import {
   existsSync,
   lstatSync,
@@ -15,16 +17,17 @@ import { ChatelaineError } from '../core/errors.ts';
 /** A clone of the cluster's repository, on this machine. */
 export interface Checkout {
   readonly folder: string;
-  /** Where it was cloned from, as Git has it; absent if nowhere. */
+  /** The remote URL from the Git configuration. Absent if the clone has no remote. */
   readonly remote?: string;
   readonly branch?: string;
-  /** Every YAML file by its path from the root, `.sops.yaml` too. */
+  /** Every YAML file, including `.sops.yaml`, keyed by its path from the root. */
   readonly files: ReadonlyMap<string, string>;
 }
 
 /**
- * Reads the clone that a folder is in. Without the program `git`: an image has none, and in a container it refuses a folder
- * of another user. Throws config-invalid if it is in none.
+ * Reads the clone that contains the directory `start`. It doesn't use the `git` CLI, which the container image lacks
+ * and which refuses a mounted directory owned by another user. Throws config-invalid if the directory isn't in a
+ * clone.
  */
 export function readCheckout(start: string): Checkout {
   const folder = findClone(start);
@@ -45,7 +48,7 @@ function findClone(start: string): string | undefined {
   }
 }
 
-/** Where a clone came from; undefined for any other folder. */
+/** Returns the remote URL of a clone, or undefined if the directory isn't a clone. */
 export function readRemote(folder: string): string | undefined {
   return existsSync(join(folder, '.git'))
     ? remoteIn(readText(join(commonFolder(gitFolder(folder)), 'config')))
@@ -62,7 +65,7 @@ function noCheckout(start: string): ChatelaineError {
   });
 }
 
-/** A worktree has a file in its place, which names the folder. */
+/** In a worktree, `.git` is a file that points to the real Git directory. */
 function gitFolder(folder: string): string {
   const path = join(folder, '.git');
   if (statSync(path).isDirectory()) return path;
@@ -82,7 +85,7 @@ function readText(path: string): string {
   }
 }
 
-/** The address of `origin`, or of the first remote. */
+/** Returns the URL of `origin`, or else of the first remote. */
 function remoteIn(config: string): string | undefined {
   const remotes = new Map<string, string>();
   let section = '';
@@ -97,14 +100,14 @@ function remoteIn(config: string): string | undefined {
   return found && withoutCredentials(found);
 }
 
-/** Threat: a clone by a token has that token in its remote, which is shown. */
+/** Threat: a repository cloned with a token has that token in its remote URL, which `init` prints. */
 function withoutCredentials(remote: string): string {
   return remote.replace(/^(https?:\/\/)[^/]*@/, '$1');
 }
 
 const maxBytes = 1024 * 1024;
 
-/** Without what Git and package managers keep there, and without links, which may lead anywhere. */
+/** Skips hidden directories, `node_modules`, and symbolic links, which could point anywhere. */
 function* yamlFiles(root: string, folder: string): Generator<[string, string]> {
   for (const name of readdirSync(join(root, folder)).toSorted()) {
     const path = folder === '' ? name : `${folder}/${name}`;
@@ -121,8 +124,8 @@ export interface NewFile {
 }
 
 /**
- * Writes all of them or none, as far as a file system allows: each is complete beside its place before the first gets
- * there. Files that exist come last, as they name the new ones.
+ * Writes the files as atomically as the file system allows: all are written to temporary files before the first is
+ * renamed into place. Existing files are replaced last, because they refer to the new ones.
  */
 export function writeFiles({ folder, files }: Checkout, changes: readonly NewFile[]): void {
   const ordered = changes.toSorted(

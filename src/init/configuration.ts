@@ -1,3 +1,5 @@
+/** Builds the bot's configuration from the facts that `init` has gathered. */
+
 import { basename, join } from 'node:path/posix';
 import { Configuration } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
@@ -7,14 +9,14 @@ import { rights } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts';
 import { type AppLayout, mostCommon } from './layout.ts';
 
-/** A Git host, as far as an address tells it. */
+/** A repository on a Git host, as inferred from a remote URL. */
 export interface GitPlace {
   readonly host: 'github' | 'gitea';
   readonly address: string;
   readonly repository: RepositoryName;
 }
 
-/** Undefined for an address that is no repository `owner/name`, or on a host that takes no proposals of the bot. */
+/** Returns undefined if the URL's path isn't `owner/name`, or if the bot can't open pull requests on that host. */
 export function readGitPlace(remote: string): GitPlace | undefined {
   const short = /^(?:[^@/\s]+@)?([^:/\s]+):(?!\/\/)(\S+)$/.exec(remote);
   const url = short === null ? remote : `ssh://${short[1]}/${short[2]}`;
@@ -22,7 +24,7 @@ export function readGitPlace(remote: string): GitPlace | undefined {
   const { protocol, hostname, host, pathname } = new URL(url);
   const repository = RepositoryName.safeParse(trimSlashes(pathname).replace(/\.git$/, ''));
   if (!repository.success || /(?:^|\.)(?:gitlab\.com|bitbucket\.org)$/.test(hostname)) return undefined;
-  // The port of SSH is not that of the pages.
+  // Drop the port of an SSH URL, because the web server uses a different one.
   const address =
     protocol === 'http:' ? `http://${host}` : `https://${protocol === 'https:' ? host : hostname}`;
   return {
@@ -32,11 +34,11 @@ export function readGitPlace(remote: string): GitPlace | undefined {
   };
 }
 
-/** What is known of the cluster, and what the person has said. */
+/** The facts discovered in the cluster, together with the user's answers. */
 export interface Facts {
   readonly survey: ClusterSurvey;
   readonly store?: VaultStore | undefined;
-  /** Where Vault is, if no store says it. */
+  /** The Vault URL, from the secret store or else from the user. */
   readonly vaultAddress: string;
   readonly replicas: readonly VaultPod[];
   readonly layout: AppLayout;
@@ -52,7 +54,7 @@ export interface Facts {
 
 const group = 'platform-admins';
 
-/** The bot's configuration, as far as it differs from what the chart has by itself. */
+/** Returns only the settings that differ from the chart's defaults. */
 export function buildConfiguration(facts: Facts): Readonly<Record<string, unknown>> {
   const { administrators, alerts, survey, replicas } = facts;
   const hasPeople = administrators.length > 0;
@@ -62,7 +64,7 @@ export function buildConfiguration(facts: Facts): Readonly<Record<string, unknow
   return withoutEmpty({
     vault: vaultSection(facts),
     groups: hasPeople ? { [group]: administrators.map(({ id }) => id) } : undefined,
-    // Without `paths` it reaches every path, those of namespaces to come too.
+    // A grant without `paths` covers every path, including those of future namespaces.
     grants: hasPeople ? [{ to: [group], may: [...rights], namespaces: ['*'] }] : undefined,
     git: gitSection(facts),
     gitops: gitopsSection(facts),
@@ -87,7 +89,7 @@ function withoutEmpty(sections: Readonly<Record<string, unknown>>): Readonly<Rec
   );
 }
 
-/** As the manifests have it; what is so is left out of the configuration. */
+/** The defaults in the shipped manifests. Settings that match them are omitted from the configuration. */
 const usualStore = {
   kind: 'ClusterSecretStore',
   name: 'vault',
@@ -123,7 +125,7 @@ function unlessUsual(value: string, usual: string): string | undefined {
   return value === usual ? undefined : value;
 }
 
-/** `x.ns`, `x.ns.svc` and `x.ns.svc.cluster.local` are one address. */
+/** Normalises a Service URL: `x.ns`, `x.ns.svc` and `x.ns.svc.cluster.local` are equivalent. */
 function serviceOf(address: string): string {
   const { protocol, hostname, port } = new URL(address);
   return `${protocol}//${hostname.replace(/^([^.]+\.[^.]+)(?:\.svc(?:\.cluster\.local)?)?$/, '$1')}:${port}`;
@@ -131,7 +133,7 @@ function serviceOf(address: string): string {
 
 const usualPath = '{namespace}/{app}';
 
-/** Where the values of new secrets go: as most of those do that are there. */
+/** Returns the Vault path template for new secrets, following the most common pattern among existing paths. */
 function secretPathOf(paths: readonly string[], namespaces: readonly string[]): string {
   const forms = paths.map((path) => {
     const [first = '', second, ...rest] = path.split('/');
@@ -158,7 +160,7 @@ function gitSection({ git, administrators }: Facts) {
         ? { token: { file: '/var/run/secrets/git/token' } }
         : { app: { ...app, privateKey: { file: '/var/run/secrets/git/app.pem' } } },
     people: Object.fromEntries(people),
-    // Who is alone can't wait for somebody else: their merge is the approval.
+    // A sole admin has no one else to approve their changes, so merging counts as approval.
     approval: administrators.length === 1 ? 'anybody' : undefined,
   });
 }
@@ -181,7 +183,7 @@ function gitopsSection(facts: Facts) {
 
 const usualFiles = { application: 'kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml' };
 
-/** Where new ExternalSecrets, encrypted Secrets and Certificates go. */
+/** Returns the path templates for new ExternalSecrets, encrypted Secrets and Certificates. */
 function newFilePaths({ root, each, hasAppFolders, files }: AppLayout) {
   const folder = join(root, '{namespace}', hasAppFolders ? '{app}' : '', each?.folder ?? '');
   const names = files.filter(({ kind }) => kind === 'ExternalSecret').map(({ path }) => basename(path));
@@ -197,13 +199,13 @@ function newFilePaths({ root, each, hasAppFolders, files }: AppLayout) {
   };
 }
 
-/** The one that signs in earnest, where there are several: Let's Encrypt has a second one to try things. */
+/** Picks the production issuer. Clusters often have a second issuer for testing, such as Let's Encrypt staging. */
 function issuerOf(issuers: readonly string[]): string | undefined {
   const earnest = issuers.filter((name) => !/staging|test|selfsigned|self-signed/.test(name));
   return earnest.length === 1 ? earnest[0] : earnest.find((name) => /prod/.test(name));
 }
 
-/** What the chart has below `config` by itself; without it the configuration is not whole. */
+/** The chart's defaults under `config`. The configuration is incomplete without them. */
 const chartDefaults = {
   slack: {
     botToken: { file: '/var/run/secrets/slack/bot-token' },
@@ -213,8 +215,8 @@ const chartDefaults = {
 };
 
 /**
- * The configuration that the bot gets from the chart. Throws config-invalid for one that it would refuse, which is better
- * told here.
+ * Merges in the chart's defaults, giving the configuration that the bot will run with. Throws config-invalid if it is
+ * invalid, so that the user finds out now and not when the pod starts.
  */
 export function completeConfiguration(configuration: Readonly<Record<string, unknown>>): Configuration {
   const vault = { ...chartDefaults.vault, ...(configuration['vault'] as object) };

@@ -1,3 +1,5 @@
+/** Runs `chatelaine init`, from surveying the cluster to writing the manifests. */
+
 import type { Configuration } from '../config/schema.ts';
 import type { Call } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
@@ -46,16 +48,16 @@ import {
   type Person,
 } from './questions.ts';
 
-/** What `chatelaine init` needs of the outside. Whatever is asked there is only read. */
+/** The external systems that `chatelaine init` uses. All access is read-only. */
 export interface InitPorts {
-  /** Throws why nothing can be seen of the cluster. */
+  /** Throws if the cluster can't be reached at all. */
   survey(call: Call): Promise<ClusterSurvey>;
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
-  /** Whether a Deployment has a pod at work; false if that can't be seen. */
+  /** Whether a Deployment has a running pod. False if that can't be determined. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
   readonly checks: Checks;
   readonly encrypter: Encrypter;
-  /** As `openssl rand -hex 32`. */
+  /** Generates a key like `openssl rand -hex 32`. */
   signingKey(): SecretValue;
 }
 
@@ -63,17 +65,17 @@ export interface InitOptions {
   readonly checkout: Checkout;
   readonly conversation: Conversation;
   readonly ports: InitPorts;
-  /** Of this program: `url` is absent if it is not known who has published it. */
+  /** The Helm chart that matches this CLI. `url` is absent if its publisher is unknown. */
   readonly chart: { readonly url?: string | undefined; readonly version: string };
-  /** What the person types to run this again. */
+  /** The command that the user types to run `init` again. */
   readonly command: string;
   readonly call: Call;
 }
 
 /**
- * Looks at the cluster and its repository, asks for what they don't say, and writes the folder by which Flux installs
- * Chatelaine. Nothing is written before the last answer, and nothing is changed anywhere else. Returns whether all of it is
- * there.
+ * Inspects the cluster and its repository, asks for the remaining settings, and writes the Flux manifests that
+ * install Chatelaine. Nothing is written before the last answer, and nothing outside the clone is changed. Returns
+ * whether the manifests are in place.
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
   const { conversation, checkout, ports, call } = options;
@@ -117,7 +119,7 @@ async function findPlace({ conversation, checkout }: InitOptions, layout: AppLay
   return place;
 }
 
-/** One that is there already isn't asked for. */
+/** Doesn't ask if the repository already has the HelmRelease. */
 async function chooseChart({ conversation, chart }: InitOptions, { release }: Place): Promise<Chart> {
   const { version } = chart;
   if (release !== undefined) return { version, url: '' };
@@ -125,7 +127,7 @@ async function chooseChart({ conversation, chart }: InitOptions, { release }: Pl
   return url.startsWith('oci://') ? { url, version } : { url, version, image: await askImage(conversation) };
 }
 
-/** A cluster that can't be seen. */
+/** The survey used when the cluster is unreachable. */
 const nothingSeen: ClusterSurvey = {
   server: '',
   namespaces: [],
@@ -140,7 +142,7 @@ function isSeen({ server }: ClusterSurvey): boolean {
   return server !== '';
 }
 
-/** What can't be seen is asked instead, or left out. */
+/** If the cluster is unreachable, `init` continues, and asks for the missing facts or omits them. */
 async function look({ conversation, ports, call }: InitOptions): Promise<ClusterSurvey> {
   try {
     const survey = await ports.survey(call);
@@ -160,7 +162,7 @@ async function look({ conversation, ports, call }: InitOptions): Promise<Cluster
   }
 }
 
-/** The repository as Flux fetches it; failing that, as this clone knows it. */
+/** Returns the URL and branch that Flux fetches, falling back to the clone's own remote and branch. */
 function sourceOf(flux: FluxStatus, { remote, branch }: Checkout): Source | undefined {
   if (remote === undefined) return undefined;
   const sources = flux.state === 'installed' ? flux.sources : [];
@@ -251,7 +253,7 @@ interface Found {
   readonly layout: AppLayout;
 }
 
-/** Everything that only a person knows. What an earlier run has written isn't asked again. */
+/** Asks for the settings that can't be discovered, skipping those that an earlier run has written. */
 async function askAll(options: InitOptions, found: Found): Promise<PersonalAnswers> {
   const { conversation, ports } = options;
   const unlessKnown = async <Answer>(
@@ -263,7 +265,8 @@ async function askAll(options: InitOptions, found: Found): Promise<PersonalAnswe
   const slack = file === undefined ? noSlack : await askSlack(conversation, ports.checks);
   const people = await unlessKnown('groups', () => askAdministrators(conversation, slack.people), []);
   const alerts = await unlessKnown('alerts', () => askAlerts(conversation), undefined);
-  // Without Slack's tokens there is no encrypted file yet, in which that of the Git host has to be, too.
+  // The Git token is stored in the same encrypted file as the Slack tokens. Without those, the file isn't written
+  // yet, so skip the Git questions.
   if (file === undefined || slack.values.size === 0) return { ...withoutProposals(people), alerts };
   const git = await unlessKnown(
     'git',
@@ -299,7 +302,7 @@ function encrypt(
   return encryptTokens(ports.encrypter, file, { namespace, values: new Map([...tokens, ...keys]) });
 }
 
-/** Where proposals go, and how the bot signs in there. */
+/** Asks which Git host receives pull requests, and how the bot authenticates to it. */
 async function askProposals(
   { conversation, ports, call }: InitOptions,
   people: readonly Person[],
@@ -316,7 +319,7 @@ async function askProposals(
   const place: GitBase = { ...(await askGitHost(conversation, found)), base: source?.branch ?? 'main' };
   const git = await askGit(conversation, ports.checks, { place, call });
   if (git === undefined) return withoutProposals(people);
-  // Who is alone approves by merging: there is nobody to protect the branch from.
+  // A sole admin approves by merging, so branch protection only matters with several admins.
   if (people.length > 1 && !git.plan.canProtect) {
     conversation.say(
       `  ▲ ${place.base} can’t be protected on this plan: whoever may write there can skip the approval. The bot writes no value then.`,
@@ -330,7 +333,7 @@ async function askProposals(
   };
 }
 
-/** Undefined, with a line that says why, if tokens can't be kept in this repository. */
+/** Returns undefined, after printing the reason, if encrypted tokens can't be stored in this repository. */
 function findTokensFile(
   { conversation, checkout, ports }: InitOptions,
   { place, layout }: Found,
@@ -362,7 +365,9 @@ function findTokensFile(
   }
 }
 
-/** Shows what would be written, and writes it if it may. Returns whether the repository has it all now. */
+/**
+ * Shows the planned changes, and writes them if the user confirms. Returns whether the repository is now up to date.
+ */
 async function write(
   { conversation, checkout }: InitOptions,
   changes: readonly PlannedChange[],
@@ -393,7 +398,10 @@ async function write(
   return true;
 }
 
-/** The lines that differ, with + and -: our changes of a file are in one place each, or between the two ends of them. */
+/**
+ * Returns a minimal diff with + and - markers. It only trims the common start and end, which is enough because `init`
+ * changes one region of each file.
+ */
 export function describeDifference(before: string, after: string): readonly string[] {
   const [old, now] = [before.split('\n'), after.split('\n')];
   let start = 0;
@@ -422,7 +430,7 @@ function missingTokens(plan: PlanOptions): readonly string[] {
   ];
 }
 
-/** Vault's service hides the replicas that are sealed, so each is asked by its own address. */
+/** The Vault Service hides sealed nodes, so the bot needs each node's own URL. */
 function missingReplicas(place: Place, vault: Configuration['vault']): readonly string[] {
   if (vault.replicas.length > 0) return [];
   return [
@@ -435,7 +443,10 @@ function missingReplicas(place: Place, vault: Configuration['vault']): readonly 
   ];
 }
 
-/** Of a bot that runs, the doctor says what it lacks. */
+/**
+ * Lists the remaining installation steps. If the bot is already running, `doctor` reports any missing Vault setup
+ * instead.
+ */
 function openSteps(
   { command }: InitOptions,
   { isRunning, isWritten }: { readonly isRunning: boolean; readonly isWritten: boolean },

@@ -1,3 +1,5 @@
+/** Infers how a repository organises its apps from the manifests already in it. */
+
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { trimSlashes } from '../core/text.ts';
 import { type FluxStatus, isBuiltFrom, type Kustomization } from '../ports/flux.ts';
@@ -6,31 +8,34 @@ import { isRecord, type PlainMap, plainDocuments, textOf } from '../proposals/ma
 import type { Checkout } from './checkout.ts';
 
 /**
- * How the apps of a cluster stand in its repository, learned from those that are there:
- * - `kubernetes/apps/media/jellyfin/{ks.yaml,app/…}`, where each app has a Kustomization of Flux;
- * - `apps/media/jellyfin/…` or `apps/media/…`, where one applies them all.
+ * How a cluster's apps are organised in its repository. There are two styles:
+ * - `kubernetes/apps/media/jellyfin/{ks.yaml,app/…}`, where each app has its own Flux Kustomization;
+ * - `apps/media/jellyfin/…` or `apps/media/…`, where one Flux Kustomization applies all apps.
  */
 export interface AppLayout {
-  /** The folder in which each namespace has its own: `kubernetes/apps`. */
+  /** The directory with one subdirectory per namespace: `kubernetes/apps`. */
   readonly root: string;
-  /** Where each app has a Kustomization of Flux: the name of its file, and the folder beside it that it builds. */
+  /** Set if each app has its own Flux Kustomization: its file name, and the sibling directory that it builds. */
   readonly each?: { readonly file: string; readonly folder: string };
-  /** Whether each app has a folder of its own below its namespace's. */
+  /** Whether each app has its own directory under its namespace's directory. */
   readonly hasAppFolders: boolean;
-  /** What this cluster applies. */
+  /** The manifests that this cluster applies. */
   readonly files: readonly AppFile[];
-  /** The Kustomization that applies the root, where it is known. */
+  /** The Flux Kustomization that applies the root, if known. */
   readonly covering?: Kustomization;
   /**
-   * Whether Flux opens encrypted files of a new app: as it does for all, or if its Kustomization says how, as another one
-   * does. Absent if it can't.
+   * How Flux will decrypt a new app's files. 'as all' means that decryption is already set up for every app. A map is
+   * the `spec.decryption` to copy from another app's Kustomization. Absent if Flux can't decrypt them.
    */
   readonly decryption?: 'as all' | PlainMap;
 }
 
-/** A manifest of an app, with the names that its folder says. */
+/** An app's manifest, with the namespace and app name inferred from its path. */
 export interface AppFile extends TextFile {
-  /** Where it counts as being: that of a base is where this cluster would have it by itself. */
+  /**
+   * The path used to infer the layout. For a file in a shared base, this is the equivalent path in this cluster's own
+   * directory.
+   */
   readonly place: string;
   readonly kind: string;
   readonly manifest: PlainMap;
@@ -45,7 +50,7 @@ export interface Source {
   readonly branch: string;
 }
 
-/** Several clusters may share a repository: what counts is what Flux applies in this one. */
+/** Several clusters can share a repository, so only the files that Flux applies in this cluster are considered. */
 export function readLayout(
   { files }: Pick<Checkout, 'files'>,
   flux: FluxStatus,
@@ -69,11 +74,14 @@ export function readLayout(
 
 interface Base {
   readonly folder: string;
-  /** The folder of this cluster that it stands for: `apps/home/media` for `apps/base/media`. */
+  /** The equivalent directory of this cluster: `apps/home/media` for `apps/base/media`. */
   readonly standsFor: string;
 }
 
-/** What lists of this cluster name outside of all that it has for itself: several clusters share that. */
+/**
+ * Finds the bases shared with other clusters: directories that this cluster's kustomization files reference outside
+ * its own paths.
+ */
 function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): readonly Base[] {
   const lists = [...files].filter(([path]) => kustomizationNames.includes(basename(path)) && isOwn(path));
   return lists.flatMap(([path, text]) =>
@@ -81,7 +89,8 @@ function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): 
       .map((entry) => trimSlashes(join(dirname(path), entry)))
       .filter((folder) => !isOwn(folder) && !files.has(folder))
       .map((folder) => {
-        // One that has more than a list is that of a namespace, or of an app; otherwise those are below it.
+        // A base with manifests besides its kustomization file is one namespace or app. Otherwise its subdirectories
+        // are.
         const isOne = [...files.keys()].some(
           (each) => dirname(each) === folder && !kustomizationNames.includes(basename(each)),
         );
@@ -133,7 +142,7 @@ function layoutOfAll(
   };
 }
 
-/** Where no app is yet. */
+/** Chooses the root for a repository that has no apps yet. */
 function emptyRoot(applied: readonly Kustomization[]): string {
   const isUsual = applied.length === 0 || applied.some(({ path }) => isIn(usualRoot, path));
   return isUsual ? usualRoot : (applied[0]?.path ?? usualRoot);
@@ -154,7 +163,7 @@ function depthBelow(path: string, folder: string): number {
   return path.slice(folder.length).split('/').filter(Boolean).length;
 }
 
-/** The first document of a file counts. What isn't YAML, or no object of Kubernetes, is passed over. */
+/** Reads only the first document of a file. Skips invalid YAML and files that aren't Kubernetes objects. */
 function readManifests(file: TextFile, place: string): readonly AppFile[] {
   const kind = /^kind:[ \t]*["']?([A-Za-z]{1,63})/m.exec(file.text)?.[1];
   if (kind === undefined || !readKinds.has(kind)) return [];
@@ -163,10 +172,13 @@ function readManifests(file: TextFile, place: string): readonly AppFile[] {
   return [{ ...file, place, kind: textOf((manifest as PlainMap)['kind']), manifest: manifest as PlainMap }];
 }
 
-/** Only these are looked at: a repository has thousands of others. */
+/** Only these kinds are parsed, because a repository can have thousands of other files. */
 const readKinds = new Set([...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component']);
 
-/** Where a Kustomization of Flux builds a folder beside its own file: `kubernetes/apps|ks.yaml|app`. */
+/**
+ * For a Flux Kustomization that builds a directory next to its own file, returns the pattern as root, file name and
+ * directory: `kubernetes/apps|ks.yaml|app`.
+ */
 function placeOfOwn({ path, place, manifest }: AppFile): readonly string[] {
   if (!textOf(manifest['apiVersion']).startsWith('kustomize.toolkit.fluxcd.io/')) return [];
   const { path: builds } = (manifest['spec'] ?? {}) as PlainMap;
@@ -185,26 +197,26 @@ function nameByFolder(file: AppFile, root: string): AppFile {
     : { ...file, namespace: app === undefined ? undefined : namespace };
 }
 
-/** The first of those that are there most often. */
+/** Returns the most frequent string. The first one wins a tie. */
 export function mostCommon(texts: readonly string[]): string | undefined {
   const counts = new Map<string, number>();
   for (const text of texts) counts.set(text, (counts.get(text) ?? 0) + 1);
   return [...counts].toSorted(([, one], [, other]) => other - one)[0]?.[0];
 }
 
-/** The names of an app, which its own manifests repeat. */
+/** An app's namespace and name, which recur throughout its manifests. */
 interface Names {
   readonly namespace: string;
   readonly app: string;
 }
 
 /**
- * What more than half of these manifests say alike, but for their own names, with ours in their place. So a new one gets the
- * interval, source, decryption and labels that its neighbours have.
+ * Returns the fields on which more than half of these manifests agree, with each app's own names replaced by `names`.
+ * This gives a new manifest the same interval, source, decryption and labels as its neighbours.
  */
 export function commonManifest(files: readonly AppFile[], names: Names): PlainMap {
   const told = files.filter(({ namespace }) => namespace !== undefined);
-  // In `cert-manager/cert-manager` nobody can tell one name from the other.
+  // Prefer apps whose name differs from their namespace: in `cert-manager/cert-manager` the two can't be told apart.
   const distinct = told.filter(({ namespace, app }) => namespace !== app);
   const forms = (distinct.length > 0 ? distinct : told).map(({ manifest, namespace = '', app = '' }) =>
     replaceNames(manifest, [
@@ -222,7 +234,7 @@ export function commonManifest(files: readonly AppFile[], names: Names): PlainMa
 
 type Replacement = readonly [name: string, by: string];
 
-/** Whole segments of a path only: `plex` in `plexamp` is another name. */
+/** Replaces whole path segments only, so `plex` doesn't match `plexamp`. */
 function replaceNames(value: unknown, replacements: readonly Replacement[]): unknown {
   if (typeof value === 'string') {
     const named = (part: string): string =>
@@ -236,7 +248,7 @@ function replaceNames(value: unknown, replacements: readonly Replacement[]): unk
   );
 }
 
-/** Maps are compared key by key, all else as a whole. */
+/** Returns the majority value. Maps are compared key by key, and other values as a whole. */
 function commonOf(values: readonly unknown[]): unknown {
   const maps = values.filter(
     (each): each is PlainMap => typeof each === 'object' && each !== null && !Array.isArray(each),

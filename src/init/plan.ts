@@ -1,3 +1,5 @@
+/** Plans the files that `init` writes to install Chatelaine with Flux. */
+
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { Document, isCollection, isMap, isSeq, YAMLSeq } from 'yaml';
 import type { Configuration } from '../config/schema.ts';
@@ -26,23 +28,22 @@ import type { Checkout, NewFile } from './checkout.ts';
 import { completeConfiguration } from './configuration.ts';
 import { type AppFile, type AppLayout, commonManifest, isIn, readLayout } from './layout.ts';
 
-/** The name of the release, and so of all that the chart makes. */
+/** The Helm release name, which is also the name of the objects that the chart creates. */
 export const releaseName = 'chatelaine' as ResourceName;
 
-/** The Secret that the chart mounts, by its keys. */
+/** The Secret whose keys the chart mounts as files. */
 export const tokensName = `${releaseName}-tokens` as ResourceName;
 
-/** Chatelaine in this repository: where its files are, or will be. */
+/** The existing or planned location of Chatelaine's manifests in the repository. */
 export interface Place {
   readonly namespace: Namespace;
-  /** The folder of its manifests. */
   readonly folder: string;
-  /** What an earlier run, or a person, has written there. */
+  /** The existing HelmRelease, written by an earlier run or by hand. */
   readonly release?: TextFile & { readonly configuration: PlainMap };
   readonly hasSecret: boolean;
 }
 
-/** The release that is there already, wherever that is; otherwise undefined. */
+/** Finds Chatelaine's HelmRelease anywhere in the repository. */
 export function findRelease({ files }: AppLayout): AppFile | undefined {
   return files.find(
     ({ kind, manifest }) =>
@@ -50,12 +51,15 @@ export function findRelease({ files }: AppLayout): AppFile | undefined {
   );
 }
 
-/** Its folder says it, as for every app. */
+/** Infers the namespace from the file's directory, as for any other app. */
 export function namespaceOf({ namespace, path }: AppFile): Namespace {
   return Namespace.parse(namespace ?? basename(dirname(path)));
 }
 
-/** What the repository says of Chatelaine; as it is by itself, where it is not there yet. */
+/**
+ * Reads Chatelaine's namespace and configuration from the repository. Returns the defaults if it has no HelmRelease
+ * yet.
+ */
 export function readRelease(checkout: Checkout): {
   readonly namespace: Namespace;
   readonly configuration: Configuration;
@@ -91,7 +95,10 @@ function nodeAtPlain(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
 }
 
-/** Where apps share their namespace's folder, only one that is there already gets another below it. */
+/**
+ * If apps have no directories of their own, Chatelaine gets a subdirectory only when its namespace's directory
+ * already exists.
+ */
 function newFolder(
   { files }: Checkout,
   { root, each, hasAppFolders }: AppLayout,
@@ -103,10 +110,10 @@ function newFolder(
 }
 
 export interface Chart {
-  /** `oci://ghcr.io/owner/charts/chatelaine`; or that of a Git repository, as long as nothing is published. */
+  /** `oci://ghcr.io/owner/charts/chatelaine`, or a Git repository URL if no chart has been published. */
   readonly url: string;
   readonly version: string;
-  /** With a chart from Git: the image that somebody has built, `registry.example.org/chatelaine:0.1.0`. */
+  /** For a chart from Git, the image that the user has built: `registry.example.org/chatelaine:0.1.0`. */
   readonly image?: string | undefined;
 }
 
@@ -116,16 +123,16 @@ export interface PlanOptions {
   readonly place: Place;
   readonly chart: Chart;
   readonly configuration: PlainMap;
-  /** The encrypted Secret, where there is one to write. */
+  /** The encrypted Secret, if one needs to be written. */
   readonly secret?: NewFile | undefined;
 }
 
-/** What is written, and why: one line each. */
+/** A file to write, with a one-line reason to show the user. */
 export interface PlannedChange extends NewFile {
   readonly why: string;
 }
 
-/** Every file that has to be written. What is there already is kept, and gets only what it lacks. */
+/** Returns every file that must be written. Existing files are only extended with their missing parts. */
 export function planFiles(options: PlanOptions): readonly PlannedChange[] {
   const { place, checkout, secret } = options;
   const inFolder = [...releaseFiles(options), ...(secret === undefined ? [] : [secretChange(secret)])];
@@ -140,7 +147,7 @@ function secretChange(secret: NewFile): PlannedChange {
   return { ...secret, why: 'tokens and signing keys, encrypted by your .sops.yaml' };
 }
 
-/** How files of a kind are written here: `---`, the comment with their schema, indentation. */
+/** Infers how this repository formats files of a kind: `---`, the schema comment and the indentation. */
 function styleOf({ files }: AppLayout, kind: string): Layout {
   return readStyle(files.filter((each) => each.kind === kind));
 }
@@ -189,7 +196,7 @@ function releaseFiles({ layout, place, chart, configuration }: PlanOptions): rea
   ];
 }
 
-/** What Flux fetches the chart from, and how the release names it. */
+/** Returns the Flux source for the chart, and the HelmRelease fields that reference it. */
 function chartSource(chart: Chart, interval: unknown) {
   const { url, version } = chart;
   const isPublished = url.startsWith('oci://');
@@ -215,7 +222,7 @@ function chartSource(chart: Chart, interval: unknown) {
   };
 }
 
-/** A published chart names its own. */
+/** A published chart already specifies its image, so only a chart from Git needs this value. */
 function imageValue({ image }: Chart): object {
   const colon = image?.lastIndexOf(':') ?? -1;
   return image === undefined
@@ -223,7 +230,7 @@ function imageValue({ image }: Chart): object {
     : { image: { repository: image.slice(0, colon), tag: image.slice(colon + 1) } };
 }
 
-/** Lists of names in one line each, as people write them: `may: [read, rotate]`. */
+/** Formats lists of names and flat list items in flow style, as people write them: `may: [read, rotate]`. */
 function inFewLines(value: unknown): unknown {
   if (Array.isArray(value)) {
     return value.some(isRecord)
@@ -244,14 +251,20 @@ function inOneLine(value: unknown): unknown {
   return isSeq(contents) ? Object.assign(new TightList(), contents) : contents;
 }
 
-/** Linters want `[read, rotate]` and `{ name: vault-0 }`; the library has one setting for both. */
+/**
+ * A flow list without padding. Linters expect `[read, rotate]` but `{ name: vault-0 }`, and the YAML library has one
+ * padding setting for both.
+ */
 class TightList extends YAMLSeq {
   override toString(...[context, ...rest]: Parameters<YAMLSeq['toString']>): string {
     return super.toString(context && { ...context, flowCollectionPadding: '' }, ...rest);
   }
 }
 
-/** Only what a release of that repository has signed is installed. Elsewhere nobody is known to sign. */
+/**
+ * Makes Flux install only charts signed by that repository's release workflow. For other registries the signer is
+ * unknown, so nothing is verified.
+ */
 function verification({ url }: Chart): object {
   const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
   if (owner === undefined) return {};
@@ -260,7 +273,7 @@ function verification({ url }: Chart): object {
   return { verify: { provider: 'cosign', matchOIDCIdentity: [{ issuer, subject }] } };
 }
 
-/** The list of the folder itself. */
+/** Creates or updates the kustomization file in Chatelaine's own directory. */
 function kustomizationOf(options: PlanOptions, names: readonly string[]): readonly PlannedChange[] {
   const { checkout, layout, place } = options;
   const known = kustomizationIn(checkout, place.folder);
@@ -268,7 +281,7 @@ function kustomizationOf(options: PlanOptions, names: readonly string[]): readon
     const text = names.reduce((file, name) => ({ ...file, text: addResource(file, name) }), known).text;
     return [{ path: known.path, text, why: 'lists what is new beside it' }];
   }
-  // Flux builds every file of a folder without a list.
+  // If an existing directory has no kustomization file, Flux already builds every file in it.
   if (place.release !== undefined) return [];
   const isWhole = layout.each === undefined;
   const resources = [...names, ...(isWhole && needsNamespace(options) ? ['namespace.yaml'] : [])];
@@ -291,7 +304,10 @@ function kustomizationIn({ files }: Checkout, folder: string): TextFile | undefi
   return path === undefined ? undefined : { path, text: files.get(path) ?? '' };
 }
 
-/** What has Flux apply the folder: its own Kustomization where each app has one, and the list above that names it. */
+/**
+ * Returns the changes that make Flux apply the directory: a Flux Kustomization if each app has its own, and an entry
+ * in the parent kustomization file.
+ */
 function appliedBy(options: PlanOptions): readonly PlannedChange[] {
   const { checkout, layout, place } = options;
   if (place.release !== undefined) return [];
@@ -303,12 +319,13 @@ function appliedBy(options: PlanOptions): readonly PlannedChange[] {
   }
   const own = fluxKustomization(options, join(namespaceFolder, releaseName, each.file));
   if (list !== undefined) return [own, listIn(list, own.path)];
-  // Flux builds every file of a folder without a list, and would build only what a new one names.
+  // Don't add a kustomization file to an existing directory. Flux builds every file there now, and would then build
+  // only the listed ones.
   const isThere = [...checkout.files.keys()].some((path) => isIn(path, namespaceFolder));
   return isThere ? [own] : [own, namespaceList(options, own.path), ...newNamespace(options, namespaceFolder)];
 }
 
-/** The namespace itself, and the entry that names its folder. */
+/** Returns the Namespace manifest, and the entry for its directory in the parent kustomization file. */
 function newNamespace(options: PlanOptions, folder: string): readonly PlannedChange[] {
   const { checkout, layout, place } = options;
   const above = kustomizationAbove(checkout, layout, folder);
@@ -326,7 +343,7 @@ function listIn(list: TextFile, entry: string): PlannedChange {
   };
 }
 
-/** Where there is none, Flux builds every folder that it finds. */
+/** Finds the nearest kustomization file above a directory. Without one, Flux builds every directory that it finds. */
 function kustomizationAbove(
   checkout: Checkout,
   { root, covering }: AppLayout,
@@ -340,7 +357,7 @@ function kustomizationAbove(
   return undefined;
 }
 
-/** What one app has and another hasn't. */
+/** Kustomization fields that are specific to one app, and so are never copied from neighbours. */
 const particular = ['dependsOn', 'healthChecks', 'healthCheckExprs', 'components', 'patches', 'images'];
 
 function fluxKustomization({ layout, place }: PlanOptions, path: string): PlannedChange {
@@ -372,7 +389,10 @@ function fluxKustomization({ layout, place }: PlanOptions, path: string): Planne
   };
 }
 
-/** The list of a new namespace's folder, with the components that its neighbours have: one may bring the age key. */
+/**
+ * Creates the kustomization file for a new namespace. It copies the components of other namespaces, because one of
+ * them may supply the age key.
+ */
 function namespaceList(options: PlanOptions, entry: string): PlannedChange {
   const { layout, place } = options;
   const folder = join(layout.root, place.namespace);
@@ -400,7 +420,10 @@ function namespaceLists({ files, root }: AppLayout): readonly AppFile[] {
     .map((file) => ({ ...file, namespace: basename(dirname(file.path)), app: undefined }));
 }
 
-/** Some repositories have a component make every namespace, and a base may have made this one. */
+/**
+ * Whether a Namespace manifest must be written. Some repositories create every namespace with a component, and a base
+ * may already define this one.
+ */
 function needsNamespace({ checkout, layout, place: { namespace } }: PlanOptions): boolean {
   if (layout.files.some((file) => file.kind === 'Namespace' && file.namespace === namespace)) return false;
   const own = join(layout.root, namespace);
@@ -413,7 +436,10 @@ function needsNamespace({ checkout, layout, place: { namespace } }: PlanOptions)
   return !made.some((path) => places.some((place) => isIn(path, place)));
 }
 
-/** Whether the Kustomization of Flux goes to a new namespace, and nothing brings the age key there, which it opens files with. */
+/**
+ * Whether the user must copy the age key: the Flux Kustomization goes into a new namespace, and no component supplies
+ * the key there.
+ */
 export function needsAgeKey({ checkout, layout, place }: PlanOptions): boolean {
   const isNew = kustomizationIn(checkout, join(layout.root, place.namespace)) === undefined;
   if (layout.each === undefined || place.release !== undefined || !isNew) return false;
@@ -440,7 +466,7 @@ function namespaceManifest(layout: AppLayout, { namespace }: Place, folder: stri
   };
 }
 
-/** Adds the sections that a configuration lacks, and leaves every other byte as people have it. */
+/** Adds the missing configuration sections to an existing HelmRelease, leaving every other byte unchanged. */
 function extendRelease(
   { configuration }: PlanOptions,
   { path, text, configuration: known }: NonNullable<Place['release']>,
@@ -460,7 +486,7 @@ function extendRelease(
   ];
 }
 
-/** The rules of SOPS that hold for a folder: the nearest above it, as `sops` itself finds them. */
+/** Finds the nearest `.sops.yaml` in or above a directory, as `sops` does. */
 export function findSopsRules({ files }: Checkout, folder: string): SopsRules | undefined {
   for (let at = folder; ; at = dirname(at)) {
     const path = at === '.' ? '.sops.yaml' : join(at, '.sops.yaml');
@@ -475,7 +501,10 @@ export interface TokensFile {
   readonly rule: EncryptionRule;
 }
 
-/** A name for the encrypted Secret that a rule of the repository is for. Throws sops-no-rule and others of the encrypter. */
+/**
+ * Chooses a file name for the encrypted Secret that matches one of the repository's SOPS rules. Throws sops-no-rule,
+ * or another of the encrypter's errors.
+ */
 export function chooseTokensFile(
   encrypter: Encrypter,
   { files }: Checkout,
@@ -496,7 +525,7 @@ export function chooseTokensFile(
   throw first;
 }
 
-/** Throws sops-rule-unusable for a rule that encrypts what Flux has to read, or leaves a value as it is. */
+/** Throws sops-rule-unusable if the rule encrypts fields that Flux must read, or leaves a value in plaintext. */
 export async function encryptTokens(
   encrypter: Encrypter,
   { path, rule }: TokensFile,

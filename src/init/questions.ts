@@ -1,3 +1,5 @@
+/** Defines the questions that `chatelaine init` asks. */
+
 import { createInterface, type Interface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { z } from 'zod';
@@ -11,19 +13,19 @@ import type { VaultStore } from '../ports/inspector.ts';
 import { sanitise } from '../terminal/cli.ts';
 import type { GitPlace } from './configuration.ts';
 
-/** Whom Slack knows as a full member. */
+/** A full member of the Slack workspace. */
 export interface Person {
   readonly id: string;
   readonly name: string;
   readonly handle: string;
 }
 
-/** Where answers are checked at once. Whatever is asked there is only read. */
+/** Validates credentials as soon as they are entered, without changing anything. */
 export interface Checks {
-  /** Signs in to Slack with the bot's token. */
+  /** Authenticates to Slack with the bot token, and lists the workspace members. */
   slackMembers(token: () => string): Promise<Checked<readonly Person[]>>;
   appToken(token: () => string): Promise<Checked<true>>;
-  /** Whether the bot could propose there, and what the plan of that repository allows. */
+  /** Checks that the bot could open pull requests, and reports the features of the repository's pricing plan. */
   git(place: GitBase, credentials: GitCredentials, call: Call): Promise<Checked<GitPlan>>;
 }
 
@@ -102,10 +104,10 @@ interface SlackAnswers {
   readonly values: Values;
 }
 
-/** Its tokens were left out. */
+/** The result when the user skips the Slack tokens. */
 export const noSlack: SlackAnswers = { people: [], values: new Map() };
 
-/** Slack's two tokens, and whom the first of them knows. */
+/** Asks for both Slack tokens. Also returns the workspace members, listed with the bot token. */
 export async function askSlack(conversation: Conversation, checks: Checks): Promise<SlackAnswers> {
   const bot = await conversation.askSecret({
     key: 'botToken',
@@ -130,7 +132,10 @@ export async function askSlack(conversation: Conversation, checks: Checks): Prom
 
 const maxListed = 30;
 
-/** Who may do everything. By name, if Slack has told who there is. */
+/**
+ * Asks for the admins, who get every permission. Accepts names if the member list is available, and otherwise only
+ * IDs.
+ */
 export function askAdministrators(
   conversation: Conversation,
   people: readonly Person[],
@@ -198,7 +203,7 @@ export function askAlerts(conversation: Conversation): Promise<string | undefine
   });
 }
 
-/** Nothing in the address of a server of one's own says which program answers there. */
+/** Asks for the kind of Git host, which the URL of a self-hosted server doesn't reveal. */
 export async function askGitHost(conversation: Conversation, place: GitPlace): Promise<GitPlace> {
   const { hostname } = new URL(place.address);
   if (hostname === 'github.com') return place;
@@ -219,7 +224,7 @@ interface GitAnswers {
   readonly plan: GitPlan;
 }
 
-/** How the bot signs in to the Git host. Undefined if nothing shall be proposed there. */
+/** Asks how the bot authenticates to the Git host. Returns undefined if the user doesn't want pull requests. */
 export async function askGit(
   conversation: Conversation,
   checks: Checks,
@@ -286,7 +291,7 @@ async function askGitApp(
   );
 }
 
-/** Accounts on the Git host, by which a second person's approval is known. */
+/** Asks for the admins' Git accounts, which the bot uses to recognise a second person's approval. */
 export function askLogins(
   conversation: Conversation,
   people: readonly Person[],
@@ -309,7 +314,7 @@ export function askLogins(
   });
 }
 
-/** Where releases are published. */
+/** Asks where Flux should get the Helm chart. */
 export function askChart(conversation: Conversation, known: string | undefined): Promise<string> {
   return conversation.ask<string>({
     key: 'chart',
@@ -326,7 +331,7 @@ export function askChart(conversation: Conversation, known: string | undefined):
   });
 }
 
-/** As long as nothing is published: the image that somebody has built. */
+/** Asks for the image that the user has built. Only needed if no release has been published. */
 export function askImage(conversation: Conversation): Promise<string> {
   return conversation.ask<string>({
     key: 'image',
@@ -339,32 +344,35 @@ export function askImage(conversation: Conversation): Promise<string> {
   });
 }
 
-/** One question. What was typed is read by `read`, and asked again for as long as that finds it wrong. */
+/** One question. `read` validates the input, and the question is repeated until the input is valid. */
 export interface Question<Answer> {
-  /** Its name in a file of answers. */
+  /** The question's key in an answers file. */
   readonly key: string;
   readonly ask: string;
-  /** Where to find the answer. */
+  /** Tells the user where to find the answer. */
   readonly hint: string;
-  /** What an empty line takes. Without it there has to be an answer. */
+  /** The answer used for an empty line. Without a default, an answer is required. */
   readonly default?: string | undefined;
   readonly read: (typed: string) => Checked<Answer> | Promise<Checked<Answer>>;
 }
 
 export type Checked<Answer> = { readonly answer: Answer } | { readonly wrong: string };
 
-/** A secret is checked with whoever gave it, and held as a value afterwards. An empty line leaves it out. */
+/**
+ * A question for a credential, which is verified with its issuer and then held in a `SecretValue`. An empty line
+ * skips it.
+ */
 export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'read' | 'default'> {
-  /** What is typed is the name of the file that has it. */
+  /** The user types the path of a file that contains the secret. */
   readonly isInFile?: true;
   readonly read: (typed: () => string) => Promise<Checked<Answer>>;
 }
 
-/** The person at the terminal, or the file in which they have answered. */
+/** Gets answers from the user at the terminal, or from an answers file. */
 export interface Conversation {
   readonly say: (...lines: readonly string[]) => void;
   ask<Answer>(question: Question<Answer>): Promise<Answer>;
-  /** Undefined if it was left out. */
+  /** Returns undefined if the user skipped the question. */
   askSecret<Answer>(question: SecretQuestion<Answer>): Promise<CheckedSecret<Answer> | undefined>;
   confirm(
     question: Pick<Question<boolean>, 'key' | 'ask' | 'hint'> & { readonly default: boolean },
@@ -372,7 +380,9 @@ export interface Conversation {
   close(): void;
 }
 
-/** Answers by the key of their question. A secret is never in the file itself. */
+/**
+ * The answers file, keyed by question. It refers to secrets by file or environment variable, and never contains them.
+ */
 export const Answers = z.record(
   z.string().regex(/^[a-zA-Z]{1,40}$/, 'is no name of a question'),
   z.union([z.string(), z.boolean(), z.array(z.string()), secretSource]),
@@ -383,7 +393,7 @@ export interface ConversationOptions {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly write: (text: string) => void;
   readonly answers: Answers;
-  /** Takes the default where there is no answer, and asks nothing. */
+  /** Never prompts, and uses the default for any question that the answers file omits. */
   readonly yes: boolean;
   readonly readSecret: (source: z.infer<typeof secretSource>) => string;
   readonly signal: AbortSignal;
@@ -406,7 +416,10 @@ export function openConversation(options: ConversationOptions): Conversation {
   ): void =>
     say('', otherwise === undefined || otherwise === '' ? ask : `${ask} [${otherwise}]`, `  ${hint}`);
 
-  /** What stands in the file, or the default if nothing may be asked. */
+  /**
+   * Returns the answer from the file, or the default if prompting is disabled. Returns undefined if the user must be
+   * asked.
+   */
   const prepared = ({
     key,
     default: otherwise,
@@ -485,7 +498,10 @@ async function checkSecret<Answer>(
   return 'answer' in checked ? { answer: { value: new SecretValue(text), answer: checked.answer } } : checked;
 }
 
-/** Throws config-invalid for a secret that stands in the file itself, and for one that is wrong. */
+/**
+ * Reads the secret that the answers file refers to. Throws config-invalid if the file contains the secret itself, or
+ * if the secret is invalid.
+ */
 async function takeSecret<Answer>(
   question: SecretQuestion<Answer>,
   source: Answers[string],
@@ -514,8 +530,8 @@ function unanswered(key: string, wrong: string): ChatelaineError {
 }
 
 /**
- * The lines that a person types, or that a program sends. What is typed at a terminal before a question is asked answers
- * nothing: an impatient Enter would take a default that nobody has seen.
+ * Reads lines from a terminal or a pipe. Terminal input typed before a question appears is discarded, so that an
+ * early Enter can't accept a default that the user hasn't seen.
  */
 class Lines {
   readonly #reader: Interface;
@@ -569,7 +585,7 @@ class Lines {
     try {
       return await this.#line();
     } finally {
-      // A terminal shows the line break of what it shows.
+      // The terminal echoes the line break only for visible input.
       if (this.#isHidden || !this.#isTerminal) this.#write('\n');
       this.#isHidden = false;
     }

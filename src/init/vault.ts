@@ -1,3 +1,5 @@
+/** Runs `chatelaine init vault`, which configures Vault for the bot. */
+
 import type { Call } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
@@ -5,33 +7,36 @@ import { textOf } from '../proposals/manifests/yaml.ts';
 import { releaseName } from './plan.ts';
 import type { Conversation } from './questions.ts';
 
-/** Vault with a person's own token: settings alone, and no secret. */
+/** Accesses Vault with the user's own token. It is used only for settings, never for secrets. */
 export interface VaultSettings {
-  /** What stands at a path; undefined if there is nothing. Throws vault-denied, vault-sealed, vault-unreachable. */
+  /**
+   * Returns the data at a path, or undefined if there is none. Throws vault-denied, vault-sealed or
+   * vault-unreachable.
+   */
   read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined>;
   write(path: string, body: Readonly<Record<string, unknown>>, call: Call): Promise<void>;
 }
 
 export interface VaultNeeds {
   readonly mount: string;
-  /** Where the login by ServiceAccounts is mounted. */
+  /** The mount path of the Kubernetes auth method. */
   readonly login: string;
   readonly namespace: Namespace;
 }
 
-/** One setting that the bot needs: what it is, how a person makes it, and how we do. */
+/** One Vault setting that the bot needs, with both the CLI command and the API request that apply it. */
 interface Need {
   readonly what: string;
   readonly command: string;
   readonly path: string;
   readonly body: Readonly<Record<string, unknown>>;
-  /** What would change of what is there: a line each. Empty if it is as it should be. */
+  /** Returns one line for each change to the existing setting. Empty if the setting is already correct. */
   readonly differences: (found: Readonly<Record<string, unknown>>) => readonly string[];
 }
 
 /**
- * The rules of manifests/vault/chatelaine.hcl, where each has its reason, for any mount. There is no `read` and no `update`
- * on data.
+ * Returns the policy in manifests/vault/chatelaine.hcl, which explains each rule, for the given mount. It grants
+ * neither `read` nor `update` on secret data.
  */
 export function policyFor(mount: string): string {
   return `path "${mount}/data/*" {
@@ -138,14 +143,17 @@ function needsOf({ mount, login, namespace }: VaultNeeds): readonly Need[] {
   ];
 }
 
-/** Comments and spaces make no difference. */
+/** Strips comments and whitespace, so that policies can be compared. */
 function rulesOf(policy: string): string {
   return policy.replace(/^\s*(?:#|\/\/).*$/gm, '').replace(/\s+/g, '');
 }
 
 const seconds: Readonly<Record<string, string>> = { '900': '15m', '28800': '8h' };
 
-/** Vault answers lists and seconds where it was given names and durations. */
+/**
+ * Normalises a role field for comparison. Vault returns lists and seconds for fields that were written as names and
+ * durations.
+ */
 function settingOf(value: unknown): string {
   const text = Array.isArray(value) ? value.join(',') : `${value as string | number | boolean | undefined}`;
   return seconds[text] ?? text;
@@ -154,14 +162,14 @@ function settingOf(value: unknown): string {
 export interface VaultSetupOptions {
   readonly conversation: Conversation;
   readonly needs: VaultNeeds;
-  /** Absent without a token: then the commands are shown, and nothing is asked. */
+  /** Undefined if the user has no token. The commands are then only printed. */
   readonly settings: VaultSettings | undefined;
   readonly call: Call;
 }
 
 /**
- * Shows what Chatelaine needs of Vault, and what would change of what is there; makes it so if the person says yes. The
- * mount, the login itself and the roles of others are left alone. Returns whether the person has got what they wanted.
+ * Shows the Vault settings that Chatelaine needs and how they differ from the current ones, and applies them if the
+ * user confirms. It never changes the mount, the auth method or other roles. Returns false if the user declines.
  */
 export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const { conversation, settings, needs } = options;
@@ -210,7 +218,7 @@ async function compare(
   const missing: Need[] = [];
   for (const need of all) {
     const found = await settings.read(need.path, call).catch((error: unknown) => {
-      // Who may write it, and not read it, can do it all the same.
+      // Treat an unreadable setting as missing: the user may still have permission to write it.
       if (isFault(error, 'vault-denied')) return undefined;
       throw error;
     });

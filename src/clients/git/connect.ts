@@ -1,3 +1,5 @@
+/** Builds the `GitHost` port for GitHub or Gitea from the configuration. */
+
 import type { Call, Clock } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
 import { type BranchName, isSameLogin, type RepositoryName } from '../../core/names.ts';
@@ -15,20 +17,20 @@ import { readTree } from './trees.ts';
 
 export interface GitOptions {
   readonly host: 'github' | 'gitea';
-  /** As people open it (`https://github.com`, `https://git.example.org`), or the address of GitHub's API itself. */
+  /** The host's web URL (`https://github.com`, `https://git.example.org`), or the URL of its API. */
   readonly address: string;
   readonly repository: RepositoryName;
   readonly base: BranchName;
   readonly auth: GitAuth;
   readonly label: string;
   readonly people: LoginsByPerson;
-  /** For the inspection. */
+  /** The approval mode. Only the doctor checks use it. */
   readonly approval?: 'second-person' | 'anybody';
   readonly clock: Clock;
   readonly version: string;
-  /** PEM of the authority that signed its certificate, in addition to the system's. */
+  /** PEM of the CA that signed the host's certificate. If set, no other CA is trusted. */
   readonly ca?: string;
-  /** Replaces our own, for tests. */
+  /** Replaces the HTTP transport in tests. */
   readonly transport?: Pick<Transport, 'send' | 'close'>;
   readonly deadlineMs?: number;
 }
@@ -44,14 +46,17 @@ export type GitAuth =
 
 export interface GitAdapter {
   readonly gitHost: GitHost;
-  /** `webhook`: if one is configured. */
+  /** Creates the doctor checks. Pass `webhook` if a webhook is configured. */
   readonly inspector: (webhook?: WebhookInspection) => Inspector;
-  /** Whether the base branch can be protected: GitHub Free can’t do that in a private repository. Throws like the port. */
+  /**
+   * Whether the base branch can be protected, which GitHub Free doesn't offer for private repositories. Throws the
+   * same errors as the port.
+   */
   canProtect(call: Call): Promise<boolean>;
   close(): Promise<void>;
 }
 
-/** Makes no call yet. */
+/** Creates the adapter without sending any request. */
 export function connectGit(options: GitOptions): GitAdapter {
   const { base, label, ca, people, approval = 'second-person' } = options;
   const transport = options.transport ?? new Transport(ca);
@@ -70,7 +75,10 @@ export function connectGit(options: GitOptions): GitAdapter {
 
 type ApiAccess = Pick<HostOptions, 'api' | 'transport'>;
 
-/** GitHub's API has a host of its own; an Enterprise Server's is below its address. */
+/**
+ * The API of github.com has its own hostname. On GitHub Enterprise Server and Gitea, the API is a path under the web
+ * URL.
+ */
 function apiAddress({ host, address }: GitOptions): string {
   const plain = trimEndSlashes(address);
   if (host === 'gitea') return `${plain.replace(/\/api\/v1$/, '')}/api/v1`;
@@ -84,7 +92,7 @@ interface Connection {
 }
 
 function connectGithub(options: GitOptions, access: ApiAccess): Connection {
-  // Without the version GitHub answers as the newest one does; 2026-03-10 names no merge commit any more.
+  // Pin the API version, because GitHub otherwise chooses one. Version 2026-03-10 no longer returns the merge commit.
   const headers = { accept: 'application/vnd.github+json', 'x-github-api-version': '2022-11-28' };
   const { auth, clock } = options;
   if (auth.kind === 'token') {
@@ -119,7 +127,7 @@ function createHost(
 
 function connectGitea(options: GitOptions, access: ApiAccess): Connection {
   const { auth } = options;
-  // The configuration doesn't allow an app there.
+  // The configuration rejects app authentication for Gitea, so this is always a token.
   const read = auth.kind === 'token' ? auth.read : auth.privateKey;
   const host = createHost(options, access, {
     headers: { accept: 'application/json' },
@@ -130,20 +138,20 @@ function connectGitea(options: GitOptions, access: ApiAccess): Connection {
 
 export interface GitHostOptions {
   readonly base: BranchName;
-  /** The label of the bot's proposals. */
+  /** The label added to the bot's pull requests. */
   readonly label: string;
-  /** The API's address: two hosts may have a repository of the same name. */
+  /** The API URL. It is part of the identity, because two hosts can have repositories with the same name. */
   readonly api: string;
 }
 
-/**
- * Implements the port for one host. What both hosts have in common is here and in the files beside it; the
- * differences are in the dialect.
- */
+/** Implements the port with the logic that GitHub and Gitea share. The dialect supplies their differences. */
 export function createGitHost(host: Host, dialect: Dialect, { base, label, api }: GitHostOptions): GitHost {
   const facts = cacheFacts(host, dialect, base);
   const bot = async (call: Call): Promise<string> => (await facts(call)).bot;
-  /** Tells a missing branch from a missing repository, for which `facts` throws: the host's 404 is the same. */
+  /**
+   * The host returns 404 for both a missing branch and a missing repository. `info` throws if the repository is
+   * missing.
+   */
   const head = async (branch: BranchName, call: Call) => {
     const found = await dialect.head(branch, call);
     if (found === undefined) await facts(call);
@@ -160,7 +168,8 @@ export function createGitHost(host: Host, dialect: Dialect, { base, label, api }
     async commit(change, call) {
       assertOwnBranch(host, change.branch, base);
       const commit = async () => dialect.commit(change, await head(change.branch, call), call);
-      // An earlier request, from a replica that has given up, may be faster: then the branch already has this change.
+      // An earlier request from a bot pod that gave up may have won the race. The second attempt then finds this
+      // change already on the branch.
       return commit().catch((error: unknown) => {
         if (!isFault(error, 'forge-conflict')) throw error;
         return commit();
@@ -197,7 +206,7 @@ async function readFacts(
   const request = { path: '', doing: 'looking at the repository' };
   const repository = await host.read(Repository, request, call);
   const bot = await dialect.bot(call);
-  // The account's role limits what its token can do, and the token may allow less.
+  // The account's role is only an upper bound: its token may have fewer permissions.
   const role = (has: boolean | undefined): Tristate => (has === false ? 'no' : 'unknown');
   const push = role(repository.permissions?.push);
   return {

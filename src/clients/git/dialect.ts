@@ -1,3 +1,5 @@
+/** Defines the operations that differ between Git hosts. */
+
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
@@ -12,44 +14,56 @@ import {
 import { gitHostFault, type Host, type PageSize, type Request } from './request.ts';
 
 /**
- * The differences between the hosts. What they have in common, and all checks before a change, are in connect.ts and
- * pull-requests.ts.
+ * Implemented in github.ts and gitea.ts. The shared logic, including every check before a change, is in connect.ts
+ * and pull-requests.ts.
  */
 export interface Dialect {
   readonly host: RepositoryInfo['host'];
-  /** The bot's own account. */
+  /** Returns the login of the bot's account. */
   readonly bot: (call: Call) => Promise<string>;
-  /** What the token may do, if the host says. The role of its account in the repository is read elsewhere. */
+  /**
+   * Returns the token's permissions, if the host reports them. The account's role in the repository is read
+   * separately.
+   */
   readonly rights: (call: Call) => Promise<Partial<RepositoryInfo['may']>>;
-  /** Why its kind of token can't do what was refused, whatever rights it is given; undefined if that isn't the reason. */
+  /**
+   * Explains a refusal that is caused by the kind of token, so that granting more permissions would not help. Returns
+   * undefined if the cause is something else.
+   */
   readonly tokenProblem: (call: Call) => Promise<ChatelaineError | undefined>;
   readonly pageSize: PageSize;
 
   readonly head: (branch: BranchName, call: Call) => Promise<CommitId | undefined>;
   readonly isDescendant: (commits: Ancestry, call: Call) => Promise<boolean>;
-  /** `head`: the branch's newest commit; undefined if the branch has to be created. */
+  /** Commits the change. `head` is the branch's latest commit, or undefined if the branch must be created. */
   readonly commit: (change: Change, head: CommitId | undefined, call: Call) => Promise<Committed>;
-  /** Only for a branch that exists. */
+  /** The branch must exist. */
   readonly deleteBranch: (branch: BranchName, call: Call) => Promise<void>;
 
-  /** Narrows a list of pull requests to a branch, as far as the host can. */
+  /** Returns query parameters that narrow a pull request list to the bot's branch, as far as the host supports it. */
   readonly branchQuery: (branch: BranchName, bot: string) => string;
-  /** The same for pull requests that anybody may have opened. Only the newest page is read. */
+  /** Like `branchQuery`, but for pull requests by any author. Only the first page, with the latest results, is read. */
   readonly anyAuthorQuery: (branch: BranchName) => string;
   readonly branchName: (pull: Pull) => string;
-  /** The commit of a merged pull request that was merged, whatever became of its branch. */
+  /**
+   * Returns the head commit of a pull request at the time of its merge, even if the branch has since moved or been
+   * deleted.
+   */
   readonly mergedHead: (pull: Pull, call: Call) => Promise<CommitId>;
-  /** Requests that never change anything: with the right they are refused as invalid, without it as forbidden. */
+  /**
+   * Invalid requests that test the token's permissions without changing anything. The host rejects each as invalid if
+   * the token has the permission, and as forbidden otherwise.
+   */
   readonly probes: readonly Request[];
   readonly protection: (base: BranchName, call: Call) => Promise<Protection>;
   readonly addLabels: (number: number, labels: readonly string[], call: Call) => Promise<void>;
-  /** Whether a proposal can get this label: it exists, or the token may create it. */
+  /** Whether the bot can add this label to a pull request: the label exists, or the token can create it. */
   readonly canLabel: (label: string, call: Call) => Promise<boolean>;
 }
 
-/** Protection of the base branch. Absent: the host doesn't tell this token. */
+/** The protection rules of the base branch. A field is absent if the host doesn't show it to this token. */
 export interface Protection {
-  /** False: the plan that the repository is on has no protection of branches. */
+  /** False if the repository's pricing plan doesn't include branch protection. */
   readonly isInPlan?: boolean;
   readonly requiredChecks?: readonly string[];
   readonly botMayPush?: boolean;
@@ -100,8 +114,8 @@ export function nothingToPropose(host: Host, branch: BranchName, base: BranchNam
 }
 
 /**
- * Threat: work that was forged, or a fault of ours, and a change that reaches the base without anybody's approval. Throws
- * forge-conflict.
+ * Throws forge-conflict unless the branch is one of the bot's own. Threat: a forged operation or a bug in the bot
+ * could otherwise change the base branch without approval.
  */
 export function assertOwnBranch(host: Host, branch: BranchName, base: BranchName): void {
   if (branch.startsWith(ownBranchPrefix) && branch !== base) return;
@@ -123,10 +137,6 @@ export const Repository = z.object({
 
 export const Sha = z.object({ sha: CommitId });
 
-/*
- * The answers that both hosts have in common, with only the fields that we use.
- */
-
 export const Account = z.object({ login: z.string() });
 
 export const Comment = z.object({
@@ -142,13 +152,13 @@ export const Review = z.object({
   state: z.string(),
   commit_id: CommitId.nullish().catch(undefined),
   submitted_at: z.string().nullish(),
-  /** Gitea only; on GitHub it is a state. */
+  /** Gitea only. GitHub reports a dismissal in `state`. */
   dismissed: z.boolean().nullish(),
 });
 
 export const Entries = z.array(z.object({ name: z.string(), type: z.string() }));
 
-/** A commit's whole tree. Only Gitea has pages and a count. */
+/** The full tree of a commit. Only Gitea paginates it and returns a total count. */
 export const Tree = z.object({
   tree: z
     .array(z.object({ path: z.string(), mode: z.string(), type: z.string() }))
@@ -168,7 +178,7 @@ export const File = z.object({
 export const Status = z.object({
   id: z.int(),
   context: z.string(),
-  /** GitHub's name for it, and Gitea's. */
+  /** GitHub calls this field `state`, and Gitea calls it `status`. */
   state: z.string().nullish(),
   status: z.string().nullish(),
   description: z.string().nullish(),

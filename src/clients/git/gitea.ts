@@ -1,3 +1,5 @@
+/** Implements the Git host dialect for Gitea (including Forgejo). */
+
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { CommitId } from '../../core/names.ts';
@@ -22,7 +24,7 @@ const write = 'write:repository';
 
 const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
 
-/** One that was asked for by its full name comes alone. */
+/** When a ref is requested by its full name, Gitea returns one object instead of a list. */
 const PullRef = z.object({ ref: z.string(), object: z.object({ sha: CommitId }) });
 
 const Protected = z.object({
@@ -33,7 +35,6 @@ const Protected = z.object({
 
 const pageSize: PageSize = { parameter: 'limit', most: 50 };
 
-/** Gitea and Forgejo. */
 export function giteaDialect(host: Host): Dialect {
   return {
     host: 'gitea',
@@ -56,7 +57,7 @@ export function giteaDialect(host: Host): Dialect {
     },
     async isDescendant({ ancestor, of }, call) {
       if (ancestor === of) return true;
-      // Commits that only `ancestor` has: none if `of` contains it.
+      // Count the commits that only `ancestor` has. There are none if `of` contains it.
       const path = `/compare/${of}...${ancestor}`;
       const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
       return (await host.find(Comparison, { path, doing, right: read }, call))?.total_commits === 0;
@@ -69,11 +70,11 @@ export function giteaDialect(host: Host): Dialect {
     },
     branchQuery: (_branch, bot) => `&poster=${encodeURIComponent(bot)}`,
     anyAuthorQuery: () => '&sort=recentupdate',
-    // Once the branch is deleted, `ref` is the pull request's own; the label keeps the name.
+    // After the branch is deleted, `ref` becomes the pull request's own ref, but `label` keeps the branch name.
     branchName: (pull) => pull.head.label ?? pull.head.ref,
     /**
-     * Threat: after the merge `head.sha` follows the branch. Somebody could merge a commit that nobody approved, and put
-     * the approved one back. This ref stays.
+     * Threat: on Gitea, `head.sha` keeps following the branch after the merge. Someone could merge an unapproved
+     * commit and then reset the branch to the approved one. `refs/pull/N/head` doesn't move after the merge.
      */
     async mergedHead({ number }, call) {
       const ref = `refs/pull/${number}/head`;
@@ -108,7 +109,7 @@ export function giteaDialect(host: Host): Dialect {
       return { requiredChecks: checks ? (contexts ?? []) : [], botMayPush: push };
     },
     addLabels: (number, labels, call) => addLabels(host, number, labels, call),
-    // The right to label is the one to comment, which is looked at above.
+    // Labels need the same scope as comments, which the probes above already check.
     canLabel: async () => true,
   };
 }
@@ -118,8 +119,8 @@ const right = 'write:repository';
 const CreatedCommit = z.object({ commit: z.object({ ...Sha.shape, parents: z.array(Sha) }) });
 
 /**
- * Commits with Gitea's files API, which has no trees to compare. So the branch is first created at the exact parent,
- * and the change names the blob that each file is expected to be: it is refused if one differs.
+ * Commits with Gitea's files API, which offers no trees to compare. The branch is first created at the exact parent.
+ * The request then names the expected blob of each file, and Gitea rejects it if any blob differs.
  */
 export async function createGiteaCommit(
   host: Host,
@@ -144,7 +145,8 @@ export async function createGiteaCommit(
   const answer = await host.ask(request, call);
   if (answer.status >= 400) throw branchMoved(host, change);
   const { commit } = host.check(CreatedCommit, request, answer);
-  // Somebody pushed to the branch in between. It now has their commits and ours, and is proposed by nobody.
+  // Someone pushed to the branch in the meantime. It now has their commits as well as ours, so no pull request is
+  // opened for it.
   if (commit.parents.length !== 1 || commit.parents[0]?.sha !== parent) throw branchMoved(host, change);
   return { commit: commit.sha, created: true };
 }
@@ -155,8 +157,8 @@ const Commit = z.object({
 });
 
 /**
- * Accepts an existing commit if it is this change: on that parent, with these files and no others, each with the
- * requested text.
+ * Accepts an existing commit only if it is exactly this change: it has the same parent, touches no other files, and
+ * has the requested text in each file.
  */
 async function checkExistingCommit(
   host: Host,
@@ -179,7 +181,7 @@ async function checkExistingCommit(
   return { commit: head, created: false };
 }
 
-/** A requested change of a file, compared with a commit. */
+/** A requested file change, compared with the file at some commit. */
 interface ComparedFile {
   readonly file: FileChange;
   /** The existing blob; undefined if there is no such file. */
@@ -239,7 +241,7 @@ function toOperation({ file, blob }: ComparedFile): object {
 
 const Label = z.object({ id: z.int(), name: z.string() });
 
-/** By id: Gitea doesn't create labels on the way, and refuses unknown ones. */
+/** Adds labels by ID, creating missing ones first. Gitea rejects unknown labels instead of creating them. */
 async function addLabels(host: Host, number: number, names: readonly string[], call: Call): Promise<void> {
   const doing = `labelling proposal ${number}`;
   const right = 'write:issue';

@@ -1,3 +1,5 @@
+/** Implements the Git host dialect for GitHub (including GitHub Enterprise Server). */
+
 import { createSign } from 'node:crypto';
 import { z } from 'zod';
 import { type Call, type Clock, untilAborted } from '../../core/call.ts';
@@ -23,7 +25,7 @@ import {
   type Request,
 } from './request.ts';
 
-/** The bot's account on GitHub and its rights. A personal token and an app get these in different ways. */
+/** Looks up the bot's GitHub account and permissions. Personal access tokens and GitHub Apps do this differently. */
 export type Identity = Pick<Dialect, 'bot' | 'rights' | 'tokenProblem'>;
 
 export const Ref = z.object({ object: z.object({ sha: CommitId }) });
@@ -52,7 +54,6 @@ export const Rule = z.object({
 
 const pageSize: PageSize = { parameter: 'per_page', most: 100 };
 
-/** GitHub, and GitHub Enterprise Server. */
 export function githubDialect(host: Host, identity: Identity): Dialect {
   return {
     host: 'github',
@@ -72,7 +73,7 @@ export function githubDialect(host: Host, identity: Identity): Dialect {
     async deleteBranch(branch, call) {
       const path = `/git/refs/heads/${inUrl(branch)}`;
       const doing = `deleting the branch ${branch}`;
-      // 422: somebody else was faster.
+      // 422 means that someone else has already deleted the branch.
       await host.ask({ method: 'DELETE', path, doing, right: write, also: [404, 422] }, call);
     },
     branchQuery: (branch) => headQuery(host, branch),
@@ -119,7 +120,7 @@ export function githubDialect(host: Host, identity: Identity): Dialect {
   };
 }
 
-/** Undefined: an Enterprise Server that has no rules yet. */
+/** Returns undefined on GitHub Enterprise Server versions that don't support rulesets. */
 async function readRules(
   host: Host,
   request: Request,
@@ -129,7 +130,8 @@ async function readRules(
     return await listPages(host, Rule, { request, size: pageSize }, call);
   } catch (error) {
     if (isFault(error, 'forge-missing')) return undefined;
-    // Whoever may read a repository may read its rules. GitHub Free has none for private ones, and answers 403.
+    // Anyone who can read a repository can read its rulesets. A 403 therefore means GitHub Free, which has no
+    // rulesets for private repositories.
     if (isFault(error, 'forge-denied')) return 'not-in-plan';
     throw error;
   }
@@ -142,8 +144,8 @@ export const Commit = z.object({ sha: CommitId, tree: Tree, parents: z.array(Sha
 const right = 'Contents: write';
 
 /**
- * Commits with Git's own objects. The tree comes first: its name depends only on its content, so creating it again
- * creates nothing, and it shows exactly whether a branch already has this change.
+ * Commits with the Git database API. The tree is created first: its SHA depends only on its content, so creating it
+ * twice is harmless, and comparing SHAs shows whether the branch already has this change.
  */
 export async function createGithubCommit(
   host: Host,
@@ -174,7 +176,7 @@ export async function createGithubCommit(
           doing,
         };
   const answer = await host.ask({ ...moveBranch, right, also: [409, 422] }, call);
-  // Somebody was faster, perhaps this bot itself: the next try looks at what they did.
+  // Someone else, possibly this bot, updated the branch first. The next attempt checks that commit.
   if (answer.status >= 400) throw branchMoved(host, change);
   return { commit: created.sha, created: true };
 }
@@ -215,19 +217,19 @@ function headQuery({ repository }: Host, branch: BranchName): string {
 export interface AppIdentity {
   readonly appId: string;
   readonly installationId: string;
-  /** PEM, read again each time. */
+  /** Returns the key as PEM. It is read again on every use. */
   readonly privateKey: () => string;
   readonly clock: Clock;
-  /** The same API, authorized as the app itself by `appCredential`. */
+  /** A client for the same API that authenticates as the app itself, using `appCredential`. */
   readonly asApp: Host;
 }
 
 export const App = z.object({ slug: z.string().regex(/^[A-Za-z0-9-]{1,100}$/) });
 
-/** An installation's token lives for an hour, and is renewed when it has less than this left. */
+/** An installation token is valid for an hour, and is renewed when less than this remains. */
 const renewBeforeMs = 5 * 60_000;
 
-/** The token of an app's installation, renewed in time. Callers share one renewal. */
+/** A GitHub App installation token that is renewed before it expires. Concurrent callers share one renewal. */
 export class InstallationToken implements Credential {
   readonly #identity: AppIdentity;
   #token: Token | undefined;
@@ -247,7 +249,7 @@ export class InstallationToken implements Credential {
     return had;
   }
 
-  /** The app's account, and the rights of its installation. */
+  /** Looks up the app's account and the permissions of its installation. */
   identity(): Identity {
     return {
       bot: async (call) => {
@@ -260,7 +262,7 @@ export class InstallationToken implements Credential {
         return `${(await this.#identity.asApp.read(App, request, call)).slug}[bot]`;
       },
       rights: async (call) => toRights((await this.#current(call)).permissions ?? {}),
-      // Getting its token says what is wrong.
+      // Any problem with an app is already reported when its token is requested.
       tokenProblem: async () => undefined,
     };
   }
@@ -277,12 +279,15 @@ export class InstallationToken implements Credential {
     return this.#token;
   }
 
-  /** Ends by the host's deadline alone: whoever asked first may give up, which is no answer for the others. */
+  /**
+   * Only the client's timeout can abort a renewal. If the first caller cancels, the other callers still need the
+   * token.
+   */
   #startRenewal(call: Call): Promise<Token> {
     const renewal = this.#renew({ ...call, signal: new AbortController().signal }).finally(() => {
       this.#renewal = undefined;
     });
-    // All of them may be gone by then, and an unhandled rejection would end the process.
+    // Every caller may have cancelled by the time it fails, and an unhandled rejection would crash the process.
     renewal.catch(() => undefined);
     return renewal;
   }
@@ -293,7 +298,7 @@ export class InstallationToken implements Credential {
       method: 'POST',
       path: `/app/installations/${installationId}/access_tokens`,
       of: 'api',
-      // Limited to the one repository, whatever else the installation covers.
+      // Restrict the token to this repository, even if the installation covers others.
       body: { repositories: [asApp.repository.split('/')[1]] },
       doing: 'getting a token as the app',
       right: 'the app’s key',
@@ -330,7 +335,7 @@ function toRights(permissions: Readonly<Record<string, string>>): RepositoryInfo
   };
 }
 
-/** Authorizes as the app itself, with a JWT for ten minutes that is signed with its key. */
+/** Authenticates as the app itself, using a ten-minute JWT signed with its private key. */
 export function appCredential({
   appId,
   privateKey,
@@ -345,7 +350,7 @@ export function appCredential({
 function signJwt(appId: string, privateKey: () => string, now: number): string {
   const seconds = Math.floor(now / 1000);
   const encode = (part: object): string => Buffer.from(JSON.stringify(part)).toString('base64url');
-  // One minute back: GitHub refuses tokens from the future, by its own clock.
+  // Backdate by a minute to allow for clock skew: GitHub rejects tokens issued in the future.
   const claims = { iss: appId, iat: seconds - 60, exp: seconds + 540 };
   const text = `${encode({ alg: 'RS256', typ: 'JWT' })}.${encode(claims)}`;
   try {
@@ -362,13 +367,13 @@ function signJwt(appId: string, privateKey: () => string, now: number): string {
 }
 
 /**
- * The account of a personal token. GitHub doesn't say what a fine-grained token may do; for a classic one it lists
- * the scopes.
+ * Looks up the account of a personal access token. GitHub lists the scopes of a classic token, but doesn't report the
+ * permissions of a fine-grained token.
  */
 export function tokenIdentity(host: Host): Identity {
   const request = { path: '/user', of: 'api', doing: 'asking who the bot is' } as const;
   const bot = async (call: Call): Promise<string> => (await host.read(Account, request, call)).login;
-  /** Undefined for a fine-grained token. */
+  /** Returns undefined for a fine-grained token. */
   const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
     (await host.ask(request, call)).header('x-oauth-scopes')?.split(/,\s*/);
   return {
@@ -398,7 +403,10 @@ export function tokenIdentity(host: Host): Identity {
 
 export const Owner = z.object({ login: z.string(), type: z.string() });
 
-/** GitHub lets fine-grained tokens reach what their own account or an organisation owns, and nothing that people share. */
+/**
+ * A fine-grained token can access repositories owned by its own account or by an organisation, but not those shared
+ * by another user.
+ */
 async function isOfAnotherPerson(host: Host, bot: string, call: Call): Promise<boolean> {
   const [name = ''] = host.repository.split('/');
   const doing = 'looking who owns the repository';

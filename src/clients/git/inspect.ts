@@ -1,3 +1,5 @@
+/** Doctor checks for the Git repository. */
+
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
@@ -18,7 +20,7 @@ export interface GitHostInspection {
   readonly host: Host;
   readonly dialect: Dialect;
   readonly gitHost: GitHost;
-  /** Of the bot's proposals. */
+  /** The label added to the bot's pull requests. */
   readonly label: string;
   readonly people: LoginsByPerson;
   readonly approval: 'second-person' | 'anybody';
@@ -26,20 +28,20 @@ export interface GitHostInspection {
 }
 
 export interface WebhookInspection {
-  /** The path that the Git host delivers to, whatever address it reaches the bot by. */
+  /** The URL path that the Git host delivers to. The rest of the URL is unknown to the bot. */
   readonly path: string;
   readonly port: number;
-  /** Throws if it can't be read. */
+  /** Throws if the secret can't be read. */
   readonly secret: () => string;
-  /** Whether something listens on the port of this machine. */
+  /** Whether any process is listening on the port on this machine. */
   readonly listens: (call: Call) => Promise<boolean>;
-  /** Whether this process serves it. A terminal doesn't. */
+  /** Whether this process serves the webhook. The CLI doesn't. */
   readonly isServed: boolean;
 }
 
 const findings = findingsFor('Git');
 
-/** Checks the repository, the base branch, the bot's rights, and whose the accounts are. */
+/** Checks the repository, the base branch, the bot's permissions, and the accounts in `git.people`. */
 export function createGitHostInspector(inspection: GitHostInspection): Inspector {
   return {
     area: 'Git',
@@ -64,7 +66,7 @@ export function createGitHostInspector(inspection: GitHostInspection): Inspector
 async function explain({ dialect }: GitHostInspection, error: ChatelaineError, call: Call): Promise<Finding> {
   const { code, status } = error;
   if (code === 'forge-rate-limited') return findings.fromError('unknown', error);
-  // GitHub answers 404 for what a token can't see.
+  // GitHub returns 404 for resources that the token can't access.
   const problem = status === 403 || status === 404 ? await dialect.tokenProblem(call) : undefined;
   return findings.fromError('error', problem ?? error);
 }
@@ -82,7 +84,10 @@ async function inspectBase({ gitHost }: GitHostInspection, call: Call): Promise<
   ];
 }
 
-/** Tries requests that can't succeed: hosts check the right before they check the request. */
+/**
+ * Tests permissions by sending invalid requests. This works because hosts check permissions before they validate a
+ * request.
+ */
 async function inspectRights(
   inspection: GitHostInspection,
   { may, bot, archived, url }: RepositoryInfo,
@@ -90,7 +95,7 @@ async function inspectRights(
 ): Promise<readonly Finding[]> {
   const { host, dialect } = inspection;
   const tooMuch = checkAdministration(may.administer, bot, inspection.approval);
-  // An archived repository refuses everything, whatever the token.
+  // An archived repository rejects every write, so the probes would reveal nothing about the token.
   if (archived) return tooMuch;
   const refused = await Promise.all(
     dialect.probes.map(async (probe) => ((await host.isForbidden(probe, call)) ? probe.right : undefined)),
@@ -117,7 +122,7 @@ async function inspectRights(
   ];
 }
 
-/** Nothing depends on the label, so it is worth a warning and no more. */
+/** Nothing depends on the label, so a missing label is only a warning. */
 async function inspectLabel(
   { dialect, label }: GitHostInspection,
   url: string,
@@ -139,7 +144,7 @@ function checkAdministration(
   approval: GitHostInspection['approval'],
 ): readonly Finding[] {
   if (administer === 'no') return [findings.ok('the bot does not administer the repository', bot)];
-  // A person who is alone has one account, and that administers.
+  // A sole admin may have just one account, which necessarily administers the repository.
   if (administer !== 'yes' && approval === 'anybody')
     return [findings.ok('the bot’s token does not administer the repository', bot)];
   const fix = 'Make it a collaborator who may write and no more: who administers can merge past every rule.';
@@ -184,7 +189,7 @@ async function inspectProtection(
   ];
 }
 
-/** Checks the webhook's port and secret here, and the repository's hook if the host shows it. */
+/** Checks the local port and secret, and the repository's webhook settings if the token can read them. */
 export async function inspectWebhook(
   webhook: WebhookInspection,
   inspection: Pick<GitHostInspection, 'host' | 'dialect'>,
@@ -240,7 +245,7 @@ async function inspectHook(
   ];
 }
 
-/** Both hosts answer with these fields; GitHub also says how the last delivery was answered. */
+/** Both hosts return these fields, except `last_response`, which only GitHub returns. */
 export const Hook = z.object({
   active: z.boolean(),
   events: z.array(z.string()),
@@ -250,7 +255,9 @@ export const Hook = z.object({
 
 type Hook = z.infer<typeof Hook>;
 
-/** Undefined if the host doesn't say: that takes a right that the bot doesn't need. */
+/**
+ * Returns undefined if the token can't list webhooks. That requires a permission that the bot doesn't otherwise need.
+ */
 async function readHooks(
   { host, dialect: { pageSize: size } }: Pick<GitHostInspection, 'host' | 'dialect'>,
   call: Call,
@@ -266,12 +273,14 @@ function deliversTo(hook: Hook, path: string): boolean {
   return urlOf(hook)?.pathname.endsWith(path) === true;
 }
 
-/** Threat: the addresses of other hooks are often secrets. Of our own, only the host is shown. */
+/**
+ * Threat: webhook URLs often contain secrets. Other webhooks' URLs are never shown, and only the hostname of ours is.
+ */
 function urlOf({ config }: Hook): URL | undefined {
   return URL.canParse(config.url ?? '') ? new URL(config.url ?? '') : undefined;
 }
 
-/** Why a hook with the bot's address doesn't work; undefined if it does. */
+/** Returns the reason why a webhook that points to the bot won't work, or undefined if its settings are correct. */
 function hookProblem({ active, events, config }: Hook): string | undefined {
   if (!active) return 'is switched off';
   if (config.content_type !== 'json')
@@ -306,7 +315,7 @@ function checkDelivery({ last_response: last }: Hook, page: string): Finding {
       ]);
 }
 
-/** A random secret has more different characters. */
+/** A randomly generated secret has more distinct characters than this. */
 const minDistinctCharacters = 8;
 
 function checkSecret(read: () => string): Finding {
@@ -339,7 +348,8 @@ function checkPeople(
   { people, approval }: Pick<GitHostInspection, 'people' | 'approval'>,
   bot: string,
 ): readonly Finding[] {
-  // Where the merge is the approval, it doesn't matter whose accounts these are: who is alone may have one only.
+  // If merging counts as approval, account ownership doesn't matter. A sole admin may share their only account with
+  // the bot.
   if (approval === 'anybody') return [];
   const owners = (login: string): readonly string[] =>
     [...people].filter(([, logins]) => logins.some((each) => isSameLogin(each, login))).map(([id]) => id);

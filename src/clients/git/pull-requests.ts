@@ -1,3 +1,5 @@
+/** Implements the pull request operations of the `GitHost` port. */
+
 import type { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
@@ -37,13 +39,13 @@ const readPullRequests = 'Pull requests: read';
 
 const writePullRequests = 'Pull requests: write';
 
-/** Proposals are pull requests on both hosts. */
 export function createProposals(host: Host, dialect: Dialect, context: ProposalContext): Proposals {
   const { base, label } = context;
 
   /**
-   * Gitea reads the pull request before its issue: one that is merged in between comes as closed without a merge. Only the
-   * second answer is sure, and a proposal that was taken for closed would never get its value.
+   * Reads a closed pull request twice. Gitea loads the pull request before its issue, so a merge between the two
+   * loads is reported as closed without merging. Only the second response is reliable, and a proposal mistaken for
+   * closed would never get its value.
    */
   const getPull = async (number: number, call: Call): Promise<Pull> => {
     const request = {
@@ -56,7 +58,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     return isClosed ? host.read(Pull, request, call) : pull;
   };
 
-  /** From a branch of this repository, not from one with the same name in a fork. */
+  /** Excludes pull requests from a fork's branch with the same name. */
   const isFromBranch = (branch: BranchName, pull: Pull): boolean =>
     dialect.branchName(pull) === branch &&
     pull.base.ref === base &&
@@ -95,13 +97,13 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     const request = openRequest(branch, { head: branch, base, title, body });
     const answer = await host.ask({ ...request, also: [409, 422] }, call);
     if (answer.status < 400) return host.check(Pull, request, answer);
-    // Refused, perhaps because somebody else opened it in the meantime.
+    // The host may have rejected the request because someone else opened the pull request in the meantime.
     const meanwhile = (await find(branch, 'open', call))[0];
     if (meanwhile !== undefined) return meanwhile;
     throw answerFault(host.describe(request), answer);
   };
 
-  /** Checked in advance, because the hosts' errors for this can only be read by people. */
+  /** Checked in advance, because the hosts' errors for this case aren't machine-readable. */
   const assertNotEmpty = async (branch: BranchName, call: Call): Promise<void> => {
     const [ours, theirs] = await Promise.all([context.head(branch, call), context.head(base, call)]);
     if (ours === undefined || theirs === undefined) {
@@ -116,7 +118,10 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     }
   };
 
-  /** One by one, since the hosts refuse all for one who can't read the repository. Whoever it misses sees the card. */
+  /**
+   * Requests reviews one at a time, because the hosts reject the whole list if one reviewer can't read the
+   * repository. A reviewer who is skipped still sees the Slack message.
+   */
   const requestReviews = async (number: number, reviewers: readonly string[], call: Call): Promise<void> => {
     for (const reviewer of reviewers) {
       const request: Request = {
@@ -159,7 +164,8 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
       try {
         await dialect.addLabels(pull.number, missing, call);
       } catch (error) {
-        // Making a label takes a right of its own (GitHub: Issues). The proposal is open, and nothing depends on its labels.
+        // Creating a label needs a separate permission (Issues, on GitHub). The pull request is already open, and
+        // nothing depends on its labels.
         if (!isFault(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
         return requireProposal(pull);
       }
@@ -204,7 +210,9 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
   };
 }
 
-/** Undefined for any other comment, and for one that was edited. */
+/**
+ * Parses an `/approve <commit>` comment. Returns undefined for any other comment, and for a comment that was edited.
+ */
 function toCommentedApproval({
   body,
   user,
@@ -217,7 +225,7 @@ function toCommentedApproval({
   return { by: user.login, verdict: 'approved', commit: commit.data, at };
 }
 
-/** Undefined if a branch name isn't valid for us. */
+/** Returns undefined if the head or base branch is not a valid `BranchName`. */
 export function toProposal(dialect: Dialect, pull: Pull): Proposal | undefined {
   const branch = BranchName.safeParse(dialect.branchName(pull));
   const base = BranchName.safeParse(pull.base.ref);
@@ -239,7 +247,7 @@ export function toProposal(dialect: Dialect, pull: Pull): Proposal | undefined {
   };
 }
 
-/** Gitea calls a pull request with such a title not mergeable, whether it has conflicts or not. */
+/** Gitea reports a pull request with a draft title as not mergeable, even if it has no conflicts. */
 const giteaDraft = /^(?:WIP:|\[WIP\])/i;
 
 function mergeable(dialect: Dialect, pull: Pull): Tristate {
@@ -260,7 +268,7 @@ function proposalEnd(pull: Pull): Pick<Proposal, 'state' | 'mergeCommit' | 'merg
   return {
     state: 'merged',
     endedAt: mergedAt,
-    // For an open pull request, GitHub names a trial merge here.
+    // Only used once merged: for an open pull request, GitHub returns a test merge commit in this field.
     ...(mergeCommit == null ? {} : { mergeCommit }),
     ...(mergedBy == null ? {} : { mergedBy: mergedBy.login }),
   };
@@ -284,7 +292,7 @@ export interface MarkedComment {
   readonly bot: (call: Call) => Promise<string>;
 }
 
-/** Adds a comment once, however often this is called. A hidden mark in the comment identifies it. */
+/** Adds a comment unless the bot has already posted it. A hidden marker in the comment identifies it. */
 export async function commentOnce(
   host: Host,
   { number, mark, text, size, bot }: MarkedComment,
@@ -295,7 +303,7 @@ export async function commentOnce(
   const path = `/issues/${number}/comments`;
   const request: Request = { path, doing, right: 'Pull requests: read' };
   const [self, all] = [await bot(call), await listPages(host, Comment, { request, size }, call)];
-  // Somebody else may have copied the mark to keep the bot from commenting.
+  // Check the author too: someone could copy the marker to stop the bot from commenting.
   const isOurs = all.some(
     ({ body, user }) => user != null && isSameLogin(user.login, self) && body?.includes(hiddenMark),
   );
@@ -313,7 +321,7 @@ const verdicts: Readonly<Record<string, Review['verdict']>> = {
   DISMISSED: 'dismissed',
 };
 
-/** Undefined for a review that is still being written or was only requested. */
+/** Returns undefined for a review that is still a draft or was only requested. */
 export function toReview(review: z.infer<typeof RawReview>): Review | undefined {
   const verdict = review.dismissed === true ? 'dismissed' : verdicts[review.state];
   if (verdict === undefined || review.user == null || review.submitted_at == null) return undefined;
@@ -329,7 +337,7 @@ interface CommitStatus extends NewStatus {
   readonly by: string;
 }
 
-/** Hosts keep every status that anybody ever set on a commit. The newest of each context counts. */
+/** Hosts keep every status ever set on a commit, by anyone. Only the latest status of each context counts. */
 export function createStatuses(
   host: Host,
   { pageSize }: Dialect,

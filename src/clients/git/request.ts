@@ -1,3 +1,5 @@
+/** Sends authenticated requests to a Git host's REST API. */
+
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
@@ -14,30 +16,30 @@ import {
 } from '../http.ts';
 
 export interface HostOptions {
-  /** Of the API, without a slash at its end: `https://api.github.com`, `https://git.example.org/api/v1`. */
+  /** The API URL without a trailing slash: `https://api.github.com`, `https://git.example.org/api/v1`. */
   readonly api: string;
   readonly repository: RepositoryName;
-  /** What kind of answer is asked for, and of which version of the API. */
+  /** Headers that select the media type and the API version. */
   readonly headers: Readonly<Record<string, string>>;
   readonly version: string;
   readonly credential: Credential;
   readonly transport: Pick<Transport, 'send'>;
   readonly clock: Clock;
-  /** For a request with its repetitions; 15 s outside tests. */
+  /** The timeout for one request, including its retries. Only tests override the default of 15 seconds. */
   readonly deadlineMs?: number;
 }
 
-/** Where the requests of the bot get their authorization. */
+/** Supplies the Authorization header for the bot's requests. */
 export interface Credential {
-  /** The header's text. Throws what getting it throws. */
+  /** Returns the header value. Throws if the token can't be obtained. */
   authorization(call: Call): Promise<string>;
-  /** The host refused it: get another. False where there is no other to be had. */
+  /** Discards a token that the host rejected. Returns false if there is no way to get a different one. */
   forget(): boolean;
 }
 
 const defaultTimeoutMs = 15_000;
 
-/** Sends requests to the API of one Git host, and tells what can go wrong with any of them. */
+/** The HTTP client for one repository. It converts failed requests to the port's errors. */
 export class Host {
   readonly repository: RepositoryName;
   readonly clock: Clock;
@@ -50,13 +52,16 @@ export class Host {
     this.clock = options.clock;
   }
 
-  /** The answer's body, checked. Throws what `ask` does, and forge-unexpected where it has another shape. */
+  /**
+   * Returns the validated response body. Throws the same errors as `send`, and forge-unexpected if the body doesn't
+   * match the schema.
+   */
   async read<Shape extends z.ZodType>(shape: Shape, request: Request, call: Call): Promise<z.infer<Shape>> {
     const answer = await this.ask(request, call);
     return this.check(shape, request, answer);
   }
 
-  /** The same where there may be none: undefined for 404. */
+  /** Like `read`, but returns undefined on 404. */
   async find<Shape extends z.ZodType>(
     shape: Shape,
     request: Request,
@@ -66,7 +71,7 @@ export class Host {
     return answer.status === 404 ? undefined : this.check(shape, request, answer);
   }
 
-  /** An answer's body in its shape. Throws forge-unexpected. */
+  /** Validates a response body. Throws forge-unexpected if it doesn't match the schema. */
   check<Shape extends z.ZodType>(shape: Shape, request: Request, answer: Answer): z.infer<Shape> {
     const result = shape.safeParse(answer.body);
     if (result.success) return result.data;
@@ -74,33 +79,35 @@ export class Host {
   }
 
   /**
-   * The answer, if it is a success or one of `also`. A GET is repeated up to twice when the connection or the host failed,
-   * and is asked by ETag where the host gave one before; nothing else is repeated. Throws the port's faults.
+   * Returns the response if its status is a success or is listed in `allowedStatuses`. Otherwise throws one of the
+   * port's errors. A GET is retried up to twice after a connection or server error, and is conditional if an ETag is
+   * cached. Writes that may have reached the host are never retried.
    */
   async ask(request: Request, call: Call): Promise<Answer> {
     const answer = await this.#exchange(request, call);
     const { status } = answer;
     if (status < 300) return answer;
     const attempt = this.describe(request);
-    // First of all: a limit says nothing about what was asked, least of all that a right is missing.
+    // Check for rate limiting first: it can arrive as a 403, which must not be mistaken for a missing permission.
     const retryAt = retryAtOf(answer, this.clock.now());
     if (retryAt !== undefined) throw limitedFault(attempt, status, retryAt);
     if ((request.also ?? []).includes(status)) return answer;
-    // GitHub says 403 of an archived repository, Gitea 423: what it is is asked for, not read out of its words.
+    // For an archived repository, GitHub returns 403 and Gitea 423. Look up the repository instead of parsing the
+    // error message.
     if (attempt.writes && (status === 403 || status === 423) && (await this.#isArchived(call))) {
       throw archivedFault(attempt, this.repository);
     }
     throw answerFault(attempt, answer);
   }
 
-  /** Whether the host lacks only the right for a request that it would refuse as invalid otherwise. */
+  /** Sends a deliberately invalid request, and returns whether the host rejected it for lack of permission. */
   async isForbidden(request: Request, call: Call): Promise<boolean> {
     const anyError = Array.from({ length: 200 }, (_, index) => 400 + index);
     const { status } = await this.ask({ ...request, also: anyError }, call);
     return status === 401 || status === 403;
   }
 
-  /** What a request is, in words for people. */
+  /** Describes a request for use in error messages. */
   describe({ method = 'GET', doing, right = 'Metadata: read' }: Request): Attempt {
     return { doing: `${doing} (${this.repository})`, right, writes: method !== 'GET' };
   }
@@ -123,7 +130,7 @@ export class Host {
     return exchange(options, call.signal, (signal) => this.#once(request, { ...call, signal }));
   }
 
-  /** One request, and a second one where the host refused an authorization that can be renewed. */
+  /** Sends the request. If the host rejects a renewable token, sends it once more with a new token. */
   async #once(request: Request, call: Call): Promise<Answer> {
     const answer = await this.#send(request, call);
     if (answer.status !== 401 || !this.#options.credential.forget()) return answer;
@@ -171,26 +178,29 @@ interface Kept {
 
 export interface Request {
   readonly method?: 'GET' | 'POST' | 'PATCH' | 'PUT' | 'DELETE';
-  /** Below the repository's own (`/pulls`), or below what `of` names. Made of branded names and numbers only. */
+  /**
+   * Relative to the repository's URL (`/pulls`), or to the API root if `of` is 'api'. Built only from validated names
+   * and numbers.
+   */
   readonly path: string;
   readonly of?: 'api';
   readonly body?: unknown;
-  /** As a gerund, without the repository: "opening a proposal". */
+  /** The action as a gerund, without the repository name: "opening a proposal". */
   readonly doing: string;
   readonly right?: string;
-  /** Statuses beside success that are an answer to what was asked. */
+  /** Error statuses that the caller handles itself. */
   readonly also?: readonly number[];
-  /** The answer is not kept for a later 304: whoever asks keeps it, or nobody should. */
+  /** Keeps the response out of the ETag cache, because the caller caches it or because it must not stay in memory. */
   readonly isUnkept?: boolean;
 }
 
-/** What was asked of the Git host, in words for people. */
+/** Describes a request in error messages. */
 export interface Attempt {
-  /** As a gerund: "opening a proposal in owner/cluster". */
+  /** The action as a gerund: "opening a proposal in owner/cluster". */
   readonly doing: string;
-  /** The right that it takes, as GitHub calls it: "Contents: write". */
+  /** The required permission, as GitHub names it: "Contents: write". */
   readonly right: string;
-  /** A write may have been done though nobody heard of it. */
+  /** Whether the request is a write, which may have been applied even if no response arrived. */
   readonly writes: boolean;
 }
 
@@ -198,7 +208,7 @@ const open = 'The change may have been made or not. It is safe to ask again.';
 
 const unchanged = 'Nothing changed.';
 
-/** A success that is not what was asked for: a proxy's page, or another version of the API. */
+/** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
 export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'status'>): ChatelaineError {
   return gitHostFault(asked, {
     code: 'forge-unexpected',
@@ -218,7 +228,7 @@ interface Words {
   readonly retryAt?: number;
 }
 
-/** An error of the Git host for people. Nothing of a body or a token has a place in it. */
+/** Creates a user-facing Git host error. Never pass it any part of a response body or a token. */
 export function gitHostFault(
   { doing }: Pick<Attempt, 'doing'>,
   { state = unchanged, ...words }: Words,
@@ -226,7 +236,7 @@ export function gitHostFault(
   return new ChatelaineError({ doing, state, ...words });
 }
 
-/** A repository that takes no change any more. */
+/** The error for a write to an archived repository. */
 export function archivedFault(asked: Attempt, repository: string): ChatelaineError {
   return gitHostFault(asked, {
     code: 'forge-archived',
@@ -235,7 +245,7 @@ export function archivedFault(asked: Attempt, repository: string): ChatelaineErr
   });
 }
 
-/** The error for an answer that is no success and has no meaning of its own for what was asked. */
+/** The error for a failure status that the caller doesn't handle itself. */
 export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
   const { status } = answer;
   const known: Readonly<Record<number, (asked: Attempt) => Words>> = {
@@ -248,8 +258,9 @@ export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
 }
 
 /**
- * When it may be asked again, if that is what the answer says. GitHub limits by 403 as well as 429, with
- * `retry-after` or with nothing left until `x-ratelimit-reset`; neither says until when where it is a lesser limit.
+ * Returns the time when a rate-limited request can be retried, or undefined if the response is not a rate limit.
+ * GitHub uses both 403 and 429, with either `retry-after` or an exhausted quota and `x-ratelimit-reset`. A secondary
+ * rate limit may give no time at all.
  */
 function retryAtOf(answer: Answer, now: number): number | undefined {
   const { status } = answer;
@@ -263,7 +274,10 @@ function retryAtOf(answer: Answer, now: number): number | undefined {
   return status === 429 || isLesserLimit(answer) ? now + 60_000 : undefined;
 }
 
-/** GitHub's secondary limit is a 403 that may say so in its message alone (hub4j/github-api#1805): no right is missing. */
+/**
+ * GitHub's secondary rate limit can be a 403 that is recognisable only by its message (hub4j/github-api#1805). It
+ * doesn't mean that a permission is missing.
+ */
 function isLesserLimit({ body }: Answer): boolean {
   const { message } = (body ?? {}) as { readonly message?: unknown };
   return typeof message === 'string' && /rate limit|abuse detection/i.test(message.slice(0, 500));
@@ -321,7 +335,7 @@ function refused(status: number): Words {
   };
 }
 
-/** The error for a request that got no answer. */
+/** The error for a request that got no response. */
 function noAnswerFault(asked: Attempt, { isSent, why }: NoAnswer): ChatelaineError {
   return gitHostFault(asked, {
     code: 'forge-unreachable',
@@ -331,7 +345,7 @@ function noAnswerFault(asked: Attempt, { isSent, why }: NoAnswer): ChatelaineErr
   });
 }
 
-/** How a host names the size of a page, and the most entries that one can have. */
+/** The host's query parameter for the page size, and its maximum value. */
 export interface PageSize {
   readonly parameter: 'per_page' | 'limit';
   readonly most: number;
@@ -340,14 +354,14 @@ export interface PageSize {
 export interface Pages {
   readonly request: Request;
   readonly size: PageSize;
-  /** Whether a page is the last that is wanted, though there may be more. */
+  /** Returns true to stop after this page, even if there are more. */
   readonly enough?: (page: readonly unknown[]) => boolean;
 }
 
-/** More than anybody has open at a time; an endless list must not keep the bot for ever. */
+/** Enough for any realistic number of open pull requests. The limit stops an endless list from blocking the bot. */
 const mostPages = 20;
 
-/** All entries of a list, page after page. */
+/** Reads all pages of a list, up to `maxPages`. */
 export async function listPages<Shape extends z.ZodType>(
   host: Host,
   shape: Shape,
@@ -360,23 +374,26 @@ export async function listPages<Shape extends z.ZodType>(
     const path = `${request.path}${request.path.includes('?') ? '&' : '?'}${query}`;
     const found = await host.read(z.array(shape), { ...request, path }, call);
     all.push(...found);
-    // More than was asked for: a list of that host that has no pages.
+    // A page with more entries than requested means that the host doesn't paginate this list.
     if (found.length !== size.most || enough(found)) break;
   }
   return all;
 }
 
-/** Each segment of a branch or path, made safe for a URL. They are safe already: this is the second lock. */
+/** URL-encodes each segment of a branch name or path. The names are already validated, so this is defence in depth. */
 export function inUrl(name: string): string {
   return name.split('/').map(encodeURIComponent).join('/');
 }
 
-/** A token out of a file or a variable, read anew for each request: whoever renews it need not restart the bot. */
+/**
+ * A token from a file or environment variable. It is read for every request, so it can be replaced without restarting
+ * the bot.
+ */
 export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Credential {
   return {
     async authorization() {
       const token = readToken(read);
-      // Threat: a line break in a header begins another one.
+      // Threat: header injection through a line break in the token.
       if (/^[\x21-\x7e]{1,500}$/.test(token)) return `${scheme} ${token}`;
       throw unreadable('it is empty, or holds something that no token does');
     },

@@ -1,3 +1,5 @@
+/** Reads the repository's contents at a given commit. */
+
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { type Call, untilAborted } from '../../core/call.ts';
@@ -13,8 +15,8 @@ const maxFileBytes = 1024 * 1024;
 const kinds: Readonly<Record<string, FolderEntry['kind']>> = { file: 'file', dir: 'folder' };
 
 /**
- * Files and folders at a commit, which both hosts answer in the same way. The list of files is read once per commit;
- * the text of a file is not cached.
+ * Both hosts use the same API for files and directories. The file list is read once per commit. File contents are not
+ * cached.
  */
 export function readTree(host: Host): Pick<GitHost, 'readFile' | 'listFolder'> {
   const trees = new TreeCache(host);
@@ -59,12 +61,12 @@ const maxCommits = 4;
 /** Every folder of a commit, by path (`''` is the root), with its entries sorted by name. */
 export type Folders = ReadonlyMap<string, readonly FolderEntry[]>;
 
-/** `too-large`: the host doesn't return all of it, or not in a few pages. */
+/** `too-large` means that the host truncated the tree, or that it spans too many pages. */
 type Outcome = Folders | 'too-large' | 'missing';
 
 /**
- * Whole trees of the commits that were read last. A commit never changes, so they never get stale. They contain no
- * file's text.
+ * Caches the full trees of recently read commits. Commits are immutable, so entries never go stale. Trees don't
+ * include file contents.
  */
 export class TreeCache {
   readonly #host: Host;
@@ -74,7 +76,10 @@ export class TreeCache {
     this.#host = host;
   }
 
-  /** Undefined if the tree isn't available as a whole: then folders are read one by one. Throws the port's faults. */
+  /**
+   * Returns undefined if the full tree isn't available, in which case the caller reads directories one at a time.
+   * Throws the port's errors.
+   */
   async read(commit: CommitId, call: Call): Promise<Folders | undefined> {
     const outcome = await this.#fetchOnce(commit, call);
     return typeof outcome === 'string' ? undefined : outcome;
@@ -86,14 +91,14 @@ export class TreeCache {
     return typeof outcome === 'string' ? undefined : outcome;
   }
 
-  /** One request for all simultaneous callers. */
+  /** Concurrent callers share one request. */
   async #fetchOnce(commit: CommitId, call: Call): Promise<Outcome> {
     const cached = this.#cache.get(commit);
     if (cached === undefined) return this.#fetch(commit, call);
     try {
       return await untilAborted(cached.request, call.signal);
     } catch (error) {
-      // The caller that sent the request has given up, which is no answer for the others.
+      // The caller that sent the shared request cancelled it. This caller still needs the tree, so try again.
       if (call.signal.aborted || !cached.signal.aborted) throw error;
       return this.#fetchOnce(commit, call);
     }
@@ -113,7 +118,7 @@ export class TreeCache {
 
 interface CachedTree {
   readonly request: Promise<Outcome>;
-  /** The signal of the caller that sent the request: it ends the request for all who wait for it. */
+  /** The signal of the caller that sent the request. Aborting it fails the request for every waiting caller. */
   readonly signal: AbortSignal;
   outcome?: Outcome;
 }
@@ -125,7 +130,7 @@ async function readAllPages(host: Host, commit: CommitId, call: Call): Promise<O
   const first = await readPage(host, commit, 1, call);
   if (first === undefined) return 'missing';
   if (!first.truncated) return groupByFolder(first.tree);
-  // GitHub has no further pages and no count.
+  // GitHub neither paginates trees nor returns a total count.
   const total = first.total_count ?? Number.POSITIVE_INFINITY;
   const pages = Math.ceil(total / first.tree.length);
   if (!(pages <= maxPages)) return 'too-large';
@@ -136,7 +141,7 @@ async function readAllPages(host: Host, commit: CommitId, call: Call): Promise<O
   return entries.length === total ? groupByFolder(entries) : 'too-large';
 }
 
-/** Undefined if the host doesn't know the commit, which each says with another status. */
+/** Returns undefined if the commit doesn't exist. The hosts report this with different statuses. */
 async function readPage(
   host: Host,
   commit: CommitId,
@@ -173,7 +178,7 @@ function groupByFolder(entries: readonly Entry[]): Folders {
   return folders;
 }
 
-/** A symbolic link is a blob with a mode of its own; a submodule is a commit. */
+/** A symbolic link is a blob with mode 120000. A submodule has the type `commit`. */
 function entryKind({ type, mode }: Entry): FolderEntry['kind'] {
   if (type === 'tree') return 'folder';
   return type === 'blob' && mode !== '120000' ? 'file' : 'other';
@@ -184,7 +189,7 @@ function contentsRequest(path: string, at: string): Request {
     path: `/contents${path === '' ? '' : `/${inUrl(path)}`}?ref=${at}`,
     doing: `reading ${path === '' ? 'the root folder' : path}`,
     right: 'Contents: read',
-    // Threat: a secret that somebody committed unencrypted, kept in memory for as long as the process lives.
+    // Threat: a secret that someone committed in plaintext would stay in the cache for the life of the process.
     isUnkept: true,
   };
 }
@@ -195,7 +200,7 @@ function hasFile(folders: Folders, path: string): boolean {
   return held?.some(({ name }) => name === path.slice(end + 1)) ?? false;
 }
 
-/** Undefined if it isn't UTF-8: cut or changed bytes must not be written back. */
+/** Returns undefined if the content isn't valid UTF-8, so that truncated or replaced bytes are never committed back. */
 function decode(content: string): string | undefined {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.from(content, 'base64'));

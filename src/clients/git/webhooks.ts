@@ -1,3 +1,5 @@
+/** Receives signed webhook deliveries from the Git host. */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
@@ -9,29 +11,32 @@ import type { WebhookReceiver } from '../../ports/git-host.ts';
 export interface ReceiverOptions {
   readonly host: Delivery['host'];
   readonly repository: RepositoryName;
-  /** Read again each time, so that it can be changed. */
+  /** Read for every delivery, so that the secret can be rotated without a restart. */
   readonly secret: () => string;
   readonly clock: Clock;
   readonly log: Log;
-  /** Called when something has happened to a proposal of this repository. */
+  /** Called for each event about a pull request in this repository. */
   readonly onProposal: (number: number) => void;
 }
 
-/** A webhook's request. The body is the exact bytes that were signed. */
+/** A webhook request. `body` holds the exact bytes that were signed. */
 export interface Delivery {
   readonly host: 'github' | 'gitea';
-  /** By lower-case name. */
+  /** Keyed by lowercase header name. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: Uint8Array;
 }
 
-/** Hosts repeat unanswered deliveries for a while, and people can repeat them with a button for longer. */
+/**
+ * How long delivery IDs are remembered. Hosts retry unacknowledged deliveries for a while, and users can redeliver
+ * them manually even later.
+ */
 const deliveryMemoryMs = 24 * 60 * 60_000;
 
-/** Between two log lines about refused deliveries. Threat: a log that is filled from outside. */
+/** The minimum time between log lines about rejected deliveries. Threat: an outsider flooding the log. */
 const minLogIntervalMs = 60_000;
 
-/** Accepts deliveries that the host signed, each once, and reports the proposals that they are about. */
+/** Accepts each correctly signed delivery once, and reports the pull request that it concerns. */
 export function createWebhookReceiver(options: ReceiverOptions): WebhookReceiver {
   const { clock, log } = options;
   const perf = { now: () => clock.monotonic() };
@@ -70,7 +75,7 @@ export function createWebhookReceiver(options: ReceiverOptions): WebhookReceiver
 
 export type Verdict =
   | { readonly state: 'taken'; readonly id: string; readonly event: string }
-  /** Signed correctly, but received before: hosts repeat what was not acknowledged in time. */
+  /** A correctly signed duplicate. Hosts resend deliveries that weren't acknowledged in time. */
   | { readonly state: 'again'; readonly id: string }
   | { readonly state: 'refused'; readonly why: string };
 
@@ -85,10 +90,11 @@ const headerNames = {
 } as const;
 
 /**
- * Whether a delivery was signed with the secret (HMAC SHA-256, compared in constant time), and is new. `accepted` says
- * whether an id was accepted before; the caller remembers accepted ids. The id is not signed: whoever can replay a
- * delivery can give it another one. That is why a delivery is only ever a reason to check the host, never a fact by
- * itself.
+ * Checks that a delivery is signed with the secret (HMAC SHA-256, compared in constant time) and is not a duplicate.
+ * The caller remembers accepted IDs and reports them through `accepted`.
+ *
+ * The ID is not signed, so anyone who can replay a delivery can change its ID. A delivery is therefore only a prompt
+ * to query the host, and its content is never trusted.
  */
 export function verifyDelivery(
   delivery: Delivery,

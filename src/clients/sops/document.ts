@@ -1,3 +1,5 @@
+/** Parses YAML into the ordered tree that SOPS encrypts. */
+
 import {
   isAlias,
   isCollection,
@@ -15,7 +17,7 @@ import {
 } from 'yaml';
 import { sopsFault } from './rules.ts';
 
-/** A map. */
+/** A YAML map. SOPS calls it a branch. */
 export interface Branch {
   readonly kind: 'branch';
   readonly entries: readonly (Pair | Comment)[];
@@ -28,8 +30,8 @@ export interface Pair {
 }
 
 /*
- * A document as the format sees it: ordered, with comments among the entries. JavaScript objects can't
- * represent that, because keys like `10` would move, and the file's MAC covers the leaves in order.
+ * A document as SOPS models it: ordered, with comments among the entries. JavaScript objects can't represent this,
+ * because they reorder keys like `10`, and the file's MAC covers the leaves in order.
  */
 
 export type Tree = Branch | List | Leaf;
@@ -45,21 +47,21 @@ export interface Comment {
   readonly text: string;
 }
 
-/** A scalar. Its text is what is encrypted, and what the MAC covers: `True`, `-1.5`. */
+/** A scalar. `text` is the form that is encrypted and covered by the MAC: `True`, `-1.5`. */
 export interface Leaf {
   readonly kind: 'leaf';
   readonly type: LeafType;
   readonly text: string;
-  /** Must not stay unencrypted, whatever the rule says. */
+  /** Marks a value that must never be left in plaintext, regardless of the rule. */
   readonly secret?: true;
 }
 
 export type LeafType = 'str' | 'int' | 'float' | 'bool' | 'null';
 
 /**
- * Parses one YAML document, in order and with comments. Comments beside a value move above it, and empty
- * lines are dropped, as `sops` does. Throws sops-document, with the line, for what an encrypted file can't
- * represent or parsers disagree about: anchors, tags, several documents, numbers that aren't decimal.
+ * Parses one YAML document, keeping its order and comments. Like `sops`, it moves inline comments above their value
+ * and drops empty lines. Throws sops-document, with the line number, for anything that an encrypted file can't
+ * represent or that parsers disagree about: anchors, tags, multiple documents and non-decimal numbers.
  */
 export function readDocument(text: string): Branch {
   return new Reader(text).read();
@@ -195,7 +197,7 @@ function commentsOf(text: string | null | undefined): readonly Comment[] {
     .map((line) => ({ kind: 'comment', text: line }));
 }
 
-/** Leaves out undefined entries. */
+/** Builds a map, omitting undefined entries. */
 export function branch(entries: Readonly<Record<string, Tree | undefined>>): Branch {
   return {
     kind: 'branch',
@@ -209,14 +211,15 @@ function offsetOf({ range }: Node): number | undefined {
   return range?.[0];
 }
 
-/** Comments on the line of a value, and between a key and its value. */
+/** Returns the comments on a value's line, and those between the key and the value. */
 function scalarComments(value: unknown): readonly Comment[] {
   if (!isScalar(value)) return [];
   return [...commentsOf(value.commentBefore), ...commentsOf(value.comment)];
 }
 
 /*
- * Types of plain scalars as in Go's YAML library, which decrypts these files: any other type breaks the MAC.
+ * Plain scalars must get the same types as in Go's YAML library, which `sops` uses to decrypt. A different type
+ * breaks the MAC.
  */
 
 const nullWords = new Set(['', '~', 'null', 'Null', 'NULL']);
@@ -236,8 +239,8 @@ const nonFinite = /^(?:[-+]?\.(?:inf|Inf|INF)|\.(?:nan|NaN|NAN))$/;
 const float = /^[-+]?(?:\.[0-9]+|[0-9]+(?:\.[0-9]*)?)(?:[eE][-+]?[0-9]+)?$/;
 
 /**
- * Resolves a plain scalar. Dates are strings, as their author most likely meant. Undefined for numbers in
- * notations that parsers disagree about, and for those too large to be exact.
+ * Determines the type of a plain scalar. Dates stay strings, which is most likely what the author meant. Returns
+ * undefined for numbers in notations that parsers disagree about, and for numbers too large to be exact.
  */
 export function resolvePlain(source: string): Leaf | undefined {
   if (nullWords.has(source)) return { kind: 'leaf', type: 'null', text: '' };
@@ -290,7 +293,7 @@ function hoistComments(node: unknown, tree: Tree): readonly (Tree | Comment)[] {
   return [...head, rest];
 }
 
-/** Strings in YAML 1.2, booleans in YAML 1.1. Go's library puts them in quotes. */
+/** These words are strings in YAML 1.2 but booleans in YAML 1.1, so Go's library quotes them. */
 const yaml11Booleans = /^(?:y|yes|on|n|no|off)$/i;
 
 const sexagesimal = /^[-+]?[0-9][0-9_]*(?::[0-5]?[0-9])+(?:\.[0-9_]*)?$/;

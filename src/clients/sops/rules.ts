@@ -1,3 +1,5 @@
+/** Selects the creation rule in `.sops.yaml` that applies to a file. */
+
 import { Encrypter } from 'age-encryption';
 import { RE2JS } from 're2js';
 import { isMap, isSeq, type Node, parseDocument } from 'yaml';
@@ -11,8 +13,9 @@ import {
 } from '../../ports/encrypter.ts';
 
 /**
- * The first rule whose `path_regex` matches the path, relative to the folder of the rules file. Safe to
- * repeat. Throws sops-rules-unreadable, sops-no-rule, sops-rule-unusable and age-key-exposed; see the port.
+ * Returns the first rule whose `path_regex` matches the path, taken relative to the directory of the rules file. Has
+ * no side effects. Throws sops-rules-unreadable, sops-no-rule, sops-rule-unusable or age-key-exposed, as described in
+ * the port.
  */
 export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
   refuseIdentity(rules);
@@ -52,7 +55,7 @@ export function holdsIdentity(text: string): boolean {
   return /AGE-(?:SECRET-KEY|PLUGIN)-/i.test(text.replace(/\p{Cf}/gu, ''));
 }
 
-/** For errors in rules and documents, all of which are found before anything is written. */
+/** Creates an error about a rule or document. All such errors are detected before anything is written. */
 export function sopsFault(
   code: ErrorCode,
   { doing, wrong, next }: { readonly doing: string; readonly wrong: string; readonly next: string },
@@ -65,7 +68,7 @@ const RulesFile = z.object({
   stores: z.object({ yaml: z.object({ indent: z.int().nullish() }).nullish() }).nullish(),
 });
 
-/** The parsed file, and the source text of each rule. */
+/** Returns the parsed file and the source text of each rule. */
 function readRules(rules: SopsRules): { file: z.infer<typeof RulesFile>; texts: readonly string[] } {
   const document = parseDocument(rules.text, { stringKeys: true });
   const [error] = document.errors;
@@ -89,7 +92,7 @@ function unreadable({ path }: SopsRules, wrong: string): Error {
   });
 }
 
-/** Resolves anchors. Throws if there are too many nested ones. */
+/** Resolves YAML aliases. Throws if an alias is undefined or they are nested too deeply. */
 function resolveAliases(rules: SopsRules, read: () => unknown): unknown {
   try {
     return read();
@@ -176,7 +179,7 @@ function relativeToRules(rulesPath: string, path: string): string {
   return path.startsWith(folder) ? path.slice(folder.length) : path;
 }
 
-/** For text from the repository on one line of a card. */
+/** The maximum length of repository text shown on one line of a message. */
 const maxShownLength = 200;
 
 /** Puts text from the repository on one line, with invisible characters escaped. */
@@ -193,7 +196,7 @@ export function oneLine(text: string): string {
   return line.length > maxShownLength ? `${line.slice(0, maxShownLength - 1)}…` : line;
 }
 
-/** Compiles an RE2 pattern, which may match anywhere, as in Go. Throws the given fault if it is invalid. */
+/** Compiles an unanchored RE2 pattern, as Go does. Throws the given error if the pattern is invalid. */
 export function compilePattern(pattern: string, fault: () => Error): (text: string) => boolean {
   let compiled: RE2JS;
   try {
@@ -260,7 +263,7 @@ function ageRecipients(group: KeyGroup): readonly string[] {
   return [...merged, ...own.map((each) => each.trim()).filter((each) => each !== '')];
 }
 
-/** Leaves it to the age library whether a recipient is valid. Errors show only its beginning. */
+/** Validates a recipient with the age library. Errors show only its first characters. */
 function assertRecipient(recipient: string, refuse: Refuse): void {
   const shown = recipient.slice(0, 12).replace(/[^\w-]/g, '?');
   if (recipient.startsWith('ssh-'))
@@ -293,7 +296,7 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
 
 const defaultIndent = 4;
 
-/** As `sops` does it: 0 is the default, and unsupported values become 2. */
+/** Follows `sops`: 0 selects the default, and unsupported values become 2. */
 function readIndent(rules: SopsRules, indent: number): number {
   if (indent < 0) throw unreadable(rules, 'stores.yaml.indent is below zero');
   if (indent === 0) return defaultIndent;

@@ -1,3 +1,10 @@
+/**
+ * Writes a Kubernetes Secret as a SOPS-encrypted file.
+ *
+ * This is the only file in the SOPS client that opens secret values. They go straight into the tree to be encrypted,
+ * each marked so that it can't be left in plaintext. No error message contains them.
+ */
+
 import { createCipheriv, createHash, type Hash } from 'node:crypto';
 import { Encrypter as AgeEncrypter, armor } from 'age-encryption';
 import type { Clock } from '../../core/call.ts';
@@ -23,7 +30,7 @@ import {
 } from './document.ts';
 import { chooseRule, compilePattern, holdsIdentity, oneLine, sopsFault } from './rules.ts';
 
-/** Writes SOPS files. It has no private key and stores none. */
+/** Creates the `Encrypter` port. It needs only public keys, and never holds a private key. */
 export function createEncrypter(context: EncryptionContext): Encrypter {
   return {
     ruleFor: chooseRule,
@@ -31,14 +38,9 @@ export function createEncrypter(context: EncryptionContext): Encrypter {
   };
 }
 
-/*
- * The only place in the SOPS client where values are opened. From here they go into the tree that is
- * encrypted, each marked as one that must not stay unencrypted. No error created below contains them.
- */
-
 /**
- * The text of an encrypted file with a Secret. Safe to repeat; the text differs each time. Throws
- * sops-left-clear if a value would stay unencrypted, age-key-exposed if there is a private key outside the
+ * Returns the encrypted file for a Secret. Has no side effects, but the ciphertext differs on each call. Throws
+ * sops-left-clear if a value would stay in plaintext, and age-key-exposed if an age private key appears outside the
  * values.
  */
 export async function writeSecret(
@@ -84,7 +86,7 @@ function encode(value: string): string {
   return Buffer.from(value, 'utf8').toString('base64');
 }
 
-/** Built from entries, because in an object a name like `10` would move. */
+/** Takes entries instead of an object, because an object would reorder a key like `10`. */
 function texts(entries: readonly (readonly [string, string])[]): Branch {
   return {
     kind: 'branch',
@@ -98,8 +100,8 @@ export interface EncryptionContext {
 }
 
 /**
- * Encrypts any YAML document. What the rule doesn't select stays unencrypted, as its author intended. Throws
- * sops-document for a document that an encrypted file can't represent.
+ * Encrypts any YAML document. Values that the rule doesn't select stay in plaintext, as the rule's author intended.
+ * Throws sops-document if an encrypted file can't represent the document.
  */
 export async function encryptDocument(
   document: string,
@@ -109,12 +111,12 @@ export async function encryptDocument(
   return buildEncryptedFile(readDocument(document), rule, context);
 }
 
-/** The version of the format, which `sops` requires in each file. */
+/** The SOPS format version, which `sops` requires in every file. */
 const formatVersion = '3.11.0';
 
 /**
- * The text of an encrypted file: the tree, followed by the metadata needed to decrypt it. age always uses the
- * system's randomness, whatever `random` is.
+ * Returns the text of an encrypted file: the tree, followed by the metadata needed to decrypt it. The age library
+ * always uses the system's randomness, not `random`.
  */
 export async function buildEncryptedFile(
   tree: Branch,
@@ -146,19 +148,19 @@ export async function buildEncryptedFile(
   }
 }
 
-/** Encrypts a text for one place in a file. */
+/** Encrypts one value, bound to its path in the file. */
 export type EncryptText = (
   type: Exclude<LeafType, 'null'> | 'comment',
   text: string,
   place: string,
 ) => string;
 
-/** As the format defines it, though 12 bytes are usual. */
+/** The SOPS format uses a 32-byte IV, although 12 bytes is usual for GCM. */
 const ivSize = 32;
 
 /**
- * AES-256-GCM with a new initialisation vector for each value. The place is authenticated, too, so that a
- * value that was moved to another key doesn't decrypt. The format leaves empty texts empty.
+ * Encrypts with AES-256-GCM and a new IV for each value. The path is authenticated too, so a value that is moved to
+ * another key doesn't decrypt. The format leaves empty strings empty.
  */
 export function createTextEncrypter(key: Uint8Array, random: Random): EncryptText {
   return (type, text, place) => {
@@ -179,7 +181,7 @@ export interface Encrypted {
   readonly digest: string;
 }
 
-/** Makes sure that a digest over the encrypted leaves alone never equals one over all leaves. */
+/** Ensures that a digest of only the encrypted leaves never equals a digest of all leaves. */
 const onlyEncryptedPrefix = createHash('sha256').update('sops').digest();
 
 interface Walk {
@@ -189,13 +191,16 @@ interface Walk {
   readonly hash: Hash;
 }
 
-/** Decides whether to encrypt what is at a place. */
+/** Decides whether to encrypt the value or comment at a location. */
 export type Select = (place: Place) => boolean;
 
 export interface Place {
-  /** The keys on the way to the place, without list indexes. */
+  /** The keys leading to the location, without list indexes. */
   readonly path: readonly string[];
-  /** The comments right above each level, from the top. For a comment, the last one is the comment itself. */
+  /**
+   * The comments directly above each level, outermost first. If the location is a comment, that comment is the last
+   * entry.
+   */
   readonly comments: readonly (readonly string[])[];
   readonly isComment: boolean;
 }
@@ -248,8 +253,8 @@ function encryptBranch(walk: Walk, { entries }: Branch, position: Position): Bra
 }
 
 /**
- * In some places, parsers assign a comment at the end of a map or list to what follows it. If comments select
- * what is encrypted, other leaves than intended would be encrypted, so such documents are refused.
+ * Parsers sometimes attach a comment at the end of a map or list to the entry that follows. If the rule selects by
+ * comment, the wrong leaves could then be encrypted, so such documents are rejected.
  */
 function assertNoTrailingComment(
   { name, selection }: EncryptionRule,
@@ -263,7 +268,7 @@ function assertNoTrailingComment(
   });
 }
 
-/** One map or list. A comment applies to the next entry and everything below it. */
+/** Tracks the comments within one map or list. A comment applies to the next entry and all its descendants. */
 class Level {
   readonly #walk: Walk;
   readonly #position: Position;
@@ -356,8 +361,8 @@ function sortedBranch(entries: Parameters<typeof branch>[0]): Branch {
 }
 
 /**
- * Writes YAML in the layout of `sops`, so that editing the file with `sops` changes few lines: maps and lists
- * in blocks, lists indented below their key, each level at the next multiple of the indent.
+ * Writes YAML in the same layout as `sops`, so that a later edit with `sops` changes few lines. Maps and lists use
+ * block style, lists are indented under their key, and each level starts at the next multiple of the indent.
  */
 export function emitYaml(tree: Branch, indent: number): string {
   return `${new Emitter(indent).branch(tree, 0).join('\n')}\n`;
@@ -444,8 +449,8 @@ export function emitScalar({ type, text }: Leaf): string {
 }
 
 /**
- * Go writes fractions with an exponent from a million on. Without it, they would be read as integers, and
- * those beyond 64 bits are refused.
+ * Go writes floats of a million or more with an exponent. Without it they would be read as integers, and rejected if
+ * they exceed 64 bits.
  */
 function withExponent(text: string): string {
   const [mantissa = '', exponent = ''] = Number(text).toExponential().split('e');

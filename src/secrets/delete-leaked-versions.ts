@@ -2,7 +2,7 @@
 
 import pLimit from 'p-limit';
 import { isFault, isTransient } from '../core/errors.ts';
-import { PropertyName, type VaultPath } from '../core/names.ts';
+import { type VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { KeyPath } from '../ports/vault.ts';
@@ -24,7 +24,7 @@ export async function deleteLeakedVersions(
   rotation: Pick<RetentionFacts, 'path' | 'written' | 'rotated' | 'verified'>,
 ): Promise<string | undefined> {
   const { vault, cluster, call } = context;
-  const { path, written } = rotation;
+  const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
   // Listing keys takes one request per version, so everything that can change is read afterwards.
   const metadata = await vault.metadata(path, call);
@@ -34,12 +34,7 @@ export async function deleteLeakedVersions(
   const facts = { ...rotation, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention(facts);
   if (deletable.length > 0) await vault.deleteVersions(path, deletable, call);
-  const where = `${vault.mount}/${path}`;
-  if (kept.length > 0) return describeKept(where, kept);
-  const hasUnsupportedKey = keys.get(written)?.some(([name]) => !PropertyName.safeParse(name).success);
-  return hasUnsupportedKey === true
-    ? `${where} has keys with names that Chatelaine doesn’t support. They still have their leaked values. Replace them in Vault.`
-    : undefined;
+  return kept.length === 0 ? undefined : describeKept(`${vault.mount}/${path}`, kept);
 }
 
 const maxConcurrentRequests = 8;

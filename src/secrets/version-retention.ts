@@ -81,7 +81,7 @@ function reasonOfReader(
     const key = dropped.find((each) => mayUseKey(secret, read, each));
     if (key === undefined) continue;
     // Names inside a nested object can be data, so only the top-level name is shown.
-    return read.property === undefined
+    return read.property === undefined || key.join('.').startsWith(`${read.property}.`)
       ? { code: 'key-maybe-in-use', reader, key: key[0] ?? '' }
       : { code: 'key-in-use', reader, key: read.property };
   }

@@ -54,7 +54,7 @@ const pinned = (what: string, version: string): ExternalSecret =>
 test.each([
   ['names a dropped key', reader('shop/web#salt'), 'key-in-use'],
   ['names a dropped nested key', reader('shop/web#smtp.password'), 'key-in-use'],
-  ['names an object that lost a key', reader('shop/web#smtp'), 'key-in-use'],
+  ['names an object that lost a key', reader('shop/web#smtp'), 'key-maybe-in-use'],
   ['names a JSON field in a dropped key', reader('shop/web#salt.value'), 'key-in-use'],
   ['names a nested key that still exists', reader('shop/web#smtp.user'), 'delete'],
   ['extracts the whole path', reader('shop/web'), 'key-maybe-in-use'],

@@ -242,10 +242,9 @@ describe('secret leaked', () => {
   test('is not green while a key with an unsupported name keeps its leaked value', async () => {
     const house = openHouse();
     house.vault.overwrite('media/jellyfin', { 'api-key': canary, 'admin password': canary });
-    house.vault.properties = async () => ['api-key' as PropertyName];
     const card = await house.ask('secret leaked media/jellyfin --confirm');
     expect(card.state).not.toBe('success');
-    expect(shownText(card)).toContain('They still have their leaked values');
+    expect(shownText(card)).toContain('1 unnamed key of media/jellyfin');
   });
 
   test('deletes nothing if a known reader also reads the path through another store', async () => {

@@ -9,7 +9,7 @@ import { accounts } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
 
 /** The addresses of the homelab's servers, and the paths of the files that a bot pod would have mounted. */
-interface Places {
+interface HomelabEndpoints {
   readonly slackApiUrl: string;
   readonly vault: {
     readonly address: string;
@@ -51,7 +51,12 @@ export const signingKeys = {
 export const signing = { keys: { env: 'SIGNING_KEYS' }, terminalKeys: { env: 'TERMINAL_KEYS' } };
 
 /** Returns a typical configuration for this homelab. Tokens and signing keys come from environment variables. */
-export function usualConfiguration({ slackApiUrl, vault, kubernetes, vaultTokenFile }: Places): object {
+export function usualConfiguration({
+  slackApiUrl,
+  vault,
+  kubernetes,
+  vaultTokenFile,
+}: HomelabEndpoints): object {
   return {
     slack: {
       botToken: { env: 'SLACK_BOT_TOKEN' },
@@ -96,14 +101,14 @@ export async function pageOnLoopback(): Promise<{ readonly web: object }> {
 }
 
 /** This range lies below the ephemeral ports of Linux, macOS and Windows. */
-const usualRange = { first: 16_000, end: 30_000 };
+const defaultPortRange = { first: 16_000, end: 30_000 };
 
 /**
  * Reserves a port for a server that starts later or restarts. This process holds the UDP port with the same number as
  * a lock, so no other caller gets the port until this process exits. The port is even, because Vault also uses the
  * next one.
  */
-export async function freePort({ first, end } = usualRange): Promise<number> {
+export async function freePort({ first, end } = defaultPortRange): Promise<number> {
   const count = (end - first) / 2;
   const start = randomInt(count);
   for (let step = 0; step < count; step += 1) {

@@ -20,7 +20,7 @@ import { openStandInScene } from './stand-in-scene.ts';
 import { actByLine, type Conversation, converse, findPerson } from './text-client.ts';
 import { waitFor } from './wait-for.ts';
 
-function tell(line: string): void {
+function printStatus(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
@@ -55,18 +55,18 @@ async function startBotIn({ config, env }: Scene): Promise<Bot> {
 }
 
 /** Runs the playground and returns its exit code. Always shuts everything down. */
-async function play(options: PlaygroundOptions): Promise<number> {
+async function runPlayground(options: PlaygroundOptions): Promise<number> {
   const transcript = openTranscript(options.transcript);
   const { record } = transcript;
   const git = options.alone ? aloneOnHost : {};
   const scene = options.real
-    ? await openRealScene(await startServers(tell), { record, tell, git })
+    ? await openRealScene(await startServers(printStatus), { record, tell: printStatus, git })
     : await openStandInScene({ record, git });
   try {
     const bot = await startBotIn(scene);
     try {
-      if (options.lines.length > 0) return (await speak(scene, options)) ? 0 : 1;
-      await serve(scene, options.port);
+      if (options.lines.length > 0) return (await runLines(scene, options)) ? 0 : 1;
+      await servePage(scene, options.port);
       return 0;
     } finally {
       await bot.close();
@@ -79,7 +79,7 @@ async function play(options: PlaygroundOptions): Promise<number> {
 
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
-  if (!options.help) return play(options);
+  if (!options.help) return runPlayground(options);
   process.stdout.write(usage);
   return 0;
 }
@@ -95,7 +95,7 @@ const roles: Readonly<Record<string, string>> = {
 const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/secret list', '/vault status'];
 
 /** Serves the page until the process is interrupted. Throws if the port is in use. */
-async function serve(scene: Scene, port: number): Promise<void> {
+async function servePage(scene: Scene, port: number): Promise<void> {
   const { slack, git, panels, switches } = scene;
   const page = await startPage({
     port,
@@ -116,7 +116,7 @@ async function serve(scene: Scene, port: number): Promise<void> {
 }
 
 /** Runs the --say and --git lines in order. Returns whether the last message is a success or is informational. */
-async function speak({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
+async function runLines({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
   const { id: user } = findPerson(slack.seed, as);
   const write = (text: string): void => void process.stdout.write(`${text}\n`);
   const conversation: Conversation = { slack, user, channel: channels.platform, write };
@@ -131,7 +131,7 @@ async function speak({ slack, git }: Scene, { lines, as }: PlaygroundOptions): P
 try {
   process.exitCode = await main();
 } catch (error) {
-  tell(`playground: ${error instanceof Error ? error.message : 'it could not start'}`);
+  printStatus(`playground: ${error instanceof Error ? error.message : 'it could not start'}`);
   process.exitCode = 2;
 }
 process.exit();

@@ -8,9 +8,9 @@ import type { World } from './world.ts';
 export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readonly PageSwitch[] {
   return [
     ...slackSwitches(slack),
-    flag('vault-down', 'Vault', 'Unreachable', part(vault.faults, 'down')),
-    flag('vault-denied', 'Vault', 'Refuses everything (403)', part(vault.faults, 'denied')),
-    flag('vault-slow', 'Vault', 'Slow answers (1 s)', slowness(vault.faults)),
+    createSwitch('vault-down', 'Vault', 'Unreachable', booleanFault(vault.faults, 'down')),
+    createSwitch('vault-denied', 'Vault', 'Refuses everything (403)', booleanFault(vault.faults, 'denied')),
+    createSwitch('vault-slow', 'Vault', 'Slow answers (1 s)', slowFault(vault.faults)),
     {
       id: 'vault-conflict',
       group: 'Vault',
@@ -31,29 +31,42 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
         vault.faults.loseAnswer = on ? 1 : 0;
       },
     },
-    flag('kubernetes-down', 'Kubernetes', 'Unreachable', part(kubernetes.faults, 'down')),
-    flag(
+    createSwitch('kubernetes-down', 'Kubernetes', 'Unreachable', booleanFault(kubernetes.faults, 'down')),
+    createSwitch(
       'kubernetes-policy',
       'Kubernetes',
       'Admission policy not enforced',
-      part(kubernetes.faults, 'noAdmissionPolicy'),
+      booleanFault(kubernetes.faults, 'noAdmissionPolicy'),
     ),
-    flag(
+    createSwitch(
       'kubernetes-store',
       'Kubernetes',
       'External Secrets is refused by Vault',
-      part(kubernetes.faults, 'storeDenied'),
+      booleanFault(kubernetes.faults, 'storeDenied'),
     ),
-    flag('kubernetes-jobs', 'Kubernetes', 'Snapshot Jobs fail', part(kubernetes.faults, 'jobsFail')),
-    flag('postgres-down', 'PostgreSQL', 'Down', part(kubernetes.faults, 'databaseDown')),
-    flag(
+    createSwitch(
+      'kubernetes-jobs',
+      'Kubernetes',
+      'Snapshot Jobs fail',
+      booleanFault(kubernetes.faults, 'jobsFail'),
+    ),
+    createSwitch('postgres-down', 'PostgreSQL', 'Down', booleanFault(kubernetes.faults, 'databaseDown')),
+    createSwitch(
       'postgres-operator',
       'PostgreSQL',
       'CloudNativePG’s operator doesn’t run',
-      part(kubernetes.faults, 'databaseOperatorAway'),
+      booleanFault(kubernetes.faults, 'databaseOperatorAway'),
     ),
-    member('kubernetes-frozen', 'media/jellyfin never syncs', kubernetes.faults.frozenExternalSecrets),
-    member('kubernetes-stuck', 'The rollout of media/jellyfin hangs', kubernetes.faults.stuckRollouts),
+    jellyfinSwitch(
+      'kubernetes-frozen',
+      'media/jellyfin never syncs',
+      kubernetes.faults.frozenExternalSecrets,
+    ),
+    jellyfinSwitch(
+      'kubernetes-stuck',
+      'The rollout of media/jellyfin hangs',
+      kubernetes.faults.stuckRollouts,
+    ),
     ...gitHostSwitches(gitHost),
   ];
 }
@@ -61,10 +74,10 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
 function gitHostSwitches({ faults }: World['gitHost']): readonly PageSwitch[] {
   const minute = 60_000;
   return [
-    flag('git-down', 'Git', 'Unreachable', part(faults, 'down')),
-    flag('git-slow', 'Git', 'Slow answers (1 s)', slowness(faults)),
-    flag('git-archived', 'Git', 'The repository is archived', part(faults, 'archived')),
-    flag('git-denied', 'Git', 'The token may not commit', {
+    createSwitch('git-down', 'Git', 'Unreachable', booleanFault(faults, 'down')),
+    createSwitch('git-slow', 'Git', 'Slow answers (1 s)', slowFault(faults)),
+    createSwitch('git-archived', 'Git', 'The repository is archived', booleanFault(faults, 'archived')),
+    createSwitch('git-denied', 'Git', 'The token may not commit', {
       get: () => faults.lacks.has('contents'),
       set(on) {
         if (on) faults.lacks.add('contents');
@@ -72,7 +85,7 @@ function gitHostSwitches({ faults }: World['gitHost']): readonly PageSwitch[] {
       },
     }),
     {
-      ...flag('git-limited', 'Git', 'Rate limit reached', {
+      ...createSwitch('git-limited', 'Git', 'Rate limit reached', {
         get: () => faults.limitedUntil > Date.now(),
         set(on) {
           faults.limitedUntil = on ? Date.now() + minute : 0;
@@ -81,7 +94,7 @@ function gitHostSwitches({ faults }: World['gitHost']): readonly PageSwitch[] {
       hint: 'for a minute',
     },
     {
-      ...flag('git-lost', 'Git', 'The answer gets lost', {
+      ...createSwitch('git-lost', 'Git', 'The answer gets lost', {
         get: () => faults.loseAnswer > 0,
         set(on) {
           faults.loseAnswer = on ? 1 : 0;
@@ -97,11 +110,11 @@ interface OnOff {
   readonly set: (on: boolean) => void;
 }
 
-function flag(id: string, group: string, label: string, state: OnOff): PageSwitch {
+function createSwitch(id: string, group: string, label: string, state: OnOff): PageSwitch {
   return { id, group, label, ...state };
 }
 
-function part<Key extends string>(faults: { [K in Key]: boolean }, key: Key): OnOff {
+function booleanFault<Key extends string>(faults: { [K in Key]: boolean }, key: Key): OnOff {
   return {
     get: () => faults[key],
     set: (on) => {
@@ -110,7 +123,7 @@ function part<Key extends string>(faults: { [K in Key]: boolean }, key: Key): On
   };
 }
 
-function slowness(faults: { slow: number }): OnOff {
+function slowFault(faults: { slow: number }): OnOff {
   return {
     get: () => faults.slow > 0,
     set: (on) => {
@@ -119,7 +132,7 @@ function slowness(faults: { slow: number }): OnOff {
   };
 }
 
-function member(id: string, label: string, names: Set<string>): PageSwitch {
+function jellyfinSwitch(id: string, label: string, names: Set<string>): PageSwitch {
   const name = 'media/jellyfin';
   return {
     id,

@@ -23,9 +23,9 @@ export interface Conversation {
   readonly quiet?: number;
 }
 
-const usualQuiet = 300;
+const defaultQuietMs = 300;
 /** The quiet period after a Git host action. It is longer because the bot polls the Git host every half second. */
-const quietElsewhere = 1_000;
+const gitHostQuietMs = 1_000;
 
 /** Finds a user by ID, name or real name. Throws an error that lists the known names if there is no match. */
 export function findPerson(seed: SlackSeed, name: string): SeedUser {
@@ -44,17 +44,17 @@ export function findPerson(seed: SlackSeed, name: string): SeedUser {
  */
 export async function converse(conversation: Conversation, line: string): Promise<boolean> {
   const { slack, user, channel, write } = conversation;
-  const follow = new Follow(conversation);
+  const watcher = new ReplyWatcher(conversation);
   try {
-    write(`${follow.names.person(user)}: ${line}`);
+    write(`${watcher.names.person(user)}: ${line}`);
     const seen = await slack.say({ user, channel, text: line });
     if (seen.kind === 'posted' && !/^@chatelaine\b/i.test(line)) return true;
-    const ended = await follow.untilQuiet();
-    if (ended === 'form') return showForm(conversation, follow.names);
+    const ended = await watcher.untilQuiet();
+    if (ended === 'form') return showForm(conversation, watcher.names);
     if (ended === 'late') write('No further answer came in time.');
-    return ended === 'final' && follow.succeeded();
+    return ended === 'final' && watcher.succeeded();
   } finally {
-    follow.stop();
+    watcher.stop();
   }
 }
 
@@ -62,25 +62,25 @@ export async function converse(conversation: Conversation, line: string): Promis
 type IsOutdated = (entry: Entry) => boolean;
 
 /** How long to wait for any reaction, in milliseconds. Some Git host actions don't change any message. */
-const toldWithin = 5_000;
+const reactionTimeoutMs = 5_000;
 
 /**
  * Performs an action outside Slack and prints the resulting changes in Slack. If the bot is expected to update a
  * message, `act` returns a predicate that matches the message until then. The result is the same as for `converse`.
  */
-export async function hear(
+export async function watchExternalAction(
   conversation: Conversation,
   said: string,
   act: () => Promise<IsOutdated | undefined>,
 ): Promise<boolean> {
-  const follow = new Follow(conversation, quietElsewhere);
+  const watcher = new ReplyWatcher(conversation, gitHostQuietMs);
   try {
     conversation.write(said);
-    follow.unseen = await act();
-    const ended = await follow.untilQuiet(toldWithin);
-    return ended === 'nothing' || (ended === 'final' && follow.succeeded());
+    watcher.isOutdated = await act();
+    const ended = await watcher.untilQuiet(reactionTimeoutMs);
+    return ended === 'nothing' || (ended === 'final' && watcher.succeeded());
   } finally {
-    follow.stop();
+    watcher.stop();
   }
 }
 
@@ -93,9 +93,9 @@ async function showForm({ slack, user, write }: Conversation, names: Names): Pro
 }
 
 /** Watches the new and updated messages that the user can see, and prints each once it is final. */
-class Follow {
+class ReplyWatcher {
   readonly names: Names;
-  unseen: IsOutdated | undefined;
+  isOutdated: IsOutdated | undefined;
   readonly #options: Conversation;
   readonly #quietMs: number;
   readonly #before: ReadonlyMap<string, number>;
@@ -104,7 +104,7 @@ class Follow {
   #lastChange = performance.now();
   #wake = (): void => undefined;
 
-  constructor(options: Conversation, quietMs = options.quiet ?? usualQuiet) {
+  constructor(options: Conversation, quietMs = options.quiet ?? defaultQuietMs) {
     this.#options = options;
     this.#quietMs = quietMs;
     this.names = namesOf(options.slack);
@@ -146,7 +146,8 @@ class Follow {
       const settled = this.#isQuiet(now) ? this.#settled() : undefined;
       if (settled !== undefined) return settled;
       if (now > deadline) return 'late';
-      if (now - began > beginsWithin && this.#answers().length === 0 && !this.#isUnseen()) return 'nothing';
+      if (now - began > beginsWithin && this.#answers().length === 0 && !this.#hasOutdatedMessage())
+        return 'nothing';
       await this.#nextChange();
     }
   }
@@ -164,13 +165,13 @@ class Follow {
     const answers = this.#answers();
     // A thread reply reports on an earlier request, so it doesn't count.
     const hasAnswer = answers.some(({ threadTs }) => threadTs === undefined);
-    return hasAnswer && !answers.some(isWorking) && !this.#isUnseen();
+    return hasAnswer && !answers.some(isWorking) && !this.#hasOutdatedMessage();
   }
 
   /** Whether a message still awaits its update. Changes to other messages prove nothing about it. */
-  #isUnseen(): boolean {
-    const { unseen } = this;
-    return unseen !== undefined && this.#all().some(unseen);
+  #hasOutdatedMessage(): boolean {
+    const { isOutdated } = this;
+    return isOutdated !== undefined && this.#all().some(isOutdated);
   }
 
   /** Resolves at the next change, or after a quarter of the quiet period. */
@@ -256,9 +257,13 @@ export async function actByLine(
   }
   const said = `${login} on the Git host: ${act} #${pull.number}`;
   try {
-    return await hear(conversation, said, async () => {
+    return await watchExternalAction(conversation, said, async () => {
       await host.act({ act, number: pull.number, login });
-      return unseen(act, pull.number, act !== 'approve' || (await checked(host, pull.number)));
+      return outdatedMessageMatcher(
+        act,
+        pull.number,
+        act !== 'approve' || (await waitForChecks(host, pull.number)),
+      );
     });
   } catch (error) {
     write(`The Git host says: ${error instanceof Error ? error.message : 'no'}`);
@@ -267,13 +272,17 @@ export async function actByLine(
 }
 
 /** How long the bot may take to notice an approval. An approval that doesn't count changes nothing. */
-const checkedWithin = 5_000;
+const checksTimeoutMs = 5_000;
 
 /**
  * Returns a predicate that matches a pull request's Slack message until the bot has noticed the action. Returns
  * undefined if the action doesn't have to change the message.
  */
-function unseen(act: GitLine['act'], number: number, counts: boolean): IsOutdated | undefined {
+function outdatedMessageMatcher(
+  act: GitLine['act'],
+  number: number,
+  counts: boolean,
+): IsOutdated | undefined {
   if (act !== 'merge' && act !== 'close' && !(act === 'approve' && counts)) return undefined;
   const before =
     act === 'approve' ? /: waits for approval/ : /: waits for approval|can be merged|can’t be merged/;
@@ -288,19 +297,19 @@ function unseen(act: GitLine['act'], number: number, counts: boolean): IsOutdate
  * Waits until the bot's status checks on the pull request pass, which shows that it counts an approval. Returns false
  * on timeout.
  */
-async function checked(host: GitHostWebsite, number: number): Promise<boolean> {
+async function waitForChecks(host: GitHostWebsite, number: number): Promise<boolean> {
   const havePassed = async (): Promise<boolean> => {
     const statuses = (await host.pulls()).find((each) => each.number === number)?.statuses ?? [];
     return statuses.length > 0 && statuses.every(({ state }) => state === 'success');
   };
-  return waitFor(havePassed, 'the checks', checkedWithin).then(
+  return waitFor(havePassed, 'the checks', checksTimeoutMs).then(
     () => true,
     () => false,
   );
 }
 
-const signs: Readonly<Record<string, string>> = { success: '✓', failure: '✗', error: '✗' };
-const marks = { place: '', same: '  ', added: '+ ', removed: '- ' } as const;
+const statusIcons: Readonly<Record<string, string>> = { success: '✓', failure: '✗', error: '✗' };
+const diffPrefixes = { place: '', same: '  ', added: '+ ', removed: '- ' } as const;
 
 function showPull(pull: PullShown): string {
   const { number, title, state, author, branch, base, head } = pull;
@@ -308,12 +317,12 @@ function showPull(pull: PullShown): string {
     `${author}: ${branch} into ${base}, at ${head}`,
     ...pull.statuses.map(
       (each) =>
-        `${signs[each.state] ?? '…'} ${each.context}${each.required ? ' (required)' : ''}: ${each.description || 'not set yet'}`,
+        `${statusIcons[each.state] ?? '…'} ${each.context}${each.required ? ' (required)' : ''}: ${each.description || 'not set yet'}`,
     ),
     ...pull.reviews.map((each) => `${each.by}: ${each.verdict}${each.old ? ', of an earlier commit' : ''}`),
     ...pull.files.flatMap(({ path, added, removed, lines: changed }) => [
       `${path} +${added} -${removed}`,
-      ...changed.map(({ kind, text }) => `  ${marks[kind]}${text}`),
+      ...changed.map(({ kind, text }) => `  ${diffPrefixes[kind]}${text}`),
     ]),
   ];
   return [`#${number} ${title} (${state})`, ...lines.map((line) => `  ${line}`)].join('\n');

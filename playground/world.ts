@@ -67,7 +67,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   const kubernetes = await startKubernetes({
     ...common,
     vault: vault.forSync,
-    seed: options.seed ?? { objects: [...seedHomelab().objects, ...seedFlux(addressOf(gitHost))] },
+    seed: options.seed ?? { objects: [...seedHomelab().objects, ...seedFlux(repositoryUrl(gitHost))] },
     trees: treesOf(gitHost),
     askPod: async (pod, path) => {
       const replica = vault.replicas.find(({ name }) => name === pod);
@@ -127,13 +127,13 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
 }
 
 /** Returns the repository URL that Flux and users see. Only the API is served on loopback. */
-function addressOf({ repository }: GitHostStandIn): string {
+function repositoryUrl({ repository }: GitHostStandIn): string {
   return `https://github.com/${repository}`;
 }
 
 function treesOf(gitHost: GitHostStandIn): ReadTree {
   return async (url, branch) => {
-    if (url !== addressOf(gitHost)) return undefined;
+    if (url !== repositoryUrl(gitHost)) return undefined;
     const { revision, files } = await gitHost.tree(branch);
     return { commit: revision, files };
   };

@@ -14,7 +14,7 @@ import { build, type Plugin } from 'esbuild';
  * receiver, encodings other than UTF-8, and OAuth installation of Slack apps. Loading them took a quarter of the
  * startup time.
  */
-const leaveOut: Plugin = {
+const stubUnusedModules: Plugin = {
   name: 'leave out',
   setup(bundler) {
     bundler.onResolve({ filter: /^(?:axios|express|iconv-lite|jsonwebtoken)$/ }, ({ path }) => ({
@@ -38,7 +38,7 @@ const result = await build({
   minifyWhitespace: true,
   legalComments: 'none',
   logLevel: 'warning',
-  plugins: [leaveOut],
+  plugins: [stubUnusedModules],
   // `yaml` and other dependencies are CommonJS modules that call require.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

@@ -51,18 +51,18 @@ ${examples.map((example) => `/${example}`).join('\n')}
 function fieldTable(fields: readonly FormField[]): string {
   const rows = fields.map((field) => {
     const name = field.isPositional ? field.label.toUpperCase() : `--${field.flag}`;
-    return `| \`${name}\` | ${neededIn(field, fields)} | ${field.hint} | ${takes(field)} |`;
+    return `| \`${name}\` | ${describeRequirement(field, fields)} | ${field.hint} | ${describeValues(field)} |`;
   });
   return ['| Argument | | What it is | What it takes |', '|---|---|---|---|', ...rows].join('\n');
 }
 
-function neededIn(field: FormField, fields: readonly FormField[]): string {
+function describeRequirement(field: FormField, fields: readonly FormField[]): string {
   const where = describeConditions(field, fields);
   if (field.required || field.requiredIfApplicable) return `needed ${where}`.trim();
   return where === '' ? '' : `only ${where}`;
 }
 
-function takes({ kind, choices, meanings, min, max, flag }: FormField): string {
+function describeValues({ kind, choices, meanings, min, max, flag }: FormField): string {
   if (choices.length > 0) {
     const explained = choices.map((each) => [`\`${each}\``, meanings[each]].filter(Boolean).join(': '));
     return explained.join(Object.keys(meanings).length > 0 ? '; ' : ', ');

@@ -35,26 +35,26 @@ export function configurationSchema(): Schema & Readonly<Record<string, unknown>
 
 /** Lists every configuration key in schema order. In a path, `[]` stands for each item of a list. */
 export function configurationKeys(): readonly Key[] {
-  return keysBelow(configurationSchema(), '');
+  return keysUnder(configurationSchema(), '');
 }
 
-function keysBelow(schema: Schema, prefix: string): readonly Key[] {
+function keysUnder(schema: Schema, prefix: string): readonly Key[] {
   return Object.entries(schema.properties ?? {}).flatMap(([name, each]) => {
     const path = prefix === '' ? name : `${prefix}.${name}`;
     return [
       { path, schema: each, required: schema.required?.includes(name) ?? false },
-      ...inside(each, path),
+      ...nestedKeys(each, path),
     ];
   });
 }
 
-function inside(schema: Schema, path: string): readonly Key[] {
+function nestedKeys(schema: Schema, path: string): readonly Key[] {
   if (isSecretSource(schema)) return [];
   // These are alternatives, so none of them is required on its own.
-  const ways = schema.anyOf?.flatMap((way) => keysBelow({ ...way, required: [] }, path));
+  const ways = schema.anyOf?.flatMap((way) => keysUnder({ ...way, required: [] }, path));
   if (ways !== undefined) return ways;
-  if (schema.items !== undefined) return keysBelow(schema.items, `${path}[]`);
-  return keysBelow(schema, path);
+  if (schema.items !== undefined) return keysUnder(schema.items, `${path}[]`);
+  return keysUnder(schema, path);
 }
 
 function isSecretSource({ anyOf = [] }: Schema): boolean {
@@ -78,7 +78,7 @@ function describeType(schema: Schema): string {
   return schema.type === 'object' ? 'keys below' : 'text';
 }
 
-function describeUsual({ schema, required }: Key): string {
+function describeDefault({ schema, required }: Key): string {
   if (required) return '**needed**';
   if (schema.default === undefined || schema.properties !== undefined) return '';
   return `\`${inline(schema.default)}\``;
@@ -87,7 +87,7 @@ function describeUsual({ schema, required }: Key): string {
 /** Returns a Markdown table of all keys. */
 function keyTable(): string {
   const rows = configurationKeys().map((key) =>
-    [`\`${key.path}\``, describeType(key.schema), describeUsual(key), key.schema.description ?? '']
+    [`\`${key.path}\``, describeType(key.schema), describeDefault(key), key.schema.description ?? '']
       .map((cell) => cell.replaceAll('|', '\\|'))
       .join(' | '),
   );

@@ -43,12 +43,12 @@ function answer(state: GitHostState, received: Received): Promise<Reply> | Reply
   const body = readBody(received);
   if (body === undefined) return refuse(400, 'Problems parsing JSON');
   const [, token = ''] = /^\w+ (.+)$/.exec(received.headers['authorization'] ?? '') ?? [];
-  if (/^\/api\/v3\/app\b/.test(pathname)) return asApp(state, pathname, token, received);
+  if (/^\/api\/v3\/app\b/.test(pathname)) return handleAppRequest(state, pathname, token, received);
   const who = state.tokens.get(token);
   if (who === undefined) return refuse(401, 'Bad credentials');
   const version = received.headers['x-github-api-version'];
   if (version !== undefined && version !== apiVersion) return refuse(400, `${version} is not supported`);
-  return asSomebody(state, pathname, { method: received.method, path: '', query, body, who });
+  return handleTokenRequest(state, pathname, { method: received.method, path: '', query, body, who });
 }
 
 const root = '/api/v3';
@@ -57,7 +57,7 @@ const apiVersion = '2022-11-28';
 
 const installationMs = 3_600_000;
 
-function asApp(state: GitHostState, path: string, jwt: string, received: Received): Reply {
+function handleAppRequest(state: GitHostState, path: string, jwt: string, received: Received): Reply {
   const { method } = received;
   const { app } = state;
   if (app === undefined || !isSignedBy(jwt, app, state.now())) {
@@ -91,7 +91,11 @@ function isSignedBy(jwt: string, app: NonNullable<GitHostState['app']>, now: num
   }
 }
 
-function asSomebody(state: GitHostState, pathname: string, request: GitHostRequest): Promise<Reply> | Reply {
+function handleTokenRequest(
+  state: GitHostState,
+  pathname: string,
+  request: GitHostRequest,
+): Promise<Reply> | Reply {
   const { who } = request;
   const [owner = ''] = state.repository.split('/');
   const { ownedByPerson } = state.faults;
@@ -102,8 +106,8 @@ function asSomebody(state: GitHostState, pathname: string, request: GitHostReque
   const [, name = '', path = ''] = /^\/api\/v3\/repos\/([^/]+\/[^/]+)(\/.*)?$/.exec(pathname) ?? [];
   // GitHub repository names are case-insensitive.
   const isHere = name.toLowerCase() === state.repository.toLowerCase();
-  if (!isHere || !isReached(who, owner, ownedByPerson)) return notFound;
-  return below(state, { ...request, path: decodeURIComponent(path) });
+  if (!isHere || !canSeeRepository(who, owner, ownedByPerson)) return notFound;
+  return routeRepositoryRequest(state, { ...request, path: decodeURIComponent(path) });
 }
 
 function getAccount({ login, scopes }: GitHostToken): Reply {
@@ -112,12 +116,16 @@ function getAccount({ login, scopes }: GitHostToken): Reply {
 }
 
 /** Whether a token can see the private repository. If it can't, GitHub responds as if the repository didn't exist. */
-function isReached({ login, scopes }: GitHostToken, owner: string, ownedByPerson: boolean): boolean {
+function canSeeRepository({ login, scopes }: GitHostToken, owner: string, ownedByPerson: boolean): boolean {
   if (scopes !== undefined) return scopes.includes('repo');
   return !ownedByPerson || login === owner || login.endsWith('[bot]');
 }
 
-function whyRefused({ faults }: GitHostState, who: GitHostToken, needs: Permission): Reply | undefined {
+function checkWritePermission(
+  { faults }: GitHostState,
+  who: GitHostToken,
+  needs: Permission,
+): Reply | undefined {
   if (!who.writes.has(needs) || faults.lacks.has(needs)) {
     return refuse(403, 'Resource not accessible by personal access token', {
       'x-accepted-github-permissions': `${needs}=write`,
@@ -188,11 +196,11 @@ function listHooks({ hooks }: GitHostState, { who, query }: GitHostRequest): Rep
 
 const routes: readonly Route[] = [...gitRoutes, ...pullRoutes, ...repositoryRoutes];
 
-function below(state: GitHostState, request: GitHostRequest): Promise<Reply> | Reply {
+function routeRepositoryRequest(state: GitHostState, request: GitHostRequest): Promise<Reply> | Reply {
   for (const { method, path, needs, answer: reply } of routes) {
     const found = method === request.method ? path.exec(request.path) : null;
     if (found === null) continue;
-    const refusal = needs === undefined ? undefined : whyRefused(state, request.who, needs);
+    const refusal = needs === undefined ? undefined : checkWritePermission(state, request.who, needs);
     return refusal ?? reply(state, request, found.slice(1));
   }
   return notFound;

@@ -1,7 +1,7 @@
 /** The mock GitHub API's routes for Git objects, references and file contents. */
 
 import type { Reply } from '../http-stand-in.ts';
-import { settleBranch } from './pull-lifecycle.ts';
+import { syncPullsWithBranch } from './pull-lifecycle.ts';
 import type { TreeChange } from './repository.ts';
 import type { GitHostRequest, Route } from './request.ts';
 import { notFound, refuse, textOf } from './request.ts';
@@ -60,7 +60,7 @@ async function updateRef(
   if (!forward || !state.git.moveBranch(branch, sha, now)) {
     return invalid('Update is not a fast forward');
   }
-  settleBranch(state, branch);
+  syncPullsWithBranch(state, branch);
   return { status: 200, body: refBody(branch, sha) };
 }
 
@@ -73,7 +73,7 @@ async function deleteRef(
   if (now === undefined || !state.git.moveBranch(branch, undefined, now)) {
     return invalid('Reference does not exist');
   }
-  settleBranch(state, branch);
+  syncPullsWithBranch(state, branch);
   return { status: 204 };
 }
 

@@ -4,7 +4,7 @@ import type { PullRequest, RepositoryState } from './state.ts';
 import { headOf } from './state.ts';
 
 /** Updates a branch's open pull requests: a push moves their head, and deleting the branch closes them. */
-export function settleBranch(state: RepositoryState, branch: string): void {
+export function syncPullsWithBranch(state: RepositoryState, branch: string): void {
   const head = headOf(state, branch);
   for (const pull of state.pulls.values()) {
     if (pull.state !== 'open' || pull.branch !== branch) continue;
@@ -72,12 +72,12 @@ export async function merge(
   by: string,
   method: MergeMethod,
 ): Promise<string | undefined> {
-  const refusal = whyNotMerged(state, pull);
+  const refusal = mergeBlocker(state, pull);
   if (refusal !== undefined) return refusal;
   const base = headOf(state, pull.base) ?? '';
   const tree = await state.git.mergeTree(base, pull.head);
   if (tree === undefined) return 'Pull Request is not mergeable';
-  const commit = await commitOf(state, { pull, base, tree, by, method });
+  const commit = await createMergeCommit(state, { pull, base, tree, by, method });
   if (commit === undefined || !state.git.moveBranch(pull.base, commit, base)) {
     return 'Base branch was modified. Review and try the merge again.';
   }
@@ -87,7 +87,7 @@ export async function merge(
   return undefined;
 }
 
-function whyNotMerged(state: RepositoryState, pull: PullRequest): string | undefined {
+function mergeBlocker(state: RepositoryState, pull: PullRequest): string | undefined {
   if (pull.state !== 'open') return 'Pull Request is not mergeable';
   const missing = [...state.required].find(
     (context) => newestStatus(state, pull.head, context) !== 'success',
@@ -95,7 +95,7 @@ function whyNotMerged(state: RepositoryState, pull: PullRequest): string | undef
   return missing === undefined ? undefined : `Required status check "${missing}" is expected.`;
 }
 
-interface Merging {
+interface MergeInput {
   readonly pull: PullRequest;
   readonly base: string;
   readonly tree: string;
@@ -103,9 +103,9 @@ interface Merging {
   readonly method: MergeMethod;
 }
 
-async function commitOf(
+async function createMergeCommit(
   state: RepositoryState,
-  { pull, base, tree, by, method }: Merging,
+  { pull, base, tree, by, method }: MergeInput,
 ): Promise<string | undefined> {
   const { git } = state;
   if (method === 'rebase') return rebase(state, pull, base);

@@ -35,7 +35,7 @@ function pullOf(state: GitHostState, number: string | undefined): PullRequest | 
 }
 
 /** Returns a pull request as it appears in a list, without the fields that GitHub only computes for a single one. */
-function briefBody(state: GitHostState, pull: PullRequest): object {
+function summaryBody(state: GitHostState, pull: PullRequest): object {
   const { number, title, body, branch, base, head, merged, closedAt } = pull;
   const [owner = ''] = state.repository.split('/');
   return {
@@ -56,11 +56,11 @@ function briefBody(state: GitHostState, pull: PullRequest): object {
   };
 }
 
-async function wholeBody(state: GitHostState, pull: PullRequest): Promise<object> {
+async function detailBody(state: GitHostState, pull: PullRequest): Promise<object> {
   const base = headOf(state, pull.base);
   const fits = base !== undefined && (await state.git.mergeTree(base, pull.head)) !== undefined;
   return {
-    ...briefBody(state, pull),
+    ...summaryBody(state, pull),
     merged: pull.merged !== undefined,
     merged_by: pull.merged === undefined ? null : user(pull.merged.by),
     mergeable: pull.state === 'open' ? fits : null,
@@ -74,7 +74,7 @@ function listPulls(state: GitHostState, { query }: GitHostRequest): Reply {
     .filter((pull) => wanted === 'all' || pull.state === wanted)
     .filter((pull) => branch === undefined || pull.branch === branch)
     .toSorted((a, b) => b.number - a.number);
-  return { status: 200, body: pageOf(all, query).map((pull) => briefBody(state, pull)) };
+  return { status: 200, body: pageOf(all, query).map((pull) => summaryBody(state, pull)) };
 }
 
 async function createPull(state: GitHostState, { body, who }: GitHostRequest): Promise<Reply> {
@@ -84,7 +84,7 @@ async function createPull(state: GitHostState, { body, who }: GitHostRequest): P
   const [branch, base] = [textOf(body, 'head'), textOf(body, 'base')];
   const wanted = { branch, base, title: textOf(body, 'title'), body: textOf(body, 'body') };
   const opened = open(state, wanted, who.login);
-  if (typeof opened !== 'string') return { status: 201, body: await wholeBody(state, opened) };
+  if (typeof opened !== 'string') return { status: 201, body: await detailBody(state, opened) };
   const errors = [{ resource: 'PullRequest', code: 'custom', message: opened }];
   return { status: 422, body: { message: 'Validation Failed', errors } };
 }
@@ -95,7 +95,7 @@ async function getPull(
   [number]: readonly string[],
 ): Promise<Reply> {
   const pull = pullOf(state, number);
-  return pull === undefined ? notFound : { status: 200, body: await wholeBody(state, pull) };
+  return pull === undefined ? notFound : { status: 200, body: await detailBody(state, pull) };
 }
 
 async function updatePull(
@@ -108,7 +108,7 @@ async function updatePull(
   pull.updatedAt = state.now();
   if (body['state'] === 'closed' && pull.state === 'open') close(state, pull);
   state.changed();
-  return { status: 200, body: await wholeBody(state, pull) };
+  return { status: 200, body: await detailBody(state, pull) };
 }
 
 function listReviews(state: GitHostState, { query }: GitHostRequest, [number]: readonly string[]): Reply {
@@ -159,7 +159,7 @@ function requestReviews(state: GitHostState, { body }: GitHostRequest, [number]:
   if (reviewers.includes(pull.author))
     return refuse(422, 'Review cannot be requested from pull request author.');
   for (const login of reviewers) pull.reviewers.add(login);
-  return { status: 201, body: briefBody(state, pull) };
+  return { status: 201, body: summaryBody(state, pull) };
 }
 
 /** Adds labels to a pull request. Missing labels are created, which requires the `issues` permission. */

@@ -80,16 +80,16 @@ export class Repository {
   /** Lists every file and directory of a commit or tree, in git's order. */
   entries(revision: string): readonly PathEntry[] {
     const tree = this.commit(revision)?.tree ?? revision;
-    const entries = this.#entries.get(tree) ?? this.#below(tree, '');
+    const entries = this.#entries.get(tree) ?? this.#walk(tree, '');
     if (this.#trees.has(tree)) this.#entries.set(tree, entries);
     return entries;
   }
 
-  #below(tree: string, prefix: string): readonly PathEntry[] {
+  #walk(tree: string, prefix: string): readonly PathEntry[] {
     return [...(this.#trees.get(tree) ?? [])].flatMap(([name, { mode, sha }]): readonly PathEntry[] => {
       const path = `${prefix}${name}`;
       if (mode !== folderMode) return [{ path, mode, type: 'file', sha }];
-      return [{ path, mode, type: 'dir', sha }, ...this.#below(sha, `${path}/`)];
+      return [{ path, mode, type: 'dir', sha }, ...this.#walk(sha, `${path}/`)];
     });
   }
 
@@ -101,8 +101,8 @@ export class Repository {
     const files = base === undefined ? new Map<string, Entry>() : this.#entriesOf(base);
     if (files === undefined) return undefined;
     for (const { path, text } of changes) {
-      if (!isPath(path) || (text === null && !files.has(path))) return undefined;
-      makeRoom(files, path);
+      if (!isValidPath(path) || (text === null && !files.has(path))) return undefined;
+      removeConflictingPaths(files, path);
       if (text !== null) files.set(path, { mode: '100644', sha: this.#writeBlob(text) });
     }
     return this.#writeTree(files);
@@ -131,7 +131,7 @@ export class Repository {
     }
     for (const [name, below] of folders) entries.set(name, { mode: folderMode, sha: this.#writeTree(below) });
     const sorted = [...entries].sort(([a, { mode }], [b, other]) =>
-      Buffer.compare(sortedAs(a, mode), sortedAs(b, other.mode)),
+      Buffer.compare(sortKey(a, mode), sortKey(b, other.mode)),
     );
     const lines = sorted.flatMap(([name, { mode, sha }]) => [
       Buffer.from(`${mode.replace(/^0/, '')} ${name}\0`),
@@ -169,7 +169,7 @@ export class Repository {
    * branch.
    */
   moveBranch(branch: string, to: string | undefined, old: string | undefined): boolean {
-    if (this.#branches.get(branch) !== old || !isPath(branch)) return false;
+    if (this.#branches.get(branch) !== old || !isValidPath(branch)) return false;
     if (to === undefined) return this.#branches.delete(branch);
     if (!this.#commits.has(to)) return false;
     // Branches `a` and `a/b` can't coexist, because git would store `a` as both a file and a directory.
@@ -221,11 +221,11 @@ export class Repository {
     const files = mergeFiles(filesOf(base), filesOf(ours), filesOf(theirs));
     if (files !== undefined) return this.#writeTree(files);
     const merged = await this.#git(['merge-tree', '--write-tree', '--no-messages', ours, theirs]);
-    return merged.code === 0 ? this.#takeTree(merged.out.toString('utf8').trim()) : undefined;
+    return merged.code === 0 ? this.#loadTree(merged.out.toString('utf8').trim()) : undefined;
   }
 
   /** Loads a tree that git created on disk. */
-  async #takeTree(tree: string): Promise<string> {
+  async #loadTree(tree: string): Promise<string> {
     const { code, out } = await this.#git(['ls-tree', '-r', '-z', tree]);
     if (code !== 0) throw new Error(`git can't read the tree ${tree}`);
     const files = new Map(out.toString('utf8').split('\0').filter(Boolean).map(entryOf));
@@ -271,19 +271,19 @@ export interface TreeChange {
 }
 
 /** Whether git would accept this path in its index. */
-function isPath(path: string): boolean {
+function isValidPath(path: string): boolean {
   return path.split('/').every((name) => name !== '' && !/^(?:\.|\.\.|\.git)$/i.test(name));
 }
 
 /** Removes the entries that conflict with `path`, so that a file can replace a directory and vice versa. */
-function makeRoom(files: Map<string, Entry>, path: string): void {
+function removeConflictingPaths(files: Map<string, Entry>, path: string): void {
   for (const other of files.keys()) {
     if (`${other}/`.startsWith(`${path}/`) || path.startsWith(`${other}/`)) files.delete(other);
   }
 }
 
 /** Git sorts entries by their bytes, and treats a directory name as if it ended in a slash. */
-function sortedAs(name: string, mode: string): Buffer {
+function sortKey(name: string, mode: string): Buffer {
   return Buffer.from(mode === folderMode ? `${name}/` : name);
 }
 

@@ -12,7 +12,7 @@ export interface GitResult {
   readonly out: Buffer;
 }
 
-const squeeze = promisify(deflate);
+const compress = promisify(deflate);
 
 /** Writes loose objects, along with the minimum that git needs to recognize a repository. */
 export async function writeObjects(
@@ -20,23 +20,23 @@ export async function writeObjects(
   objects: readonly (readonly [string, Buffer])[],
 ): Promise<void> {
   await mkdir(join(folder, 'refs'), { recursive: true });
-  await writeWhole(join(folder, 'HEAD'), 'ref: refs/heads/main\n');
+  await writeAtomically(join(folder, 'HEAD'), 'ref: refs/heads/main\n');
   await Promise.all(
     objects.map(async ([sha, whole]) => {
       const below = join(folder, 'objects', sha.slice(0, 2));
       await mkdir(below, { recursive: true });
-      await writeWhole(join(below, sha.slice(2)), await squeeze(whole));
+      await writeAtomically(join(below, sha.slice(2)), await compress(whole));
     }),
   );
 }
 
 /** Writes a file atomically. Another git process may be reading it, and finds no repository if HEAD is incomplete. */
-async function writeWhole(file: string, content: string | Buffer): Promise<void> {
+async function writeAtomically(file: string, content: string | Buffer): Promise<void> {
   await writeFile(`${file}.new`, content);
   await rename(`${file}.new`, file);
 }
 
-const ofNobody = { GIT_CONFIG_GLOBAL: '/dev/null', GIT_CONFIG_NOSYSTEM: '1', GIT_TERMINAL_PROMPT: '0' };
+const isolatedEnv = { GIT_CONFIG_GLOBAL: '/dev/null', GIT_CONFIG_NOSYSTEM: '1', GIT_TERMINAL_PROMPT: '0' };
 
 /** Unsets the variables that would be inherited when this code runs inside a Git hook. */
 const unset = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_WORK_TREE'].flatMap((name) => ['-u', name]);
@@ -46,7 +46,7 @@ const unset = ['GIT_DIR', 'GIT_INDEX_FILE', 'GIT_WORK_TREE'].flatMap((name) => [
  * would.
  */
 export async function runGit(folder: string, args: readonly string[]): Promise<GitResult> {
-  const variables = Object.entries(ofNobody).map(([name, text]) => `${name}=${text}`);
+  const variables = Object.entries(isolatedEnv).map(([name, text]) => `${name}=${text}`);
   const child = spawn('env', [...unset, ...variables, 'git', '--git-dir', folder, ...args], {
     stdio: ['ignore', 'pipe', 'ignore'],
   });

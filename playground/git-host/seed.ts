@@ -12,7 +12,7 @@ const repository = 'homelab/cluster';
 const schema = 'https://kubernetes-schemas.pages.dev';
 
 /** An age recipient whose private key was discarded, so nothing encrypted to it can be decrypted. */
-const nobody = 'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg';
+const discardedRecipient = 'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg';
 
 /** The ClusterIssuer that signs the homelab's certificates. */
 export const issuer = 'letsencrypt-production';
@@ -58,7 +58,7 @@ interface App {
 }
 
 /** The apps that don't read from Vault: one that has no secret yet, and those needed for certificates. */
-const othersOf = (signer: object): readonly App[] => [
+const appsWithoutSecrets = (signer: object): readonly App[] => [
   { namespace: 'media', name: 'jellyseerr', manifests: {} },
   {
     namespace: 'network',
@@ -155,14 +155,14 @@ interface HomelabFilesOptions {
 
 /** Every file of the homelab's repository. */
 export function homelabFiles({
-  recipient = nobody,
+  recipient = discardedRecipient,
   signer = letsEncrypt,
   hasDatabases = true,
 }: HomelabFilesOptions = {}): Readonly<Record<string, string>> {
   const { objects } = seedHomelab();
   const secrets = objects.filter(({ kind }) => kind === 'ExternalSecret');
   const databases = objects.filter(({ kind }) => kind === 'Cluster' && hasDatabases);
-  const apps = [...secrets.map((secret) => withSecret(secret, databases)), ...othersOf(signer)];
+  const apps = [...secrets.map((secret) => withSecret(secret, databases)), ...appsWithoutSecrets(signer)];
   const byNamespace = Map.groupBy(apps, ({ namespace }) => namespace);
   return Object.assign(
     {

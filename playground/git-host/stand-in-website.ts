@@ -62,7 +62,7 @@ async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAc
     case 'approve':
       return person.review(number, 'approve');
     case 'push':
-      return pushMore(gitHost, pull, login);
+      return pushExtraCommit(gitHost, pull, login);
     case 'merge':
       await person.merge(number, 'squash');
       return;
@@ -72,7 +72,11 @@ async function actOnPull(gitHost: GitHostStandIn, { act, number, login }: PullAc
 }
 
 /** Pushes an unrelated commit, so that earlier approvals no longer apply to the head commit. */
-async function pushMore(gitHost: GitHostStandIn, { branch }: PullRequest, login: string): Promise<void> {
+async function pushExtraCommit(
+  gitHost: GitHostStandIn,
+  { branch }: PullRequest,
+  login: string,
+): Promise<void> {
   const { files } = await gitHost.tree(branch);
   const path = 'README.md';
   const text = `${files.get(path) ?? ''}\n${login} was here.\n`;

@@ -21,7 +21,7 @@ import type {
 } from './state.ts';
 import { newRepositoryState } from './state.ts';
 import type { GitHostUser } from './user-actions.ts';
-import { personOn } from './user-actions.ts';
+import { userActions } from './user-actions.ts';
 
 interface GitHostStandInOptions extends Omit<StandInOptions, 'faults'> {
   readonly seed?: GitHostSeed;
@@ -73,14 +73,14 @@ export async function startGitHost(options: GitHostStandInOptions = {}): Promise
   const { seed = gitHostSeed, now = Date.now, ...common } = options;
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-git-host-'));
   const git = new Repository(join(folder, 'cluster.git'), now);
-  plant(git, seed);
+  commitSeed(git, seed);
   const listeners = new Set<() => void>();
   const keys = appKeys();
   const changed = (): void => listeners.forEach((listener) => listener());
   const state: GitHostState = {
     ...newRepositoryState({ repository: seed.repository, git, now, changed }),
     tokens: new Map([[seed.bot.token, { login: seed.bot.login, role: 'write', writes: botWrites() }]]),
-    faults: faultsOf(),
+    faults: defaultFaults(),
     hooks: [],
     labels: new Set(),
     app: { slug: 'chatelaine', id: appId, installation, publicKey: () => keys().publicKey },
@@ -108,7 +108,7 @@ export async function startGitHost(options: GitHostStandInOptions = {}): Promise
     expireInstallationTokens() {
       for (const token of state.tokens.keys()) if (token.startsWith('ghs_')) state.tokens.delete(token);
     },
-    as: (login) => personOn(state, login),
+    as: (login) => userActions(state, login),
     pulls: () => [...state.pulls.values()].toReversed(),
     branches: () => git.branches(),
     statusesOf: (commit) => state.statuses.get(commit) ?? [],
@@ -150,7 +150,7 @@ function botWrites(): GitHostToken['writes'] {
   return new Set(['contents', 'pull_requests', 'statuses', 'issues']);
 }
 
-function faultsOf(): GitHostFaults {
+function defaultFaults(): GitHostFaults {
   return {
     ...noFaults(),
     archived: false,
@@ -164,7 +164,7 @@ function faultsOf(): GitHostFaults {
   };
 }
 
-function plant(git: Repository, { files, author }: GitHostSeed): void {
+function commitSeed(git: Repository, { files, author }: GitHostSeed): void {
   const tree = git.makeTree(
     undefined,
     Object.entries(files).map(([path, text]) => ({ path, text })),

@@ -1,7 +1,7 @@
 /** Simulates the actions that users perform manually on the mock Git host. */
 
 import type { MergeMethod } from './pull-lifecycle.ts';
-import { close, merge, open, settleBranch } from './pull-lifecycle.ts';
+import { close, merge, open, syncPullsWithBranch } from './pull-lifecycle.ts';
 import type { GitHostState, PullRequest, Review } from './state.ts';
 import { headOf } from './state.ts';
 
@@ -29,7 +29,7 @@ const verdicts = {
 } as const;
 
 /** Returns the actions of a user who has write access. */
-export function personOn(state: GitHostState, login: string): GitHostUser {
+export function userActions(state: GitHostState, login: string): GitHostUser {
   const pullOf = (number: number): PullRequest => {
     const pull = state.pulls.get(number);
     if (pull === undefined) throw new Error(`there is no pull request ${number}`);
@@ -107,6 +107,6 @@ async function push(state: GitHostState, { login, branch, files, message }: Push
   const commit =
     tree === undefined ? undefined : git.makeCommit({ tree, parents: [parent], message, author: login });
   if (commit === undefined || !git.moveBranch(branch, commit, old)) throw new Error('the push was refused');
-  settleBranch(state, branch);
+  syncPullsWithBranch(state, branch);
   return commit;
 }

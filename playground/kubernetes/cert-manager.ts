@@ -6,7 +6,7 @@ import { keyOf, objectsAt, textAt } from './api/kube-object.ts';
 import type { Caller, ObjectApi } from './api/object-api.ts';
 import { wholeSeconds } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
-import type { Controller, ControllerParts } from './controller.ts';
+import type { Controller, ControllerContext } from './controller.ts';
 import { controllerOf, pause } from './controller.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -31,8 +31,8 @@ const missing = {
 };
 
 /** Issues Certificates that have no Secret yet or whose renewal was requested. */
-export function startCertManager(parts: ControllerParts): Controller {
-  const { api, timing, faults, now } = parts;
+export function startCertManager(context: ControllerContext): Controller {
+  const { api, timing, faults, now } = context;
 
   const queue = new WorkQueue(4, async (key) => {
     await pause(timing.reconcileMs);
@@ -40,14 +40,14 @@ export function startCertManager(parts: ControllerParts): Controller {
     const read = (): KubeObject | undefined => api.store.get('Certificate', namespace, name);
     const certificate = read();
     if (certificate === undefined || !isDue(api, certificate)) return;
-    begin(api, certificate, wholeSeconds(now()));
+    markIssuing(api, certificate, wholeSeconds(now()));
     // Pause so that clients can observe the Issuing state.
     await pause(timing.reconcileMs);
     const current = read();
     if (current === undefined) return;
-    const trouble = issuerTrouble(api, current);
-    if (trouble !== undefined) {
-      request(api, current, { status: 'False', reason: 'Pending', message: trouble }, now());
+    const error = issuerError(api, current);
+    if (error !== undefined) {
+      request(api, current, { status: 'False', reason: 'Pending', message: error }, now());
       queue.add(key, Math.max(50, timing.reconcileMs * 10));
     } else if (faults.failingIssuances.has(key)) fail(api, current, now());
     else issue(api, current, now());
@@ -61,12 +61,12 @@ export function startCertManager(parts: ControllerParts): Controller {
     }),
     ...(['Issuer', 'ClusterIssuer'] as const).map((kind) =>
       api.store.listen(kind, ({ type, object }) => {
-        if (type !== 'DELETED') greet(api, object, wholeSeconds(now()));
+        if (type !== 'DELETED') markIssuerReady(api, object, wholeSeconds(now()));
       }),
     ),
   ];
   for (const kind of ['Issuer', 'ClusterIssuer']) {
-    for (const issuer of api.store.list(kind)) greet(api, issuer, wholeSeconds(now()));
+    for (const issuer of api.store.list(kind)) markIssuerReady(api, issuer, wholeSeconds(now()));
   }
   return controllerOf(queue, stops);
 }
@@ -87,7 +87,7 @@ function isDue(api: ObjectApi, certificate: KubeObject): boolean {
   return api.store.get('Secret', namespace, textAt(certificate.spec, 'secretName') ?? '') === undefined;
 }
 
-function begin(api: ObjectApi, certificate: KubeObject, time: string): void {
+function markIssuing(api: ObjectApi, certificate: KubeObject, time: string): void {
   const isNew = conditionOf(certificate, 'Ready') === undefined;
   if (isIssuing(certificate) && !isNew) return;
   const issuing = isIssuing(certificate) ? [] : [{ type: 'Issuing', ...missing, status: 'True' }];
@@ -199,7 +199,7 @@ function removeRequests(
 }
 
 /** Returns cert-manager's message if the issuer is missing or not ready, and otherwise undefined. */
-function issuerTrouble(api: ObjectApi, { metadata, spec }: KubeObject): string | undefined {
+function issuerError(api: ObjectApi, { metadata, spec }: KubeObject): string | undefined {
   const kind = textAt(spec, 'issuerRef', 'kind') ?? 'Issuer';
   const name = textAt(spec, 'issuerRef', 'name') ?? '';
   const issuer = api.store.get(kind, kind === 'ClusterIssuer' ? undefined : metadata.namespace, name);
@@ -211,13 +211,13 @@ function issuerTrouble(api: ObjectApi, { metadata, spec }: KubeObject): string |
 }
 
 /** Makes an issuer Ready if it has no such condition yet. */
-function greet(api: ObjectApi, issuer: KubeObject, time: string): void {
+function markIssuerReady(api: ObjectApi, issuer: KubeObject, time: string): void {
   if (conditionOf(issuer, 'Ready') !== undefined) return;
   const ready = { type: 'Ready', status: 'True', reason: 'IsReady', message: '' };
   writeConditions(api, issuer, { set: [ready], time });
 }
 
-interface Written {
+interface ConditionUpdate {
   readonly set: readonly JsonObject[];
   /** The types of conditions to remove. */
   readonly removed?: readonly string[];
@@ -226,7 +226,7 @@ interface Written {
   readonly time: string;
 }
 
-function writeConditions(api: ObjectApi, { kind, metadata }: KubeObject, written: Written): void {
+function writeConditions(api: ObjectApi, { kind, metadata }: KubeObject, written: ConditionUpdate): void {
   const { set, removed = [], more = {}, time } = written;
   const { namespace, name } = metadata;
   const current = api.store.get(kind, namespace, name);

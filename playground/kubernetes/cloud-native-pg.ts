@@ -4,7 +4,7 @@ import type { JsonObject, KubeObject } from './api/kube-object.ts';
 import { keyOf, objectsAt, textAt } from './api/kube-object.ts';
 import type { Caller, ObjectApi } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
-import type { Controller, ControllerParts } from './controller.ts';
+import type { Controller, ControllerContext } from './controller.ts';
 import { controllerOf, pause } from './controller.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -34,8 +34,8 @@ export class Passwords {
  * Keeps the passwords of managed roles in sync with their Secrets. Status fields are written in the order observed
  * with CloudNativePG 1.30.
  */
-export function startCloudNativePg(parts: ControllerParts, passwords: Passwords): Controller {
-  const { api, timing, faults } = parts;
+export function startCloudNativePg(context: ControllerContext, passwords: Passwords): Controller {
+  const { api, timing, faults } = context;
   const queue = new WorkQueue(2, async (key) => {
     await pause(timing.reconcileMs);
     if (faults.databaseOperatorAway) {

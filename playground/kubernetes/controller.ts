@@ -14,7 +14,7 @@ export interface Controller {
 }
 
 /** The dependencies that all controllers share. */
-export interface ControllerParts {
+export interface ControllerContext {
   readonly api: ObjectApi;
   readonly faults: KubernetesFaults;
   readonly timing: Timing;
@@ -35,7 +35,7 @@ export function controllerOf(queue: WorkQueue, stops: readonly (() => void)[]): 
 }
 
 /** Combines several controllers into one. */
-export function together(controllers: readonly Controller[]): Controller {
+export function combineControllers(controllers: readonly Controller[]): Controller {
   return {
     idleFor: (ms) => controllers.every((each) => each.idleFor(ms)),
     close() {
@@ -69,7 +69,7 @@ export interface Timing {
 }
 
 /** The delays of a small, quiet cluster. */
-export const usualTiming: Timing = {
+export const defaultTiming: Timing = {
   reconcileMs: 80,
   spreadMs: 30,
   backoffMs: 1_000,

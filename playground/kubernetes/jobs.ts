@@ -3,14 +3,14 @@
 import type { JsonObject, KubeObject } from './api/kube-object.ts';
 import { wholeSeconds } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
-import type { Controller, ControllerParts } from './controller.ts';
+import type { Controller, ControllerContext } from './controller.ts';
 import { controllerOf, pause } from './controller.ts';
 import { administrator } from './put-object.ts';
 import { WorkQueue } from './work-queue.ts';
 
 /** Simulates Jobs. Each finishes after a delay, and a success is recorded on the CronJob that owns it. */
-export function startJobs({ api, faults, timing, now }: ControllerParts): Controller {
-  const say = (object: KubeObject, status: JsonObject): void => {
+export function startJobs({ api, faults, timing, now }: ControllerContext): Controller {
+  const patchStatus = (object: KubeObject, status: JsonObject): void => {
     const { namespace, name } = object.metadata;
     const options = { caller: administrator, subresource: 'status' } as const;
     api.patch(
@@ -26,16 +26,20 @@ export function startJobs({ api, faults, timing, now }: ControllerParts): Contro
     const job = (): KubeObject | undefined => api.store.get('Job', namespace, name);
     const first = job();
     if (first === undefined) return;
-    say(first, { startTime: wholeSeconds(now()), active: 1 });
+    patchStatus(first, { startTime: wholeSeconds(now()), active: 1 });
     await pause(timing.rolloutMs);
     const last = job();
     if (last === undefined) return;
     const at = wholeSeconds(now());
     if (faults.jobsFail) {
-      say(last, { active: 0, failed: 3, conditions: [jobCondition('Failed', 'BackoffLimitExceeded', at)] });
+      patchStatus(last, {
+        active: 0,
+        failed: 3,
+        conditions: [jobCondition('Failed', 'BackoffLimitExceeded', at)],
+      });
       return;
     }
-    say(last, {
+    patchStatus(last, {
       active: 0,
       succeeded: 1,
       completionTime: at,
@@ -44,7 +48,7 @@ export function startJobs({ api, faults, timing, now }: ControllerParts): Contro
     const owner = api.store
       .list('CronJob', namespace)
       .find((each) => last.metadata.ownerReferences?.some(({ uid }) => uid === each.metadata.uid));
-    if (owner !== undefined) say(owner, { lastSuccessfulTime: at });
+    if (owner !== undefined) patchStatus(owner, { lastSuccessfulTime: at });
   }
 
   const queue = new WorkQueue(10, run);

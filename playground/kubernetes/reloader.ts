@@ -16,7 +16,7 @@ const reloaderCaller: Caller = {
   groups: ['system:serviceaccounts', 'system:authenticated'],
 };
 
-const everything = ['reloader.stakater.com/auto', 'secret.reloader.stakater.com/auto'];
+const autoAnnotations = ['reloader.stakater.com/auto', 'secret.reloader.stakater.com/auto'];
 
 const reloadAnnotation = 'secret.reloader.stakater.com/reload';
 
@@ -43,7 +43,7 @@ function reload(api: ObjectApi, secret: KubeObject): void {
   const variable = { name: variableName(name), value: hashOf(secret) };
   for (const kind of workloadKinds) {
     for (const workload of api.store.list(kind, namespace)) {
-      if (!asksFor(workload, name)) continue;
+      if (!reloadsOn(workload, name)) continue;
       const target = { namespace, name: workload.metadata.name };
       api.patch(typeOfKind(kind), target, (current) => withVariable(current, variable), {
         caller: reloaderCaller,
@@ -52,18 +52,18 @@ function reload(api: ObjectApi, secret: KubeObject): void {
   }
 }
 
-function asksFor(workload: KubeObject, secret: string): boolean {
+function reloadsOn(workload: KubeObject, secret: string): boolean {
   const annotations = {
     ...(valueAt(workload.spec, 'template', 'metadata', 'annotations') as object),
     ...workload.metadata.annotations,
   };
   const list = (textAt(annotations, reloadAnnotation) ?? '').split(',').map((each) => each.trim());
   if (list.includes(secret)) return true;
-  return everything.some((key) => textAt(annotations, key) === 'true') && uses(workload, secret);
+  return autoAnnotations.some((key) => textAt(annotations, key) === 'true') && usesSecret(workload, secret);
 }
 
 /** Whether the pods use the Secret through env, envFrom, a volume or a projected volume. */
-function uses(workload: KubeObject, secret: string): boolean {
+function usesSecret(workload: KubeObject, secret: string): boolean {
   const pod = valueAt(workload.spec, 'template', 'spec');
   const containers = [...objectsAt(pod, 'containers'), ...objectsAt(pod, 'initContainers')];
   const names = [

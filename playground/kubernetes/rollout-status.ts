@@ -82,14 +82,14 @@ function deploymentCounts(wanted: number, phase: Phase): JsonObject {
   }
 }
 
-interface Said {
+interface ConditionFields {
   readonly type: string;
   readonly status: string;
   readonly reason: string;
   readonly message: string;
 }
 
-function progress({ phase, revision }: Rollout): Said {
+function progress({ phase, revision }: Rollout): ConditionFields {
   const type = 'Progressing';
   switch (phase) {
     case 'observed':
@@ -117,12 +117,12 @@ function progress({ phase, revision }: Rollout): Said {
   }
 }
 
-function condition(object: KubeObject, now: string, said: Said): JsonObject {
-  const current = objectsAt(object.status, 'conditions').find(({ type }) => type === said.type);
-  const same = current?.['reason'] === said.reason && current['status'] === said.status;
-  const since = current?.['status'] === said.status ? textAt(current, 'lastTransitionTime') : undefined;
+function condition(object: KubeObject, now: string, fields: ConditionFields): JsonObject {
+  const current = objectsAt(object.status, 'conditions').find(({ type }) => type === fields.type);
+  const same = current?.['reason'] === fields.reason && current['status'] === fields.status;
+  const since = current?.['status'] === fields.status ? textAt(current, 'lastTransitionTime') : undefined;
   return {
-    ...said,
+    ...fields,
     lastUpdateTime: same ? (textAt(current, 'lastUpdateTime') ?? now) : now,
     lastTransitionTime: since ?? now,
   };

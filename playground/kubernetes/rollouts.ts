@@ -6,7 +6,7 @@ import { keyOf, textAt, valueAt } from './api/kube-object.ts';
 import type { Caller } from './api/object-api.ts';
 import { wholeSeconds } from './api/object-api.ts';
 import { typeOfKind } from './api/resource-types.ts';
-import type { Controller, ControllerParts } from './controller.ts';
+import type { Controller, ControllerContext } from './controller.ts';
 import { controllerOf, pause } from './controller.ts';
 import type { Phase } from './rollout-status.ts';
 import { rolloutStatus, wantedReplicas } from './rollout-status.ts';
@@ -19,9 +19,9 @@ export const workloadKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const
  * Starts the rollout controller. Existing workloads start out ready, and each new pod template takes time to roll
  * out.
  */
-export function startRollouts(parts: ControllerParts): Controller {
-  const { api, timing } = parts;
-  const rollouts = new Rollouts(parts);
+export function startRollouts(context: ControllerContext): Controller {
+  const { api, timing } = context;
+  const rollouts = new Rollouts(context);
 
   async function roll(key: string): Promise<void> {
     const read = (): KubeObject | undefined => {
@@ -33,7 +33,7 @@ export function startRollouts(parts: ControllerParts): Controller {
     const steps = stepsOf(object);
     const last = steps.at(-1)?.[0] ?? 'done';
     if (rollouts.isAt(object, last)) {
-      rollouts.say(object, last);
+      rollouts.setPhase(object, last);
       return;
     }
     for (const [phase, share] of steps) {
@@ -42,17 +42,17 @@ export function startRollouts(parts: ControllerParts): Controller {
       // A newer change restarts the rollout. Its key is already back in the queue.
       if (current === undefined || current.metadata.generation !== object.metadata.generation) return;
       if (phase === 'done' && rollouts.isStuck(current)) {
-        rollouts.sayStuck(current);
+        rollouts.reportStuck(current);
         queue.add(key, Math.max(10, timing.rolloutMs / 4));
         return;
       }
-      rollouts.say(current, phase);
+      rollouts.setPhase(current, phase);
     }
   }
 
   const queue = new WorkQueue(100, roll);
   for (const kind of workloadKinds) {
-    for (const object of api.store.list(kind)) rollouts.say(object, 'done');
+    for (const object of api.store.list(kind)) rollouts.setPhase(object, 'done');
   }
   const stops = workloadKinds.map((kind) =>
     api.store.listen(kind, ({ type, object, previous }) => {
@@ -92,11 +92,11 @@ interface TemplateRollout {
 
 /** Tracks each workload's rollout, and writes its status. */
 class Rollouts {
-  readonly #parts: ControllerParts;
+  readonly #context: ControllerContext;
   readonly #known = new Map<string, TemplateRollout>();
 
-  constructor(parts: ControllerParts) {
-    this.#parts = parts;
+  constructor(context: ControllerContext) {
+    this.#context = context;
   }
 
   /** Whether the rollout of the current template has reached a phase. */
@@ -105,10 +105,10 @@ class Rollouts {
   }
 
   /** Writes the status of a phase, for the current generation. */
-  say(object: KubeObject, phase: Phase): void {
+  setPhase(object: KubeObject, phase: Phase): void {
     const rollout = this.#rollout(object);
     this.#known.set(object.metadata.uid, { ...rollout, phase });
-    const { api, now } = this.#parts;
+    const { api, now } = this.#context;
     const { namespace, name } = object.metadata;
     const change = (current: KubeObject): KubeObject => ({
       ...current,
@@ -119,13 +119,13 @@ class Rollouts {
 
   /** Whether the `stuckRollouts` fault is on for this workload. */
   isStuck({ metadata }: KubeObject): boolean {
-    return this.#parts.faults.stuckRollouts.has(keyOf(metadata.namespace, metadata.name));
+    return this.#context.faults.stuckRollouts.has(keyOf(metadata.namespace, metadata.name));
   }
 
   /** Reports that there is no progress, and after the deadline that the rollout has failed. */
-  sayStuck(object: KubeObject): void {
+  reportStuck(object: KubeObject): void {
     const waited = performance.now() - this.#rollout(object).startedAt;
-    this.say(object, waited >= this.#parts.timing.progressDeadlineMs ? 'deadline exceeded' : 'stuck');
+    this.setPhase(object, waited >= this.#context.timing.progressDeadlineMs ? 'deadline exceeded' : 'stuck');
   }
 
   forget({ metadata }: KubeObject): void {
@@ -154,7 +154,7 @@ class Rollouts {
       const annotations = { ...current.metadata.annotations, [revisionAnnotation]: String(count) };
       return { ...current, metadata: { ...current.metadata, annotations } };
     };
-    this.#parts.api.patch(typeOfKind(kind), { namespace, name }, change, { caller });
+    this.#context.api.patch(typeOfKind(kind), { namespace, name }, change, { caller });
   }
 }
 

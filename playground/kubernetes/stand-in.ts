@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Handler, StandInOptions } from '../http-stand-in.ts';
 import { startHttpStandIn } from '../http-stand-in.ts';
 import type { VaultForSync } from '../vault/for-sync.ts';
-import { policyInForce } from './api/admission.ts';
+import { isPolicyEnforced } from './api/admission.ts';
 import { admitAnnotationsOnly, policyName } from './api/admission-annotations.ts';
 import { admitSnapshotJobOnly, snapshotParameter, snapshotPolicyName } from './api/admission-snapshot-job.ts';
 import type { KubeObject, Manifest } from './api/kube-object.ts';
@@ -21,8 +21,8 @@ import type { ReviewedToken } from './api/tokens.ts';
 import { Tokens } from './api/tokens.ts';
 import { startCertManager } from './cert-manager.ts';
 import { Passwords, startCloudNativePg } from './cloud-native-pg.ts';
-import type { ControllerParts, Timing } from './controller.ts';
-import { together, usualTiming } from './controller.ts';
+import type { ControllerContext, Timing } from './controller.ts';
+import { combineControllers, defaultTiming } from './controller.ts';
 import { startOperator } from './external-secrets/operator.ts';
 import type { KubernetesFaults } from './faults.ts';
 import { newFaults } from './faults.ts';
@@ -94,7 +94,7 @@ export interface KubernetesStandIn {
 export async function startKubernetes(options: KubernetesOptions): Promise<KubernetesStandIn> {
   const now = options.now ?? (() => new Date());
   const random = options.random ?? Math.random;
-  const timing: Timing = { ...usualTiming, ...options.timing };
+  const timing: Timing = { ...defaultTiming, ...options.timing };
   const store = new ObjectStore();
   const tokens = new Tokens(store, now);
   const watches = new Watches(store, timing.bookmarkMs);
@@ -106,8 +106,8 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
     admit(request) {
       if (faults.noAdmissionPolicy) return;
       const get = (kind: string, name: string): KubeObject | undefined => store.get(kind, undefined, name);
-      if (policyInForce(get, policyName)) admitAnnotationsOnly(request);
-      if (!policyInForce(get, snapshotPolicyName)) return;
+      if (isPolicyEnforced(get, policyName)) admitAnnotationsOnly(request);
+      if (!isPolicyEnforced(get, snapshotPolicyName)) return;
       const { namespace, name } = snapshotParameter(get);
       admitSnapshotJobOnly(request, store.get('CronJob', namespace, name));
     },
@@ -120,17 +120,17 @@ export async function startKubernetes(options: KubernetesOptions): Promise<Kuber
   for (const manifest of options.seed?.objects ?? []) put(manifest);
   const botToken = tokens.issue('chatelaine', 'chatelaine', undefined, 10 * 365 * 86_400).token;
   const adminToken = tokens.issueAdministrator();
-  const parts: ControllerParts = { api, faults, timing, now, random };
+  const context: ControllerContext = { api, faults, timing, now, random };
   const passwords = new Passwords();
   const stopCollecting = collectGarbage(api);
-  const controllers = together([
-    startOperator({ ...parts, vault: options.vault }),
-    startRollouts(parts),
+  const controllers = combineControllers([
+    startOperator({ ...context, vault: options.vault }),
+    startRollouts(context),
     startReloader(api, timing.reloaderMs),
-    startCertManager(parts),
-    startCloudNativePg(parts, passwords),
-    ...(options.trees === undefined ? [] : [startFlux(parts, options.trees)]),
-    startJobs(parts),
+    startCertManager(context),
+    startCloudNativePg(context, passwords),
+    ...(options.trees === undefined ? [] : [startFlux(context, options.trees)]),
+    startJobs(context),
   ]);
   const answer = serveApi({ api, tokens, watches, faults, askPod: options.askPod });
   const handler: Handler = async (received) => {

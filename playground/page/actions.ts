@@ -15,7 +15,7 @@ const place = {
   blockId: z.string().optional(),
 };
 
-export interface Stage {
+export interface PageContext {
   readonly slack: SlackStandIn;
   /** Absent if there is no Git host. */
   readonly git?: GitHostWebsite;
@@ -23,26 +23,29 @@ export interface Stage {
   readonly switches: readonly PageSwitch[];
 }
 
-type Performed =
+type ActionResult =
   | { readonly ok: true; readonly seen: unknown }
   | { readonly ok: false; readonly problem: string };
 
-type Act = (stage: Stage, body: unknown) => Promise<Performed>;
+type PageAction = (context: PageContext, body: unknown) => Promise<ActionResult>;
 
 /** Defines an action with a schema for its request body. An invalid body is reported, and the action doesn't run. */
-function act<T extends z.ZodType>(schema: T, run: (stage: Stage, fields: z.infer<T>) => unknown): Act {
-  return async (stage, body) => {
+function act<T extends z.ZodType>(
+  schema: T,
+  run: (context: PageContext, fields: z.infer<T>) => unknown,
+): PageAction {
+  return async (context, body) => {
     const read = schema.safeParse(body);
     if (!read.success) return { ok: false, problem: z.prettifyError(read.error) };
     try {
-      return { ok: true, seen: (await run(stage, read.data)) ?? null };
+      return { ok: true, seen: (await run(context, read.data)) ?? null };
     } catch (error) {
       return { ok: false, problem: error instanceof Error ? error.message : 'it did not work' };
     }
   };
 }
 
-const acts: Readonly<Record<string, Act>> = {
+const pageActions: Readonly<Record<string, PageAction>> = {
   say: act(
     z.object({ user: z.string(), channel: z.string(), text: z.string().min(1).max(4000) }),
     ({ slack }, fields) => slack.say(fields),
@@ -79,9 +82,11 @@ const acts: Readonly<Record<string, Act>> = {
 };
 
 /** Performs the named action. Never rejects: errors are returned as a `problem`. */
-export async function perform(stage: Stage, name: string, body: string): Promise<Performed> {
-  const known = Object.hasOwn(acts, name) ? acts[name] : undefined;
-  return known === undefined ? { ok: false, problem: `there is no act ${name}` } : known(stage, parse(body));
+export async function perform(context: PageContext, name: string, body: string): Promise<ActionResult> {
+  const known = Object.hasOwn(pageActions, name) ? pageActions[name] : undefined;
+  return known === undefined
+    ? { ok: false, problem: `there is no act ${name}` }
+    : known(context, parse(body));
 }
 
 function parse(body: string): unknown {

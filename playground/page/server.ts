@@ -6,7 +6,7 @@ import type { GitHostWebsite } from '../git-host/website.ts';
 import { type Received, type Reply, startHttpStandIn } from '../http-stand-in.ts';
 import { people } from '../slack/seed.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
-import { perform, type Stage } from './actions.ts';
+import { type PageContext, perform } from './actions.ts';
 import type { PagePanel, PageSwitch } from './panels.ts';
 import { streamChanges } from './stream.ts';
 
@@ -35,7 +35,7 @@ export interface PageServer {
 export async function startPage(options: PageOptions): Promise<PageServer> {
   const token = randomBytes(24).toString('base64url');
   const asset = await readAssets(token);
-  const stage: Stage = {
+  const context: PageContext = {
     slack: options.slack,
     git: options.git,
     panels: options.panels ?? [],
@@ -43,17 +43,17 @@ export async function startPage(options: PageOptions): Promise<PageServer> {
   };
 
   async function answer(received: Received): Promise<Reply> {
-    const refusal = refusalOf(received, token);
+    const refusal = rejectionReason(received, token);
     if (refusal !== undefined) return { status: 403, body: { problem: refusal } };
     const { pathname, searchParams } = new URL(received.url, 'http://page.invalid');
     if (received.method === 'POST' && pathname.startsWith('/do/')) {
-      const performed = await perform(stage, pathname.slice('/do/'.length), received.body);
+      const performed = await perform(context, pathname.slice('/do/'.length), received.body);
       return { status: performed.ok ? 200 : 400, body: performed };
     }
     if (received.method !== 'GET') return { status: 405 };
     if (pathname === '/world') return { status: 200, body: describeWorld(options) };
     if (pathname === '/events') {
-      return { take: (response) => streamChanges(stage, searchParams.get('user') ?? '', response) };
+      return { take: (response) => streamChanges(context, searchParams.get('user') ?? '', response) };
     }
     return asset(pathname);
   }
@@ -91,18 +91,18 @@ const tokenHeader = 'x-playground-token';
  * points its own name at 127.0.0.1 (DNS rebinding) sends its own Host header. A site that posts here from a form or
  * script (request forgery) sends another Origin and has no token.
  */
-function refusalOf(received: Received, token: string): string | undefined {
+function rejectionReason(received: Received, token: string): string | undefined {
   const { host = '', origin } = received.headers;
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(host))
     return 'this page answers to 127.0.0.1 and localhost only';
   if (origin !== undefined && origin !== `http://${host}`) return 'this request came from another site';
   if (received.method === 'GET') return undefined;
-  if (!isSame(received.headers[tokenHeader] ?? '', token)) return 'the token of the page is missing';
+  if (!tokenMatches(received.headers[tokenHeader] ?? '', token)) return 'the token of the page is missing';
   if (!received.headers['content-type']?.startsWith('application/json')) return 'only JSON is taken';
   return undefined;
 }
 
-function isSame(given: string, token: string): boolean {
+function tokenMatches(given: string, token: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(token)];
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -4,16 +4,16 @@ import type { ServerResponse } from 'node:http';
 import { accounts } from '../git-host/seed.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
 import type { SlackStandIn } from '../slack/stand-in.ts';
-import type { Stage } from './actions.ts';
+import type { PageContext } from './actions.ts';
 import { showPanels } from './panels.ts';
 
 /** How often panels are polled while the page is open, in milliseconds. */
 const panelsMs = 250;
-const mostEntries = 300;
+const maxEntries = 300;
 
 /** Sends everything that one user can see, followed by each change, until the connection closes. */
-export function streamChanges(stage: Stage, user: string, response: ServerResponse): void {
-  const { slack, git } = stage;
+export function streamChanges(context: PageContext, user: string, response: ServerResponse): void {
+  const { slack, git } = context;
   response.writeHead(200, {
     'content-type': 'text/event-stream',
     'cache-control': 'no-store',
@@ -27,7 +27,7 @@ export function streamChanges(stage: Stage, user: string, response: ServerRespon
 
   let lastPanels = '';
   const sendPanels = (): void => {
-    const shown = showPanels(stage.panels, stage.switches);
+    const shown = showPanels(context.panels, context.switches);
     const text = JSON.stringify(shown);
     if (text === lastPanels) return;
     lastPanels = text;
@@ -61,7 +61,7 @@ function sendAll(slack: SlackStandIn, user: string, send: Send): void {
   send('channels', channels);
   send('connections', slack.connections);
   for (const { id } of channels) {
-    send('conversation', { channel: id, entries: slack.conversation(user, id).slice(-mostEntries) });
+    send('conversation', { channel: id, entries: slack.conversation(user, id).slice(-maxEntries) });
   }
   sendModal(slack, user, send);
   send('home', slack.home(user) ?? null);
@@ -99,7 +99,7 @@ function followPulls(host: GitHostWebsite, send: (event: string, data: unknown) 
   let last = '';
 
   /** Only one fetch runs at a time. A change during a fetch triggers another fetch afterwards. */
-  async function look(): Promise<void> {
+  async function refresh(): Promise<void> {
     if (state !== 'idle') {
       if (state === 'looking') state = 'again';
       return;
@@ -114,7 +114,7 @@ function followPulls(host: GitHostWebsite, send: (event: string, data: unknown) 
     }
     const again = isAgain();
     if (!isStopped()) state = 'idle';
-    if (again) await look();
+    if (again) await refresh();
   }
   const isStopped = (): boolean => state === 'stopped';
   const isAgain = (): boolean => state === 'again';
@@ -125,8 +125,8 @@ function followPulls(host: GitHostWebsite, send: (event: string, data: unknown) 
     send('pulls', shown);
   }
 
-  void look();
-  const stop = host.onChange(() => void look());
+  void refresh();
+  const stop = host.onChange(() => void refresh());
   return () => {
     state = 'stopped';
     stop();

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import type { Servers } from './servers.ts';
 import { bot } from './servers.ts';
-import type { AskVault } from './vault.ts';
+import type { CallVault } from './vault.ts';
 
 /** The files that a bot pod would have mounted. */
 export interface BotFiles {
@@ -25,7 +25,7 @@ const Login = z.object({
 });
 
 /** Writes the bot's files. Periodically renews its two tokens, and the token that Vault uses for TokenReviews. */
-export async function keepTokens(servers: Servers, ask: AskVault): Promise<BotFiles> {
+export async function maintainBotFiles(servers: Servers, ask: CallVault): Promise<BotFiles> {
   const { folder, ca } = servers;
   const files = {
     kubernetesToken: join(folder, 'bot-kubernetes-token'),
@@ -48,7 +48,7 @@ export async function keepTokens(servers: Servers, ask: AskVault): Promise<BotFi
   return { ...files, close: () => clearInterval(timer) };
 }
 
-async function renewReviewer(servers: Servers, ask: AskVault): Promise<void> {
+async function renewReviewer(servers: Servers, ask: CallVault): Promise<void> {
   const token = await servers.tokenOf({ namespace: 'security', name: 'vault' });
   const { data } = Login.parse(await ask('GET', 'auth/kubernetes/config'));
   await ask('POST', 'auth/kubernetes/config', {

@@ -9,13 +9,13 @@ import type { GitHostWebsite, PullAction, PullShown, ReviewShown, StatusShown } 
 import type { GitAccount } from './servers.ts';
 
 /** How often Gitea is polled while the page is open, in milliseconds. */
-const lookMs = 700;
+const pollIntervalMs = 700;
 /** The maximum number of pull requests shown. */
-const most = 30;
+const maxPulls = 30;
 /** How long Gitea may take to find out whether a pull request can be merged, in milliseconds. */
-const checkMs = 10_000;
+const mergeTimeoutMs = 10_000;
 
-const Named = z.object({ login: z.string() });
+const User = z.object({ login: z.string() });
 const Pull = z.object({
   number: z.int(),
   title: z.string(),
@@ -23,9 +23,9 @@ const Pull = z.object({
   html_url: z.string(),
   state: z.enum(['open', 'closed']),
   merged: z.boolean(),
-  merged_by: Named.nullish(),
+  merged_by: User.nullish(),
   updated_at: z.string(),
-  user: Named,
+  user: User,
   labels: z.array(z.object({ name: z.string() })).nullable(),
   base: z.object({ ref: z.string() }),
   head: z.object({ ref: z.string(), sha: z.string() }),
@@ -38,17 +38,17 @@ const Combined = z.object({
         context: z.string(),
         status: z.string(),
         description: z.string(),
-        creator: Named.nullish(),
+        creator: User.nullish(),
       }),
     )
     .nullish(),
 });
 const Reviews = z.array(
-  z.object({ user: Named.nullish(), state: z.string(), commit_id: z.string(), dismissed: z.boolean() }),
+  z.object({ user: User.nullish(), state: z.string(), commit_id: z.string(), dismissed: z.boolean() }),
 );
-const Comments = z.array(z.object({ user: Named, body: z.string() }));
+const Comments = z.array(z.object({ user: User, body: z.string() }));
 const File = z.object({ sha: z.string(), content: z.string() });
-const Refusal = z.object({ message: z.string() });
+const ErrorBody = z.object({ message: z.string() });
 
 interface GiteaHostOptions {
   /** `owner/name`. */
@@ -77,7 +77,7 @@ export function giteaHost(options: GiteaHostOptions): GitHostWebsite {
     async pulls() {
       const found = z
         .array(Pull)
-        .parse(await options.admin.need('GET', `${at}/pulls?state=all&limit=${most}`));
+        .parse(await options.admin.need('GET', `${at}/pulls?state=all&limit=${maxPulls}`));
       const newestFirst = found.toSorted((a, b) => b.number - a.number);
       return Promise.all(newestFirst.map(describe));
     },
@@ -91,7 +91,7 @@ export function giteaHost(options: GiteaHostOptions): GitHostWebsite {
       await acts[action.act](person, at, pull);
     },
     onChange(listener) {
-      const timer = setInterval(listener, lookMs).unref();
+      const timer = setInterval(listener, pollIntervalMs).unref();
       return () => clearInterval(timer);
     },
   };
@@ -160,13 +160,13 @@ type Act = (person: GitAccount, at: string, pull: Pull) => Promise<unknown>;
 
 const acts: Readonly<Record<PullAction['act'], Act>> = {
   approve: (person, at, { number, head }) =>
-    ask(person, 'POST', `${at}/pulls/${number}/reviews`, { event: 'APPROVED', commit_id: head.sha }),
+    callAs(person, 'POST', `${at}/pulls/${number}/reviews`, { event: 'APPROVED', commit_id: head.sha }),
   async push(person, at, { head }) {
     const path = `${at}/contents/README.md`;
     const found = await person.call('GET', `${path}?ref=${encodeURIComponent(head.ref)}`);
     const { sha, content } = found.status === 200 ? File.parse(found.body) : { sha: undefined, content: '' };
     const text = `${Buffer.from(content, 'base64').toString()}\n${person.name} was here.\n`;
-    return ask(person, sha === undefined ? 'POST' : 'PUT', path, {
+    return callAs(person, sha === undefined ? 'POST' : 'PUT', path, {
       branch: head.ref,
       message: `Push another commit as ${person.name}`,
       content: Buffer.from(text).toString('base64'),
@@ -174,19 +174,19 @@ const acts: Readonly<Record<PullAction['act'], Act>> = {
     });
   },
   merge: (person, at, { number }) => merge(person, `${at}/pulls/${number}/merge`),
-  close: (person, at, { number }) => ask(person, 'PATCH', `${at}/pulls/${number}`, { state: 'closed' }),
+  close: (person, at, { number }) => callAs(person, 'PATCH', `${at}/pulls/${number}`, { state: 'closed' }),
 };
 
 /** Merges a pull request. Retries while Gitea is still checking mergeability, which it reports as an error. */
 async function merge(person: GitAccount, path: string): Promise<void> {
-  const end = performance.now() + checkMs;
+  const end = performance.now() + mergeTimeoutMs;
   for (;;) {
     try {
-      await ask(person, 'POST', path, { Do: 'squash' });
+      await callAs(person, 'POST', path, { Do: 'squash' });
       return;
     } catch (error) {
-      const isLooking = error instanceof Error && /try again later/i.test(error.message);
-      if (!isLooking || performance.now() > end) throw error;
+      const isStillChecking = error instanceof Error && /try again later/i.test(error.message);
+      if (!isStillChecking || performance.now() > end) throw error;
     }
     await new Promise((resolve) => {
       setTimeout(resolve, 200);
@@ -195,10 +195,10 @@ async function merge(person: GitAccount, path: string): Promise<void> {
 }
 
 /** Calls the API as a user. Throws Gitea's error message if the call fails. */
-async function ask(person: GitAccount, method: string, path: string, body: object): Promise<void> {
+async function callAs(person: GitAccount, method: string, path: string, body: object): Promise<void> {
   const answer = await person.call(method, path, body);
   if (answer.status >= 200 && answer.status < 300) return;
-  const said = Refusal.safeParse(answer.body);
+  const said = ErrorBody.safeParse(answer.body);
   throw new Error(
     said.success && said.data.message !== '' ? said.data.message : `it answered ${answer.status}`,
   );

@@ -2,40 +2,40 @@
 
 import { externalSecretRows, workloadRows } from '../page/cluster-rows.ts';
 import type { PagePanel, PanelAction, PanelRow, Tone } from '../page/panels.ts';
-import { Lookout } from './poller.ts';
+import { ServerPoller } from './poller.ts';
 import type { VaultServers } from './servers.ts';
 import type { Health } from './vault.ts';
 
 /** Returns the panels, with the same IDs as in the mock scene. They never contain secret values. */
-export function panelsOf(lookout: Lookout, vault: VaultServers): readonly PagePanel[] {
+export function panelsOf(poller: ServerPoller, vault: VaultServers): readonly PagePanel[] {
   return [
     {
       id: 'replicas',
       title: 'Vault',
-      rows: () => lookout.now().replicas.map(({ name, health }) => replicaRow(vault, name, health)),
+      rows: () => poller.now().replicas.map(({ name, health }) => replicaRow(vault, name, health)),
     },
     {
       id: 'secrets',
       title: 'Secrets in Vault',
       rows: () => {
-        const { secrets, answers } = lookout.now();
-        return [...silence('Vault', answers.vault), ...secrets.map(secretRow)];
+        const { secrets, answers } = poller.now();
+        return [...staleWarning('Vault', answers.vault), ...secrets.map(secretRow)];
       },
     },
     {
       id: 'external-secrets',
       title: 'ExternalSecrets',
       rows: () => {
-        const { externalSecrets, answers } = lookout.now();
-        return [...silence('Kubernetes', answers.kubernetes), ...externalSecretRows(externalSecrets)];
+        const { externalSecrets, answers } = poller.now();
+        return [...staleWarning('Kubernetes', answers.kubernetes), ...externalSecretRows(externalSecrets)];
       },
     },
-    { id: 'workloads', title: 'Workloads', rows: () => workloadRows(lookout.now().workloads) },
+    { id: 'workloads', title: 'Workloads', rows: () => workloadRows(poller.now().workloads) },
   ];
 }
 
 /** Returns a row that warns of stale data if a server isn't responding. */
-function silence(who: string, answers: boolean): readonly PanelRow[] {
+function staleWarning(who: string, answers: boolean): readonly PanelRow[] {
   return answers
     ? []
     : [

@@ -5,13 +5,13 @@ import type { KubeObject } from '../kubernetes/api/kube-object.ts';
 import { workloadKinds } from '../page/cluster-rows.ts';
 import type { Servers } from './servers.ts';
 import type { Health } from './vault.ts';
-import { askReplica, healthOf } from './vault.ts';
+import { callNode, healthOf } from './vault.ts';
 
 /**
  * The last known names, versions and states on the real servers. None of the calls that fetch them can return a
  * value.
  */
-interface Sight {
+interface ServerState {
   readonly replicas: readonly { readonly name: string; readonly health: Health }[];
   readonly secrets: readonly { readonly path: string; readonly version: number }[];
   readonly externalSecrets: readonly KubeObject[];
@@ -34,10 +34,10 @@ const Listed = z.object({
 });
 
 /** Polls the servers on demand, so only while the page is open. */
-export class Lookout {
+export class ServerPoller {
   readonly #servers: Servers;
-  readonly #rounds: readonly Round[];
-  #sight: Sight = {
+  readonly #polls: readonly ThrottledPoll[];
+  #state: ServerState = {
     replicas: [],
     secrets: [],
     externalSecrets: [],
@@ -47,45 +47,45 @@ export class Lookout {
 
   constructor(servers: Servers) {
     this.#servers = servers;
-    this.#rounds = [
-      new Round(vaultMs, () => this.#lookAtVault()),
-      new Round(kubernetesMs, () => this.#lookAtKubernetes()),
+    this.#polls = [
+      new ThrottledPoll(vaultMs, () => this.#pollVault()),
+      new ThrottledPoll(kubernetesMs, () => this.#pollKubernetes()),
     ];
   }
 
   /** Returns the last known state immediately, and polls again if that is too old. */
-  now(): Sight {
-    for (const round of this.#rounds) round.begin();
-    return this.#sight;
+  now(): ServerState {
+    for (const poll of this.#polls) poll.begin();
+    return this.#state;
   }
 
   /** Resolves when no request is in flight. */
   async settled(): Promise<void> {
-    await Promise.all(this.#rounds.map((round) => round.ended()));
+    await Promise.all(this.#polls.map((poll) => poll.ended()));
   }
 
-  async #lookAtVault(): Promise<void> {
+  async #pollVault(): Promise<void> {
     const { replicas: all, rootToken: token } = this.#servers.vault;
     const replicas = await Promise.all(
       all.map(async ({ name, address }) => ({ name, address, health: await healthOf(address) })),
     );
-    this.#see({ replicas: replicas.map(({ name, health }) => ({ name, health })) });
+    this.#update({ replicas: replicas.map(({ name, health }) => ({ name, health })) });
     const active = replicas.find(({ health }) => health === 'active');
     const secrets = active === undefined ? undefined : await scan(active.address, token);
-    this.#see(secrets === undefined ? {} : { secrets }, { vault: secrets !== undefined });
+    this.#update(secrets === undefined ? {} : { secrets }, { vault: secrets !== undefined });
   }
 
-  async #lookAtKubernetes(): Promise<void> {
+  async #pollKubernetes(): Promise<void> {
     const seen = await Promise.all([
       this.#list('/apis/external-secrets.io/v1/externalsecrets', 'ExternalSecret'),
       ...workloadKinds.map((kind) => this.#list(`/apis/apps/v1/${kind.toLowerCase()}s`, kind)),
     ]).catch(() => undefined);
     if (seen === undefined) {
-      this.#see({}, { kubernetes: false });
+      this.#update({}, { kubernetes: false });
       return;
     }
     const [externalSecrets, ...workloads] = seen;
-    this.#see({ externalSecrets, workloads: workloads.flat() }, { kubernetes: true });
+    this.#update({ externalSecrets, workloads: workloads.flat() }, { kubernetes: true });
   }
 
   async #list(path: string, kind: string): Promise<readonly KubeObject[]> {
@@ -98,17 +98,17 @@ export class Lookout {
     );
   }
 
-  #see(seen: Partial<Sight>, answers: Partial<Sight['answers']> = {}): void {
-    this.#sight = { ...this.#sight, ...seen, answers: { ...this.#sight.answers, ...answers } };
+  #update(seen: Partial<ServerState>, answers: Partial<ServerState['answers']> = {}): void {
+    this.#state = { ...this.#state, ...seen, answers: { ...this.#state.answers, ...answers } };
   }
 }
 
 /**
  * Lists every path with its newest version, using a single metadata call. Returns undefined if Vault doesn't respond.
  */
-async function scan(address: string, token: string): Promise<Sight['secrets'] | undefined> {
+async function scan(address: string, token: string): Promise<ServerState['secrets'] | undefined> {
   const asked = { method: 'GET', path: 'kv/detailed-metadata/?scan=true', token };
-  const answer = await askReplica(address, asked).catch(() => undefined);
+  const answer = await callNode(address, asked).catch(() => undefined);
   const read = Scanned.safeParse(answer);
   if (!read.success) return undefined;
   return Object.entries(read.data.data.key_info)
@@ -117,25 +117,25 @@ async function scan(address: string, token: string): Promise<Sight['secrets'] | 
 }
 
 /** Runs one poll at a time, with a minimum pause after each. */
-class Round {
+class ThrottledPoll {
   readonly #everyMs: number;
-  readonly #look: () => Promise<void>;
+  readonly #poll: () => Promise<void>;
   #ended = Number.NEGATIVE_INFINITY;
-  #under: Promise<void> | undefined;
+  #running: Promise<void> | undefined;
 
-  constructor(everyMs: number, look: () => Promise<void>) {
+  constructor(everyMs: number, poll: () => Promise<void>) {
     this.#everyMs = everyMs;
-    this.#look = look;
+    this.#poll = poll;
   }
 
   async ended(): Promise<void> {
-    await this.#under;
+    await this.#running;
   }
 
   begin(): void {
-    if (this.#under !== undefined || performance.now() - this.#ended < this.#everyMs) return;
-    this.#under = this.#look().finally(() => {
-      this.#under = undefined;
+    if (this.#running !== undefined || performance.now() - this.#ended < this.#everyMs) return;
+    this.#running = this.#poll().finally(() => {
+      this.#running = undefined;
       this.#ended = performance.now();
     });
   }

@@ -14,12 +14,12 @@ import type { SlackStandIn } from '../slack/stand-in.ts';
 import { startSlack } from '../slack/stand-in.ts';
 import { homelab } from '../vault/seed.ts';
 import type { BotFiles } from './bot-files.ts';
-import { keepTokens } from './bot-files.ts';
+import { maintainBotFiles } from './bot-files.ts';
 import { panelsOf } from './panels.ts';
-import { Lookout } from './poller.ts';
-import { homelabObjects, isSettled, namespacesOf, plantObjects, plantSecrets } from './seed.ts';
-import type { PlantedRepository } from './seed-repository.ts';
-import { applyByFlux, plantRepository } from './seed-repository.ts';
+import { ServerPoller } from './poller.ts';
+import { homelabObjects, namespacesOf, seedObjects, seedSecrets, waitUntilSettled } from './seed.ts';
+import type { SeededRepository } from './seed-repository.ts';
+import { applyWithFlux, seedRepository } from './seed-repository.ts';
 import type { Servers } from './servers.ts';
 import type { Kubelet } from './switches.ts';
 import { switchesOf } from './switches.ts';
@@ -48,35 +48,35 @@ export async function openRealScene(servers: Servers, options: RealSceneOptions)
     options.tell('Seeding the homelab…');
     const ask = askVault(servers.vault);
     kubelet.start();
-    const [planted] = await Promise.all([
-      plantRepository(servers),
-      plantSecrets(ask, homelab, Date.now()),
-      plantObjects(servers, objects),
+    const [seeded] = await Promise.all([
+      seedRepository(servers),
+      seedSecrets(ask, homelab, Date.now()),
+      seedObjects(servers, objects),
     ]);
     options.tell('Having Flux apply it…');
-    await applyByFlux(servers, planted);
-    await isSettled(servers);
+    await applyWithFlux(servers, seeded);
+    await waitUntilSettled(servers);
     const slack = await startSlack({
       record: options.record,
       seed: options.slackSeed,
       rateLimits: options.rateLimits,
     });
-    const files = await keepTokens(servers, ask);
-    const lookout = new Lookout(servers);
+    const files = await maintainBotFiles(servers, ask);
+    const poller = new ServerPoller(servers);
     return {
       slack,
-      git: planted.host,
-      config: await writeConfiguration({ servers, slack, files, planted, git: options.git }),
+      git: seeded.host,
+      config: await writeConfiguration({ servers, slack, files, seeded, git: options.git }),
       env: { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys },
-      panels: [...panelsOf(lookout, servers.vault), slackPanel(slack)],
+      panels: [...panelsOf(poller, servers.vault), slackPanel(slack)],
       switches: [
         ...slackSwitches(slack),
-        ...switchesOf({ servers, ask, kubelet, repository: planted.repository }),
+        ...switchesOf({ servers, ask, kubelet, repository: seeded.repository }),
       ],
       async close() {
         files.close();
         try {
-          await Promise.all([slack.close(), kubelet.stop(), lookout.settled()]);
+          await Promise.all([slack.close(), kubelet.stop(), poller.settled()]);
         } finally {
           await servers.stop();
         }
@@ -102,15 +102,21 @@ function kubeletOf(servers: Servers, namespaces: readonly string[]): Kubelet {
   };
 }
 
-interface Written {
+interface ConfigurationInput {
   readonly servers: Servers;
   readonly slack: SlackStandIn;
   readonly files: BotFiles;
-  readonly planted: PlantedRepository;
+  readonly seeded: SeededRepository;
   readonly git?: object | undefined;
 }
 
-async function writeConfiguration({ servers, slack, files, planted, git: more }: Written): Promise<string> {
+async function writeConfiguration({
+  servers,
+  slack,
+  files,
+  seeded,
+  git: more,
+}: ConfigurationInput): Promise<string> {
   const { folder, url, vault, git } = servers;
   const path = join(folder, 'chatelaine.yaml');
   const configuration = {
@@ -123,7 +129,7 @@ async function writeConfiguration({ servers, slack, files, planted, git: more }:
     git: {
       host: 'gitea',
       address: git.address,
-      repository: planted.repository,
+      repository: seeded.repository,
       pollSeconds: 0.5,
       auth: { token: { file: files.gitToken } },
       people: peopleOnHost,

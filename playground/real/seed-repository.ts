@@ -11,7 +11,7 @@ import type { GitAccount, Servers } from './servers.ts';
 import { NamedManifest } from './servers.ts';
 
 /** The homelab's repository on the real Git host. */
-export interface PlantedRepository {
+export interface SeededRepository {
   /** `owner/name`. */
   readonly repository: string;
   /** The URL that Flux fetches from. */
@@ -51,17 +51,17 @@ const helmReleases: NamedManifest = {
 };
 
 /** Creates the repository, the users' accounts and the branch protection that the guide recommends. */
-export async function plantRepository(servers: Servers): Promise<PlantedRepository> {
+export async function seedRepository(servers: Servers): Promise<SeededRepository> {
   const { git } = servers;
   const key = await git.makeAgeKey();
-  const [planted, people] = await Promise.all([
+  const [seeded, people] = await Promise.all([
     git.begin(
       name,
       homelabFiles({ recipient: key.recipient, signer: { selfSigned: {} }, hasDatabases: false }),
     ),
-    joinAll(servers),
+    createAccounts(servers),
   ]);
-  const at = `repos/${planted.path}`;
+  const at = `repos/${seeded.path}`;
   for (const each of [git.bot, ...people.values()]) {
     await git.admin.need('PUT', `${at}/collaborators/${each.name}`, { permission: 'write' });
   }
@@ -71,15 +71,15 @@ export async function plantRepository(servers: Servers): Promise<PlantedReposito
     enable_status_check: true,
     status_check_contexts: required,
   });
-  const host = giteaHost({ repository: planted.path, required, admin: git.admin, people });
-  return { repository: planted.path, url: planted.url, identity: key.identity, host };
+  const host = giteaHost({ repository: seeded.path, required, admin: git.admin, people });
+  return { repository: seeded.path, url: seeded.url, identity: key.identity, host };
 }
 
 /**
  * Makes Flux run the cluster from the repository. Resolves when Flux has applied everything, and cert-manager
  * has issued the certificates in it. The namespaces must exist.
  */
-export async function applyByFlux(servers: Servers, { url, identity }: PlantedRepository): Promise<void> {
+export async function applyWithFlux(servers: Servers, { url, identity }: SeededRepository): Promise<void> {
   await servers.apply([helmReleases, ...fluxNamespaces().map((each) => ageSecret(each, identity))]);
   await waitFor(() => isServed(servers, helmReleases), 'the kind HelmRelease to be served', 20_000);
   await servers.apply(seedFlux(url).map((object) => NamedManifest.parse(object)));
@@ -97,7 +97,7 @@ export async function applyByFlux(servers: Servers, { url, identity }: PlantedRe
   });
 }
 
-async function joinAll({ git }: Servers): Promise<ReadonlyMap<string, GitAccount>> {
+async function createAccounts({ git }: Servers): Promise<ReadonlyMap<string, GitAccount>> {
   const joined = await Promise.all(Object.values(accounts).map((each) => git.join(each)));
   return new Map(joined.map((each) => [each.name, each]));
 }
@@ -124,7 +124,7 @@ const Conditions = z.object({
 
 const List = z.object({ items: z.array(Conditions) });
 
-function has({ status }: z.infer<typeof Conditions>, type: string): boolean {
+function hasCondition({ status }: z.infer<typeof Conditions>, type: string): boolean {
   return status.conditions.some((each) => each.type === type && each.status === 'True');
 }
 
@@ -133,7 +133,7 @@ async function notReady({ adminApi }: Servers, path: string): Promise<readonly s
   const { items } = List.parse(await adminApi.need('GET', path));
   if (items.length === 0) return [`nothing at ${path}`];
   return items
-    .filter((each) => !has(each, 'Ready'))
+    .filter((each) => !hasCondition(each, 'Ready'))
     .map(({ metadata, status }) => {
       const { message = 'no status yet' } = status.conditions.find(({ type }) => type === 'Ready') ?? {};
       return `${metadata.namespace}/${metadata.name}: ${message}`;
@@ -142,5 +142,5 @@ async function notReady({ adminApi }: Servers, path: string): Promise<readonly s
 
 async function isServed({ adminApi }: Servers, { metadata }: NamedManifest): Promise<boolean> {
   const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${metadata.name}`;
-  return has(Conditions.parse(await adminApi.need('GET', path)), 'Established');
+  return hasCondition(Conditions.parse(await adminApi.need('GET', path)), 'Established');
 }

@@ -4,40 +4,40 @@ import { z } from 'zod';
 import { seedHomelab } from '../kubernetes/seed.ts';
 import { workloadKinds } from '../page/cluster-rows.ts';
 import type { SeedSecret, VaultSeed } from '../vault/seed.ts';
-import { customOf, drawVersion } from '../vault/seed.ts';
+import { customOf, generateVersion } from '../vault/seed.ts';
 import { waitFor } from '../wait-for.ts';
 import type { Servers } from './servers.ts';
 import { bot, NamedManifest } from './servers.ts';
-import type { AskVault } from './vault.ts';
+import type { CallVault } from './vault.ts';
 
 /** Writes the homelab's secrets to a real Vault. They get as many versions as in the mock, but all are created now. */
-export async function plantSecrets(ask: AskVault, seed: VaultSeed, now: number): Promise<void> {
-  await Promise.all(seed.map((secret) => plant(ask, secret, now)));
+export async function seedSecrets(ask: CallVault, seed: VaultSeed, now: number): Promise<void> {
+  await Promise.all(seed.map((secret) => seedSecret(ask, secret, now)));
 }
 
-async function plant(ask: AskVault, secret: SeedSecret, now: number): Promise<void> {
+async function seedSecret(ask: CallVault, secret: SeedSecret, now: number): Promise<void> {
   const { path, version } = secret;
   for (let cas = 0; cas < version; cas += 1) {
-    await ask('POST', `kv/data/${path}`, { options: { cas }, data: drawVersion(secret) });
+    await ask('POST', `kv/data/${path}`, { options: { cas }, data: generateVersion(secret) });
   }
-  const custom = customOf(secret, now - agoMs);
+  const custom = customOf(secret, now - secretAgeMs);
   if (Object.keys(custom).length === 0) return;
   await ask('POST', `kv/metadata/${path}`, { custom_metadata: custom });
 }
 
 /** The newest versions are recorded as a few days old, so that they don't count towards the rotation rate limits. */
-const agoMs = 4 * 24 * 60 * 60_000;
+const secretAgeMs = 4 * 24 * 60 * 60_000;
 
 /**
  * The kinds that aren't seeded directly. manifests/ has already created the store with this Vault's address, Flux
  * applies the ExternalSecrets from Git, and CloudNativePG doesn't run.
  */
-const leftOut = ['ClusterSecretStore', 'ExternalSecret', 'Cluster'];
+const skippedKinds = ['ClusterSecretStore', 'ExternalSecret', 'Cluster'];
 
 /** The homelab's objects that neither manifests/ nor Flux creates. */
 export function homelabObjects(): readonly NamedManifest[] {
   return seedHomelab()
-    .objects.filter(({ kind }) => !leftOut.includes(kind))
+    .objects.filter(({ kind }) => !skippedKinds.includes(kind))
     .map((object) => withoutReloader(NamedManifest.parse(object)));
 }
 
@@ -63,18 +63,22 @@ export function namespacesOf(objects: readonly NamedManifest[]): readonly string
 const node: NamedManifest = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'homelab-1' } };
 
 /** Applies the objects of the homelab that aren't in Git. */
-export async function plantObjects(servers: Servers, objects: readonly NamedManifest[]): Promise<void> {
+export async function seedObjects(servers: Servers, objects: readonly NamedManifest[]): Promise<void> {
   await servers.apply([node, ...objects]);
   // A new node is tainted as not ready, and the controller that removes the taint doesn't run here.
   await servers.adminApi.patch('merge', `/api/v1/nodes/${node.metadata.name}`, { spec: { taints: null } });
 }
 
 /** Waits until every ExternalSecret is reconciled, all Deployments are ready and the admission policy is enforced. */
-export async function isSettled(servers: Servers): Promise<void> {
+export async function waitUntilSettled(servers: Servers): Promise<void> {
   await Promise.all([
-    waitFor(() => everyoneRead(servers), 'External Secrets to read every ExternalSecret', 60_000),
-    waitFor(() => everyoneRuns(servers), 'the workloads to be ready', 60_000),
-    policyInForce(servers),
+    waitFor(
+      () => allExternalSecretsReconciled(servers),
+      'External Secrets to read every ExternalSecret',
+      60_000,
+    ),
+    waitFor(() => allDeploymentsReady(servers), 'the workloads to be ready', 60_000),
+    waitForAdmissionPolicy(servers),
   ]);
 }
 
@@ -87,7 +91,7 @@ const ExternalSecrets = z.object({
 });
 
 /** Whether every ExternalSecret has a Ready condition. It may be false, because some of them fail on purpose. */
-async function everyoneRead({ adminApi }: Servers): Promise<boolean> {
+async function allExternalSecretsReconciled({ adminApi }: Servers): Promise<boolean> {
   const body = await adminApi.need('GET', '/apis/external-secrets.io/v1/externalsecrets');
   const { items } = ExternalSecrets.parse(body);
   return items.every(({ status }) => status.conditions.some(({ type }) => type === 'Ready'));
@@ -103,7 +107,7 @@ const Deployments = z.object({
   ),
 });
 
-async function everyoneRuns({ adminApi }: Servers): Promise<boolean> {
+async function allDeploymentsReady({ adminApi }: Servers): Promise<boolean> {
   const { items } = Deployments.parse(await adminApi.need('GET', '/apis/apps/v1/deployments'));
   return items
     .filter(({ metadata }) => metadata.namespace !== bot.namespace)
@@ -111,7 +115,7 @@ async function everyoneRuns({ adminApi }: Servers): Promise<boolean> {
 }
 
 /** Waits until the admission policy is enforced, which starts a few moments after it is created. */
-async function policyInForce(servers: Servers): Promise<void> {
+async function waitForAdmissionPolicy(servers: Servers): Promise<void> {
   const asBot = await servers.apiOf(bot);
   const path = '/apis/apps/v1/namespaces/chatelaine/deployments/chatelaine?dryRun=All';
   const forbidden = { spec: { revisionHistoryLimit: 3 } };

@@ -28,7 +28,7 @@ export async function startServers(tell: (line: string) => void): Promise<Server
       import('../../test/servers/bare-repository.ts'),
       import('../../test/servers/sops.ts'),
     ]);
-  await needGitea();
+  await assertGiteaAvailable();
   tell('Starting OpenBao (3 replicas), Kubernetes, External Secrets, Flux, cert-manager and Gitea…');
   const cluster = await servers.startCluster({ vault: 'raft', flux: true, certManager: true, gitea: true });
   const { gitea, flux, folder } = cluster;
@@ -51,7 +51,7 @@ export async function startServers(tell: (line: string) => void): Promise<Server
 }
 
 /** Throws if Gitea is unavailable. It is the only server that needs a C compiler. */
-async function needGitea(): Promise<void> {
+async function assertGiteaAvailable(): Promise<void> {
   const { whyNot } = await import('../../test/servers/locate.ts');
   const reason = await whyNot('gitea');
   if (reason !== false) throw new Error(`${reason}; the playground without --real needs none`);

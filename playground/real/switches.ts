@@ -3,18 +3,18 @@
 import { z } from 'zod';
 import type { PageSwitch } from '../page/panels.ts';
 import type { NamedManifest, Servers } from './servers.ts';
-import type { AskVault } from './vault.ts';
+import type { CallVault } from './vault.ts';
 
-export interface Switched {
+export interface SwitchTargets {
   readonly servers: Servers;
-  readonly ask: AskVault;
+  readonly ask: CallVault;
   readonly kubelet: Kubelet;
   /** The repository on the Git host: `owner/name`. */
   readonly repository: string;
 }
 
 /** Returns switches for changes that an admin might make, even by mistake. Turning a switch off undoes its change. */
-export function switchesOf({ servers, ask, kubelet, repository }: Switched): readonly PageSwitch[] {
+export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets): readonly PageSwitch[] {
   const { git } = servers;
   return [
     toggle(
@@ -108,19 +108,19 @@ function toggle(named: Named, turn: (on: boolean) => Promise<void>): PageSwitch 
 
 const Policy = z.object({ data: z.object({ policy: z.string() }) });
 /** Vault rejects an empty policy, so this one grants nothing instead. */
-const nothing = 'path "sys/nothing" { capabilities = ["deny"] }';
+const denyAllPolicy = 'path "sys/nothing" { capabilities = ["deny"] }';
 
 /** Empties a policy, and later restores it. That takes effect immediately, even for existing tokens. */
-function emptyPolicy(ask: AskVault, name: string): (on: boolean) => Promise<void> {
+function emptyPolicy(ask: CallVault, name: string): (on: boolean) => Promise<void> {
   const path = `sys/policies/acl/${name}`;
   let kept: string | undefined;
   return async (on) => {
     if (on) kept = Policy.parse(await ask('GET', path)).data.policy;
-    await ask('PUT', path, { policy: on ? nothing : kept });
+    await ask('PUT', path, { policy: on ? denyAllPolicy : kept });
   };
 }
 
-const Kept = z.looseObject({
+const SavedObject = z.looseObject({
   apiVersion: z.string(),
   kind: z.string(),
   metadata: z.object({ name: z.string(), labels: z.record(z.string(), z.string()).optional() }),
@@ -131,7 +131,7 @@ function remove(servers: Servers, path: string): (on: boolean) => Promise<void> 
   let kept: NamedManifest | undefined;
   return async (on) => {
     if (on) {
-      kept = Kept.parse(await servers.adminApi.need('GET', path));
+      kept = SavedObject.parse(await servers.adminApi.need('GET', path));
       await servers.adminApi.need('DELETE', path);
     } else if (kept !== undefined) await servers.apply([kept]);
   };

@@ -3,13 +3,13 @@
 import type { VaultServers } from './servers.ts';
 
 /** Sends a request to the active node as the admin. Throws an error with the status if it isn't 2xx. */
-export type AskVault = (method: string, path: string, body?: object) => Promise<unknown>;
+export type CallVault = (method: string, path: string, body?: object) => Promise<unknown>;
 
 /** Uses the active node's own address, because an open connection to the service would stay with a sealed node. */
-export function askVault(vault: VaultServers): AskVault {
+export function askVault(vault: VaultServers): CallVault {
   return async (method, path, body) => {
     const { address } = await vault.active();
-    return askReplica(address, {
+    return callNode(address, {
       method,
       path,
       token: vault.rootToken,
@@ -18,7 +18,7 @@ export function askVault(vault: VaultServers): AskVault {
   };
 }
 
-interface Asked {
+interface NodeRequest {
   readonly method: string;
   readonly path: string;
   readonly token: string;
@@ -26,7 +26,10 @@ interface Asked {
 }
 
 /** Sends a request to one node. Errors only include the status, because the response body could repeat a sent value. */
-export async function askReplica(address: string, { method, path, token, body }: Asked): Promise<unknown> {
+export async function callNode(
+  address: string,
+  { method, path, token, body }: NodeRequest,
+): Promise<unknown> {
   const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
   const answer = await fetch(`${address}/v1/${path}`, {
     method,

@@ -22,18 +22,18 @@ import {
 } from './validation-rules.ts';
 import { withIds } from './workspace.ts';
 
-const mostMessageBlocks = 50;
-const mostViewBlocks = 100;
+const maxMessageBlocks = 50;
+const maxViewBlocks = 100;
 /** This limit is undocumented. Slack has rejected totals between 11,000 (bolt-js#2867) and 13,200 (bolt-js#2509). */
-const mostBlockText = 11_000;
+const maxBlockText = 11_000;
 
 /** Validates the blocks of a message. Throws SlackError invalid_blocks or msg_blocks_too_long, like Slack. */
 export function checkMessageBlocks(blocks: unknown): readonly Block[] {
   const problems: Problem[] = [];
-  blocksOf(mostMessageBlocks)(blocks, '/blocks', problems);
+  blocksOf(maxMessageBlocks)(blocks, '/blocks', problems);
   checkUnique(blocks, '/blocks', problems);
-  if (problems.length > 0) throw refusal('invalid_blocks', problems);
-  if (textLength(blocks) > mostBlockText) throw malformed('msg_blocks_too_long');
+  if (problems.length > 0) throw validationError('invalid_blocks', problems);
+  if (textLength(blocks) > maxBlockText) throw malformed('msg_blocks_too_long');
   return withIds(blocks as readonly Block[]);
 }
 
@@ -42,11 +42,11 @@ export function checkView(view: unknown, type: ViewDefinition['type'] = 'modal')
   const problems: Problem[] = [];
   viewRules[type](view, '/view', problems);
   if (isFields(view)) {
-    blocksOf(mostViewBlocks)(view['blocks'], '/view/blocks', problems);
+    blocksOf(maxViewBlocks)(view['blocks'], '/view/blocks', problems);
     checkUnique(view['blocks'], '/view/blocks', problems);
     checkSubmit(view, problems);
   }
-  if (problems.length > 0) throw refusal('invalid_arguments', problems);
+  if (problems.length > 0) throw validationError('invalid_arguments', problems);
   if (JSON.stringify(view).length > 250_000) throw malformed('view_too_large');
   const given = view as ViewDefinition;
   return {
@@ -63,7 +63,7 @@ function checkSubmit(view: Fields, problems: Problem[]): void {
   problems.push({ message: 'missing required field: submit', pointer: '/view' });
 }
 
-function refusal(code: string, problems: readonly Problem[]): SlackError {
+function validationError(code: string, problems: readonly Problem[]): SlackError {
   const errors = problems.map(formatProblem);
   const response_metadata = { messages: errors.map((each) => `[ERROR] ${each}`) };
   return malformed(code, code === 'invalid_blocks' ? { errors, response_metadata } : { response_metadata });
@@ -115,16 +115,16 @@ export function checkSuggestions(answer: unknown): readonly string[] {
   return problems.map(formatProblem);
 }
 
-/** A plain_text object of 1 to `most` characters. */
-function plainText(most: number): Rule {
-  return object({ type: oneOf('plain_text'), text: string(most, 1), 'emoji?': boolean });
+/** A plain_text object of 1 to `max` characters. */
+function plainText(max: number): Rule {
+  return object({ type: oneOf('plain_text'), text: string(max, 1), 'emoji?': boolean });
 }
 
-/** A plain_text or mrkdwn object of 1 to `most` characters. */
-function textObject(most: number): Rule {
+/** A plain_text or mrkdwn object of 1 to `max` characters. */
+function textObject(max: number): Rule {
   return byType({
-    plain_text: plainText(most),
-    mrkdwn: object({ type: anything, text: string(most, 1), 'verbatim?': boolean }),
+    plain_text: plainText(max),
+    mrkdwn: object({ type: anything, text: string(max, 1), 'verbatim?': boolean }),
   });
 }
 
@@ -263,8 +263,8 @@ const blockRules: Readonly<Record<string, Rule>> = {
 
 const anyBlock: Rule = byType(blockRules);
 
-function blocksOf(most: number): Rule {
-  return list(anyBlock, most, 0);
+function blocksOf(max: number): Rule {
+  return list(anyBlock, max, 0);
 }
 
 const anyView = { blocks: anything, 'private_metadata?': string(3000), 'callback_id?': string(255) };

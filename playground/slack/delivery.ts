@@ -49,14 +49,14 @@ export class Delivery {
     const http = this.#options.http();
     const answer =
       http === undefined
-        ? await this.#bySocket({ type, payload, ...retry }, limit)
+        ? await this.#sendOverSocket({ type, payload, ...retry }, limit)
         : await postSigned(http, { type, payload, limit, twice: this.#options.duplicate() !== false });
     const tookMs = performance.now() - started;
     if (answer === 'operation_timeout' || answer === 'dispatch_failed') return { kind: answer, tookMs };
     return { kind: 'acknowledged', payload: isFields(answer) ? answer : {}, tookMs };
   }
 
-  #bySocket(content: Fields, limit: number): Promise<unknown> {
+  #sendOverSocket(content: Fields, limit: number): Promise<unknown> {
     const envelope = {
       envelope_id: randomUUID(),
       accepts_response_payload: content['type'] !== 'events_api',

@@ -4,11 +4,11 @@ import type { Delivered } from './delivery.ts';
 import { viewObject } from './methods-views.ts';
 import type { Fields } from './shapes.ts';
 import { stringOf } from './shapes.ts';
-import type { ActContext } from './user-action.ts';
+import type { UserActionContext } from './user-action.ts';
 import { randomId } from './workspace.ts';
 
 /** Opens the app's Home tab. It shows the previously published view until the app publishes a new one. */
-export function openHome(context: ActContext, user: string): void {
+export function openHome(context: UserActionContext, user: string): void {
   const view = context.modals.home(user);
   void sendEvent(context, {
     type: 'app_home_opened',
@@ -28,7 +28,7 @@ const retryAfterMs = [0, 60_000, 300_000];
  * the last attempt, or with undefined if the app isn't subscribed.
  */
 export async function sendEvent(
-  context: ActContext,
+  context: UserActionContext,
   event: Fields & { readonly type: string },
 ): Promise<Delivered | undefined> {
   const { seed } = context.workspace;

@@ -6,19 +6,23 @@ import { elementsOf } from './modals.ts';
 import type { Block, OpenView } from './shapes.ts';
 import { actionIdOf } from './shapes.ts';
 import { suggest, suggestedFor } from './suggestions.ts';
-import type { ActContext } from './user-action.ts';
+import type { UserActionContext } from './user-action.ts';
 
 /** A user's input by action ID or block ID. Each entry is a text, an option value or an option label. */
-export type Filled = Readonly<Record<string, Chosen>>;
+export type FieldValues = Readonly<Record<string, Chosen>>;
 
 /** Enters values into a view's fields. Throws if a field doesn't exist or doesn't offer the option. */
-export async function fill(context: ActContext, view: OpenView, values: Filled): Promise<OpenView> {
+export async function fill(
+  context: UserActionContext,
+  view: OpenView,
+  values: FieldValues,
+): Promise<OpenView> {
   let filled = view;
   for (const [name, chosen] of Object.entries(values)) {
     const found = findElement(view, name);
     if (found === undefined) throw new Error(`the view has no field ${name}`);
     const { block, element } = found;
-    await askFor(context, view, { block, element, chosen });
+    await searchForOptions(context, view, { block, element, chosen });
     const state = stateFor(element, chosen, suggestedFor(context, element));
     filled = context.modals.setValues(filled, {
       [block.block_id ?? '']: { [actionIdOf(element)]: state },
@@ -43,8 +47,8 @@ function findElement(view: OpenView, name: string): Field | undefined {
 }
 
 /** Users can only choose suggested options, so any other value is first typed as a search. */
-async function askFor(
-  context: ActContext,
+async function searchForOptions(
+  context: UserActionContext,
   view: OpenView,
   { block, element, chosen }: Field & { chosen: Chosen },
 ): Promise<void> {

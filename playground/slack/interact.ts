@@ -2,36 +2,36 @@
 
 import { stateFor } from './element-state.ts';
 import { fill } from './fill-view.ts';
-import type { Pointed, Pressing } from './interaction-target.ts';
-import { placeOf, pointAt } from './interaction-target.ts';
+import type { InteractionTarget, PressInput } from './interaction-target.ts';
+import { findContainer, findTarget } from './interaction-target.ts';
 import { messageObject } from './methods-chat.ts';
 import { viewObject } from './methods-views.ts';
 import type { Fields, OpenView, StoredMessage } from './shapes.ts';
 import { actionIdOf } from './shapes.ts';
 import type { Origin } from './short-lived-ids.ts';
 import { suggestedFor } from './suggestions.ts';
-import type { ActContext, Seen } from './user-action.ts';
+import type { ActionOutcome, UserActionContext } from './user-action.ts';
 import { payloadBase } from './user-action.ts';
 
 /** Clicks a button or selects an option. The result says whether the app acknowledged it. */
-export async function press(context: ActContext, pressing: Pressing): Promise<Seen> {
-  const pointed = pointAt(context, pressing);
+export async function press(context: UserActionContext, input: PressInput): Promise<ActionOutcome> {
+  const target = findTarget(context, input);
   const chosen =
-    'view' in pointed.place
-      ? await keepValues(context, pointed.place.view, pointed, pressing)
-      : chosenState(context, pointed, pressing);
+    'view' in target.place
+      ? await storeViewValues(context, target.place.view, target, input)
+      : chosenState(context, target, input);
   const payload = {
-    ...payloadBase(context, pressing.user),
+    ...payloadBase(context, input.user),
     type: 'block_actions',
-    ...placePayload(context, pressing.user, pointAt(context, pressing)),
-    actions: [actionOf(pointed, chosen)],
+    ...containerFields(context, input.user, findTarget(context, input)),
+    actions: [actionOf(target, chosen)],
   };
   const { kind, tookMs } = await context.delivery.send('interactive', payload);
-  const view = context.modals.of(pressing.user);
+  const view = context.modals.of(input.user);
   return { kind, tookMs, view };
 }
 
-export interface UsingShortcut {
+export interface ShortcutInput {
   readonly user: string;
   readonly callbackId: string;
   /** The message that the shortcut is used on. Absent for a global shortcut. */
@@ -40,69 +40,73 @@ export interface UsingShortcut {
 
 /** Uses a global or message shortcut. Throws if the app doesn't have it. */
 export async function useShortcut(
-  context: ActContext,
-  { user, callbackId, message }: UsingShortcut,
-): Promise<Seen> {
+  context: UserActionContext,
+  { user, callbackId, message }: ShortcutInput,
+): Promise<ActionOutcome> {
   const type = message === undefined ? 'global' : 'message';
   const { shortcuts = [] } = context.workspace.seed.app;
   if (!shortcuts.some((each) => each.type === type && each.callbackId === callbackId))
     throw new Error(`there is no ${type} shortcut ${callbackId}`);
-  const place = message === undefined ? undefined : placeOf(context, { user, message });
+  const place = message === undefined ? undefined : findContainer(context, { user, message });
   const payload = {
     ...payloadBase(context, user),
     callback_id: callbackId,
     action_ts: (Date.now() / 1000).toFixed(6),
     ...(place === undefined || 'view' in place
-      ? { type: 'shortcut', trigger_id: context.handouts.triggerId({ user, channel: '' }) }
-      : { type: 'message_action', ...messagePlace(context, user, place.message) }),
+      ? { type: 'shortcut', trigger_id: context.shortLivedIds.triggerId({ user, channel: '' }) }
+      : { type: 'message_action', ...messageFields(context, user, place.message) }),
   };
   const { kind, tookMs } = await context.delivery.send('interactive', payload);
   return { kind, tookMs, view: context.modals.of(user) };
 }
 
-function messagePlace(context: ActContext, user: string, message: StoredMessage): Fields {
-  const { handouts, workspace } = context;
+function messageFields(context: UserActionContext, user: string, message: StoredMessage): Fields {
+  const { shortLivedIds, workspace } = context;
   const origin: Origin = { user, channel: message.channel, message: message.ts };
   return {
-    trigger_id: handouts.triggerId(origin),
-    response_url: context.url() + handouts.responseUrl('actions', workspace.seed.team.id, origin),
+    trigger_id: shortLivedIds.triggerId(origin),
+    response_url: context.url() + shortLivedIds.responseUrl('actions', workspace.seed.team.id, origin),
     channel: { id: message.channel, name: workspace.channel(message.channel)?.name ?? '' },
     message_ts: message.ts,
     message: messageObject(context, message),
   };
 }
 
-function chosenState(context: ActContext, { element }: Pointed, { value }: Pressing): Fields {
+function chosenState(
+  context: UserActionContext,
+  { element }: InteractionTarget,
+  { value }: PressInput,
+): Fields {
   if (element.type === 'button') return {};
   return stateFor(element, value ?? null, suggestedFor(context, element));
 }
 
 /** Stores the values entered in the view so far, including this selection. Returns the selected element's state. */
-async function keepValues(
-  context: ActContext,
+async function storeViewValues(
+  context: UserActionContext,
   view: OpenView,
-  pointed: Pointed,
-  pressing: Pressing,
+  target: InteractionTarget,
+  input: PressInput,
 ): Promise<Fields> {
-  const { block, element } = pointed;
+  const { block, element } = target;
   const isState = element.type !== 'button';
   const name = block.type === 'input' ? (block.block_id ?? '') : actionIdOf(element);
-  const chosen = isState ? { [name]: pressing.value ?? null } : {};
-  const filled = await fill(context, view, { ...pressing.values, ...chosen });
-  if (!isState) return chosenState(context, pointed, pressing);
+  const chosen = isState ? { [name]: input.value ?? null } : {};
+  const filled = await fill(context, view, { ...input.values, ...chosen });
+  if (!isState) return chosenState(context, target, input);
   return filled.values[block.block_id ?? '']?.[actionIdOf(element)] ?? {};
 }
 
 /** Returns the payload fields that identify the message or view, with the IDs that the app needs to respond. */
-function placePayload(context: ActContext, user: string, { place }: Pointed): Fields {
+function containerFields(context: UserActionContext, user: string, { place }: InteractionTarget): Fields {
   if ('view' in place) {
     const { view } = place;
-    const trigger_id = context.handouts.triggerId({ user, channel: '' });
+    const trigger_id = context.shortLivedIds.triggerId({ user, channel: '' });
     return { trigger_id, container: { type: 'view', view_id: view.id }, view: viewObject(context, view) };
   }
   const { message } = place;
   const ephemeral = message.onlyFor !== undefined;
-  const { message: content, message_ts: _, ...common } = messagePlace(context, user, message);
+  const { message: content, message_ts: _, ...common } = messageFields(context, user, message);
   return {
     ...common,
     container: {
@@ -118,7 +122,7 @@ function placePayload(context: ActContext, user: string, { place }: Pointed): Fi
   };
 }
 
-function actionOf({ block, element }: Pointed, chosen: Fields): Fields {
+function actionOf({ block, element }: InteractionTarget, chosen: Fields): Fields {
   const shown =
     element.type === 'button' ? { text: element['text'] } : { placeholder: element['placeholder'] };
   return {

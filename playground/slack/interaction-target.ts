@@ -3,11 +3,11 @@
 import type { Chosen } from './element-state.ts';
 import { elementsOf } from './modals.ts';
 import type { Block, OpenView, StoredMessage } from './shapes.ts';
-import type { ActContext } from './user-action.ts';
+import type { UserActionContext } from './user-action.ts';
 import { latestVersion } from './workspace.ts';
 
 /** A button click or a selection, in a message or a view. */
-export interface Pressing {
+export interface PressInput {
   readonly user: string;
   readonly message?: { readonly channel: string; readonly ts: string };
   readonly viewId?: string;
@@ -21,15 +21,18 @@ export interface Pressing {
 }
 
 /** The element that a user interacts with, in a message that they can see or a view that they have open. */
-export interface Pointed {
+export interface InteractionTarget {
   readonly block: Block;
   readonly element: Block;
   readonly place: { readonly message: StoredMessage } | { readonly view: OpenView };
 }
 
 /** Finds the element of an interaction. Throws if it doesn't exist or the user can't see it. */
-export function pointAt(context: ActContext, at: Omit<Pressing, 'value' | 'values'>): Pointed {
-  const place = placeOf(context, at);
+export function findTarget(
+  context: UserActionContext,
+  at: Omit<PressInput, 'value' | 'values'>,
+): InteractionTarget {
+  const place = findContainer(context, at);
   const blocks = 'message' in place ? latestVersion(place.message).blocks : place.view.definition.blocks;
   for (const block of blocks) {
     if (at.blockId !== undefined && block.block_id !== at.blockId) continue;
@@ -39,10 +42,10 @@ export function pointAt(context: ActContext, at: Omit<Pressing, 'value' | 'value
   throw new Error(`nothing here has the action ${at.actionId}`);
 }
 
-export function placeOf(
-  context: ActContext,
-  at: Pick<Pressing, 'user' | 'message' | 'viewId'>,
-): Pointed['place'] {
+export function findContainer(
+  context: UserActionContext,
+  at: Pick<PressInput, 'user' | 'message' | 'viewId'>,
+): InteractionTarget['place'] {
   if (at.message === undefined) {
     const view = at.viewId === undefined ? context.modals.of(at.user) : context.modals.find(at.viewId);
     if (view === undefined || view.user !== at.user) throw new Error('no such view is open');

@@ -4,7 +4,7 @@ import type { Modals } from './modals.ts';
 import { SlackError, stringArgument } from './read-call.ts';
 import type { SeedUser } from './seed.ts';
 import type { Fields } from './shapes.ts';
-import type { Handouts } from './short-lived-ids.ts';
+import type { ShortLivedIds } from './short-lived-ids.ts';
 import type { Sockets } from './sockets.ts';
 import type { Channel, Workspace } from './workspace.ts';
 
@@ -12,7 +12,7 @@ import type { Channel, Workspace } from './workspace.ts';
 export interface MethodContext {
   readonly workspace: Workspace;
   readonly modals: Modals;
-  readonly handouts: Handouts;
+  readonly shortLivedIds: ShortLivedIds;
   readonly sockets: Sockets;
   readonly socketBase: () => string;
 }

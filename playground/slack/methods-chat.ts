@@ -6,17 +6,17 @@ import { malformed, SlackError, stringArgument } from './read-call.ts';
 import { type Content, type Fields, isFields, type StoredMessage, stringOf } from './shapes.ts';
 import { latestVersion } from './workspace.ts';
 
-const mostText = 40_000;
+const maxText = 40_000;
 /** The limit for updates is lower than for new messages (docs.slack.dev/reference/methods/chat.update). */
-const mostUpdatedText = 4000;
+const maxUpdatedText = 4000;
 
 /** Reads text and blocks. Throws SlackError no_text, msg_too_long, invalid_blocks. */
-export function readContent(args: Fields, mostCharacters = mostText): Content {
+export function readContent(args: Fields, maxCharacters = maxText): Content {
   const text = stringOf(args['text']);
   const blocks =
     args['blocks'] === undefined || args['blocks'] === '' ? [] : checkMessageBlocks(args['blocks']);
   if (text === '' && blocks.length === 0) throw malformed('no_text');
-  if (text.length > mostCharacters) throw malformed('msg_too_long');
+  if (text.length > maxCharacters) throw malformed('msg_too_long');
   return { text, blocks };
 }
 
@@ -128,7 +128,7 @@ const update: Method = {
   run(context, args) {
     const message = ownMessage(context, args, 'cant_update_message');
     // An update with text but no blocks removes the blocks.
-    const edited = context.workspace.edit(message, readContent(args, mostUpdatedText));
+    const edited = context.workspace.edit(message, readContent(args, maxUpdatedText));
     const { text } = latestVersion(edited);
     return { channel: message.channel, ts: message.ts, text, message: messageObject(context, edited) };
   },

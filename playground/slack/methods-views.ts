@@ -22,16 +22,16 @@ export function viewObject({ workspace }: Pick<MethodContext, 'workspace'>, view
   };
 }
 
-const refusals = {
+const triggerErrors = {
   expired: 'expired_trigger_id',
   used: 'exchanged_trigger_id',
   unknown: 'invalid_trigger_id',
 } as const;
 
 /** Consumes a trigger ID and returns the user that it was issued for. Throws SlackError. */
-function exchange({ handouts }: MethodContext, args: Fields): string {
-  const exchanged = handouts.useTrigger(stringArgument(args, 'trigger_id'));
-  if ('refused' in exchanged) throw new SlackError(refusals[exchanged.refused]);
+function redeemTrigger({ shortLivedIds }: MethodContext, args: Fields): string {
+  const exchanged = shortLivedIds.useTrigger(stringArgument(args, 'trigger_id'));
+  if ('refused' in exchanged) throw new SlackError(triggerErrors[exchanged.refused]);
   return exchanged.origin.user;
 }
 
@@ -39,7 +39,7 @@ const open: Method = {
   token: 'bot',
   run(context, args) {
     const view = checkView(args['view']);
-    return { view: viewObject(context, context.modals.open(exchange(context, args), view)) };
+    return { view: viewObject(context, context.modals.open(redeemTrigger(context, args), view)) };
   },
 };
 

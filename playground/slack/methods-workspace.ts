@@ -87,7 +87,7 @@ const connectionsOpen: Method = {
   run: ({ sockets, socketBase }) => ({ url: sockets.ticketUrl(socketBase()) }),
 };
 
-export const peopleMethods: Readonly<Record<string, Method>> = {
+export const workspaceMethods: Readonly<Record<string, Method>> = {
   'auth.test': authTest,
   'apps.connections.open': connectionsOpen,
   'users.info': usersInfo,

@@ -54,7 +54,7 @@ export class Modals {
     const view = this.find(id);
     if (view === undefined) throw new SlackError('not_found');
     if (hash !== '' && hash !== view.hash) throw new SlackError('hash_conflict');
-    const values = { ...initialValues(definition), ...kept(view, definition) };
+    const values = { ...initialValues(definition), ...preservedValues(view, definition) };
     return this.#set({ ...view, definition, hash: newHash(), errors: {}, values });
   }
 
@@ -112,7 +112,7 @@ function initialValues(definition: ViewDefinition): ViewValues {
 /**
  * Returns the entered values that survive an update: those whose block ID, action ID and element type are unchanged.
  */
-function kept(view: OpenView, definition: ViewDefinition): ViewValues {
+function preservedValues(view: OpenView, definition: ViewDefinition): ViewValues {
   const values: Record<string, Record<string, ElementState>> = {};
   for (const block of definition.blocks) {
     const old = view.values[block.block_id ?? ''] ?? {};

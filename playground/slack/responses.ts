@@ -5,11 +5,11 @@ import type { MethodContext } from './method.ts';
 import { readContent } from './methods-chat.ts';
 import { flag, malformed, SlackError } from './read-call.ts';
 import { type Fields, isFields, type StoredMessage, stringOf } from './shapes.ts';
-import type { Exchange, Origin } from './short-lived-ids.ts';
+import type { Origin, Redemption } from './short-lived-ids.ts';
 
 /** Answers a POST to a response_url with `ok`, or with 404 if it is used up, expired or unknown. */
 export function respondByUrl(context: MethodContext, received: Received): Reply {
-  const exchange: Exchange = context.handouts.useResponseUrl(received.url);
+  const exchange: Redemption = context.shortLivedIds.useResponseUrl(received.url);
   if ('refused' in exchange) {
     const error = exchange.refused === 'unknown' ? 'no_service' : `${exchange.refused}_url`;
     return { status: 404, body: { ok: false, error } };

@@ -6,10 +6,10 @@ import { SlackError } from './read-call.ts';
 import { showResponse } from './responses.ts';
 import type { Fields, NoticeKind } from './shapes.ts';
 import type { Origin } from './short-lived-ids.ts';
-import type { ActContext, Seen } from './user-action.ts';
+import type { ActionOutcome, UserActionContext } from './user-action.ts';
 import type { Channel } from './workspace.ts';
 
-export interface Saying {
+export interface MessageInput {
   readonly user: string;
   readonly channel: string;
   readonly text: string;
@@ -21,28 +21,28 @@ export interface Saying {
  * Sends a line to a channel. A slash command is delivered to the app. Returns what the user sees immediately. Throws
  * if the channel doesn't exist or the user isn't a member, which can't happen through the page.
  */
-export async function say(context: ActContext, saying: Saying): Promise<Seen> {
+export async function say(context: UserActionContext, input: MessageInput): Promise<ActionOutcome> {
   const { workspace } = context;
-  const channel = workspace.channel(saying.channel);
-  if (channel === undefined) throw new Error(`there is no channel ${saying.channel}`);
-  if (!channel.members.includes(saying.user)) throw new Error(`${saying.user} is not in ${saying.channel}`);
-  if (!saying.text.startsWith('/')) return postMessage(context, channel, saying);
-  const [command = '', ...rest] = saying.text.split(/(?<=^\S+)\s+/);
+  const channel = workspace.channel(input.channel);
+  if (channel === undefined) throw new Error(`there is no channel ${input.channel}`);
+  if (!channel.members.includes(input.user)) throw new Error(`${input.user} is not in ${input.channel}`);
+  if (!input.text.startsWith('/')) return postMessage(context, channel, input);
+  const [command = '', ...rest] = input.text.split(/(?<=^\S+)\s+/);
   if (!workspace.seed.app.commands.some((each) => each.command === command)) {
-    return notice(context, saying, {
+    return notice(context, input, {
       kind: 'unknown_command',
       tookMs: 0,
       text: `${command} is not a valid command.`,
     });
   }
-  const origin: Origin = { user: saying.user, channel: channel.id, typed: saying.text };
+  const origin: Origin = { user: input.user, channel: channel.id, typed: input.text };
   const payload = commandPayload(context, channel, {
     origin,
     command,
     text: escapeNames(context, rest.join(' ')),
   });
   const delivered = await context.delivery.send('slash_commands', payload);
-  return showDelivered(context, { ...saying, channel: channel.id }, { origin, command, delivered });
+  return showDelivered(context, { ...input, channel: channel.id }, { origin, command, delivered });
 }
 
 interface Typed {
@@ -51,9 +51,13 @@ interface Typed {
   readonly text: string;
 }
 
-function commandPayload(context: ActContext, channel: Channel, { origin, command, text }: Typed): Fields {
+function commandPayload(
+  context: UserActionContext,
+  channel: Channel,
+  { origin, command, text }: Typed,
+): Fields {
   const { seed, users } = context.workspace;
-  const responsePath = context.handouts.responseUrl('commands', seed.team.id, origin);
+  const responsePath = context.shortLivedIds.responseUrl('commands', seed.team.id, origin);
   return {
     token: 'deprecated-verification-token',
     team_id: users.get(origin.user)?.teamId ?? seed.team.id,
@@ -67,12 +71,12 @@ function commandPayload(context: ActContext, channel: Channel, { origin, command
     api_app_id: seed.app.id,
     is_enterprise_install: 'false',
     response_url: context.url() + responsePath,
-    trigger_id: context.handouts.triggerId(origin),
+    trigger_id: context.shortLivedIds.triggerId(origin),
   };
 }
 
 /** Replaces @user and #channel with their IDs, as Slack does when escaping is enabled for a command. */
-function escapeNames({ workspace }: ActContext, text: string): string {
+function escapeNames({ workspace }: UserActionContext, text: string): string {
   return text
     .replace(/(^|\s)@([\w.-]+)/g, (whole, before: string, name: string) => {
       const user = workspace.seed.users.find((each) => each.name === name);
@@ -91,13 +95,13 @@ interface DeliveredCommand {
 }
 
 function showDelivered(
-  context: ActContext,
-  saying: Saying,
+  context: UserActionContext,
+  input: MessageInput,
   { origin, command, delivered }: DeliveredCommand,
-): Seen {
+): ActionOutcome {
   const { kind, tookMs } = delivered;
   if (kind !== 'acknowledged') {
-    return notice(context, saying, { kind, tookMs, text: `${command} failed with the error "${kind}"` });
+    return notice(context, input, { kind, tookMs, text: `${command} failed with the error "${kind}"` });
   }
   if (Object.keys(delivered.payload).length === 0) return { kind, tookMs };
   try {
@@ -106,7 +110,7 @@ function showDelivered(
   } catch (error) {
     if (!(error instanceof SlackError)) throw error;
     const text = `${command} failed with the error "${error.message}"`;
-    return notice(context, saying, { kind: 'invalid_response', tookMs, text });
+    return notice(context, input, { kind: 'invalid_response', tookMs, text });
   }
 }
 
@@ -117,12 +121,16 @@ interface Notice {
 }
 
 /** Posts an error message from Slack itself, which only this user can see. */
-function notice({ workspace }: ActContext, saying: Saying, { kind, tookMs, text }: Notice): Seen {
-  const channel = workspace.channel(saying.channel)?.id ?? saying.channel;
+function notice(
+  { workspace }: UserActionContext,
+  input: MessageInput,
+  { kind, tookMs, text }: Notice,
+): ActionOutcome {
+  const channel = workspace.channel(input.channel)?.id ?? input.channel;
   const message = workspace.post({
     channel,
     author: 'USLACKBOT',
-    onlyFor: saying.user,
+    onlyFor: input.user,
     notice: kind,
     text,
     blocks: [],
@@ -130,7 +138,11 @@ function notice({ workspace }: ActContext, saying: Saying, { kind, tookMs, text 
   return { kind, tookMs, shown: workspace.entry(message) };
 }
 
-function postMessage(context: ActContext, channel: Channel, { user, text: typed, thread }: Saying): Seen {
+function postMessage(
+  context: UserActionContext,
+  channel: Channel,
+  { user, text: typed, thread }: MessageInput,
+): ActionOutcome {
   const { workspace } = context;
   const { botUser } = workspace.seed.app;
   const text = escapeNames(

@@ -12,13 +12,13 @@ export interface Origin {
   readonly typed?: string;
 }
 
-interface Handed {
+interface IssuedId {
   readonly origin: Origin;
   readonly until: number;
   uses: number;
 }
 
-export type Exchange = { readonly origin: Origin } | { readonly refused: 'expired' | 'used' | 'unknown' };
+export type Redemption = { readonly origin: Origin } | { readonly refused: 'expired' | 'used' | 'unknown' };
 
 const responseUses = 5;
 const responseMs = 30 * 60_000;
@@ -27,8 +27,8 @@ const triggerMs = 3000;
 /**
  * A response_url allows 5 uses in 30 minutes, and a trigger ID one use in 3 seconds. A `scale` below 1 shortens both.
  */
-export class Handouts {
-  readonly #handed = new Map<string, Handed>();
+export class ShortLivedIds {
+  readonly #issued = new Map<string, IssuedId>();
   readonly #scale: number;
 
   constructor(scale: number) {
@@ -38,34 +38,34 @@ export class Handouts {
   /** Issues a response_url, as a path relative to the mock's URL. */
   responseUrl(kind: 'commands' | 'actions', team: string, origin: Origin): string {
     const path = `/${kind}/${team}/${Date.now()}/${randomBytes(12).toString('base64url')}`;
-    this.#hand(path, origin, responseMs);
+    this.#issue(path, origin, responseMs);
     return path;
   }
 
   triggerId(origin: Origin): string {
     const id = `${Date.now()}.${randomBytes(4).readUInt32BE()}.${randomBytes(16).toString('hex')}`;
-    this.#hand(id, origin, triggerMs);
+    this.#issue(id, origin, triggerMs);
     return id;
   }
 
-  useResponseUrl(path: string): Exchange {
+  useResponseUrl(path: string): Redemption {
     return this.#use(path, responseUses);
   }
 
-  useTrigger(id: string): Exchange {
+  useTrigger(id: string): Redemption {
     return this.#use(id, 1);
   }
 
-  #hand(key: string, origin: Origin, lifeMs: number): void {
-    this.#handed.set(key, { origin, until: performance.now() + lifeMs * this.#scale, uses: 0 });
+  #issue(key: string, origin: Origin, lifeMs: number): void {
+    this.#issued.set(key, { origin, until: performance.now() + lifeMs * this.#scale, uses: 0 });
   }
 
-  #use(key: string, most: number): Exchange {
-    const handed = this.#handed.get(key);
-    if (handed === undefined) return { refused: 'unknown' };
-    if (handed.uses >= most) return { refused: 'used' };
-    if (performance.now() > handed.until) return { refused: 'expired' };
-    handed.uses += 1;
-    return { origin: handed.origin };
+  #use(key: string, maxUses: number): Redemption {
+    const issued = this.#issued.get(key);
+    if (issued === undefined) return { refused: 'unknown' };
+    if (issued.uses >= maxUses) return { refused: 'used' };
+    if (performance.now() > issued.until) return { refused: 'expired' };
+    issued.uses += 1;
+    return { origin: issued.origin };
   }
 }

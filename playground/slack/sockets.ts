@@ -10,7 +10,7 @@ import { type Fields, isFields, stringOf } from './shapes.ts';
 /** Why Slack closes a connection (docs.slack.dev/apis/events-api/using-socket-mode). */
 export type DisconnectReason = 'warning' | 'refresh_requested' | 'link_disabled' | 'too_many_websockets';
 
-const mostConnections = 10;
+const maxConnections = 10;
 const pingMs = 10_000;
 
 interface SocketHooks {
@@ -67,7 +67,7 @@ export class Sockets {
   /** Asks one client (or all) to disconnect, as Slack does before it closes a connection. */
   disconnect(reason: DisconnectReason, which: 'one' | 'all' = 'one'): void {
     const all = [...this.#open];
-    for (const socket of which === 'all' ? all : all.slice(0, 1)) say(socket, reason);
+    for (const socket of which === 'all' ? all : all.slice(0, 1)) sendDisconnect(socket, reason);
   }
 
   /** Cuts the TCP connections without a close frame, as if the network had gone away. */
@@ -103,15 +103,15 @@ export class Sockets {
       socket.end('HTTP/1.1 404 Not Found\r\nConnection: close\r\nContent-Length: 0\r\n\r\n');
       return;
     }
-    this.#server.handleUpgrade(request, socket, head, (connection) => this.#welcome(connection, socket));
+    this.#server.handleUpgrade(request, socket, head, (connection) => this.#onConnection(connection, socket));
   }
 
-  #welcome(connection: WebSocket, raw: Duplex): void {
+  #onConnection(connection: WebSocket, raw: Duplex): void {
     this.#raw.set(connection, raw);
-    connection.on('message', (data) => this.#heard(data));
+    connection.on('message', (data) => this.#onMessage(data));
     connection.on('error', () => connection.terminate());
-    if (this.#open.size >= mostConnections) {
-      say(connection, 'too_many_websockets');
+    if (this.#open.size >= maxConnections) {
+      sendDisconnect(connection, 'too_many_websockets');
       return;
     }
     this.#open.add(connection);
@@ -126,7 +126,7 @@ export class Sockets {
     this.#hooks.changed();
   }
 
-  #heard(data: RawData): void {
+  #onMessage(data: RawData): void {
     const body = Buffer.isBuffer(data)
       ? data.toString('utf8')
       : Buffer.from(data as ArrayBuffer).toString('utf8');
@@ -149,7 +149,7 @@ function hello(appId: string, connections: number): Fields {
   };
 }
 
-function say(socket: WebSocket, reason: DisconnectReason): void {
+function sendDisconnect(socket: WebSocket, reason: DisconnectReason): void {
   socket.send(JSON.stringify({ type: 'disconnect', reason, debug_info: { host: 'applink' } }));
 }
 

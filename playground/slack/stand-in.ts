@@ -5,24 +5,24 @@ import { startHttpStandIn } from '../http-stand-in.ts';
 import type { Delivered, SignedHttp } from './delivery.ts';
 import { Delivery } from './delivery.ts';
 import { openHome, sendEvent } from './events.ts';
-import type { UsingShortcut } from './interact.ts';
+import type { ShortcutInput } from './interact.ts';
 import { press, useShortcut } from './interact.ts';
-import type { Pressing } from './interaction-target.ts';
+import type { PressInput } from './interaction-target.ts';
 import { Modals } from './modals.ts';
 import { respondByUrl } from './responses.ts';
 import type { SlackSeed } from './seed.ts';
 import { homelab } from './seed.ts';
-import type { Saying } from './send-message.ts';
+import type { MessageInput } from './send-message.ts';
 import { say } from './send-message.ts';
 import type { Entry, Fields, OpenView, StoredMessage } from './shapes.ts';
-import { Handouts } from './short-lived-ids.ts';
+import { ShortLivedIds } from './short-lived-ids.ts';
 import type { DisconnectReason } from './sockets.ts';
 import { Sockets } from './sockets.ts';
-import type { Submitting } from './submit-view.ts';
+import type { SubmitInput } from './submit-view.ts';
 import { submit } from './submit-view.ts';
-import type { Suggested, Suggesting } from './suggestions.ts';
+import type { SuggestInput, SuggestResult } from './suggestions.ts';
 import { suggest } from './suggestions.ts';
-import type { ActContext, Seen } from './user-action.ts';
+import type { ActionOutcome, UserActionContext } from './user-action.ts';
 import type { ApiFaults } from './web-api.ts';
 import { makeWebApi } from './web-api.ts';
 import type { Change } from './workspace.ts';
@@ -57,11 +57,11 @@ export interface SlackStandIn {
   readonly history: readonly StoredMessage[];
   /** The number of Socket Mode connections that have received a hello. */
   readonly connections: number;
-  say(saying: Saying): Promise<Seen>;
-  press(pressing: Pressing): Promise<Seen>;
-  submit(submitting: Submitting): Promise<Seen>;
-  suggest(suggesting: Suggesting): Promise<Suggested>;
-  shortcut(using: UsingShortcut): Promise<Seen>;
+  say(input: MessageInput): Promise<ActionOutcome>;
+  press(input: PressInput): Promise<ActionOutcome>;
+  submit(input: SubmitInput): Promise<ActionOutcome>;
+  suggest(input: SuggestInput): Promise<SuggestResult>;
+  shortcut(using: ShortcutInput): Promise<ActionOutcome>;
   /** Simulates a user opening the app's Home tab. */
   openHome(user: string): void;
   /** Returns the Home tab that the app has published for a user. */
@@ -133,10 +133,10 @@ export async function startSlack(options: SlackOptions = {}): Promise<SlackStand
     duplicate: () => faults.duplicate,
     http: () => target,
   });
-  const context: ActContext = {
+  const context: UserActionContext = {
     workspace,
     modals: new Modals(workspace),
-    handouts: new Handouts(scale),
+    shortLivedIds: new ShortLivedIds(scale),
     sockets,
     delivery,
     scale,
@@ -163,10 +163,10 @@ export async function startSlack(options: SlackOptions = {}): Promise<SlackStand
     get connections() {
       return sockets.count;
     },
-    say: (saying) => say(context, saying),
-    press: (pressing) => press(context, pressing),
-    submit: (submitting) => submit(context, submitting),
-    suggest: (suggesting) => suggest(context, suggesting),
+    say: (input) => say(context, input),
+    press: (input) => press(context, input),
+    submit: (input) => submit(context, input),
+    suggest: (input) => suggest(context, input),
     shortcut: (using) => useShortcut(context, using),
     openHome: (user) => openHome(context, user),
     home: (user) => context.modals.home(user),

@@ -2,61 +2,65 @@
 
 import { checkView } from './block-kit.ts';
 import { isEmpty } from './element-state.ts';
-import type { Filled } from './fill-view.ts';
+import type { FieldValues } from './fill-view.ts';
 import { fill } from './fill-view.ts';
 import { viewObject } from './methods-views.ts';
 import { malformed, SlackError } from './read-call.ts';
 import type { ElementState, Fields, OpenView } from './shapes.ts';
 import { actionIdOf, isFields, stringOf } from './shapes.ts';
-import type { ActContext, Seen } from './user-action.ts';
+import type { ActionOutcome, UserActionContext } from './user-action.ts';
 import { payloadBase } from './user-action.ts';
 
-export interface Submitting {
+export interface SubmitInput {
   readonly user: string;
   /** Default: the view that the user has open. */
   readonly viewId?: string;
-  readonly values?: Filled;
+  readonly values?: FieldValues;
 }
 
-const trouble = { '': 'We had some trouble connecting. Try again?' };
+const connectionError = { '': 'We had some trouble connecting. Try again?' };
 
 /** Fills in and submits a modal. If Slack's own validation fails, the app receives nothing. */
-export async function submit(context: ActContext, submitting: Submitting): Promise<Seen> {
-  const shown = openView(context, submitting);
-  const filled = await fill(context, shown, submitting.values ?? {});
-  const errors = incomplete(filled);
+export async function submit(context: UserActionContext, input: SubmitInput): Promise<ActionOutcome> {
+  const shown = openView(context, input);
+  const filled = await fill(context, shown, input.values ?? {});
+  const errors = fieldErrors(filled);
   if (Object.keys(errors).length > 0) {
     context.modals.setErrors(filled, errors);
-    return seen(context, submitting.user, { kind: 'incomplete', tookMs: 0 });
+    return outcomeWithView(context, input.user, { kind: 'incomplete', tookMs: 0 });
   }
   const delivered = await context.delivery.send('interactive', {
-    ...payloadBase(context, submitting.user),
+    ...payloadBase(context, input.user),
     type: 'view_submission',
-    trigger_id: context.handouts.triggerId({ user: submitting.user, channel: '' }),
+    trigger_id: context.shortLivedIds.triggerId({ user: input.user, channel: '' }),
     view: viewObject(context, filled),
     response_urls: [],
   });
   if (delivered.kind !== 'acknowledged') {
-    context.modals.setErrors(context.modals.find(filled.id) ?? filled, trouble);
-    return seen(context, submitting.user, delivered);
+    context.modals.setErrors(context.modals.find(filled.id) ?? filled, connectionError);
+    return outcomeWithView(context, input.user, delivered);
   }
-  const kind = answerView(context, filled, delivered.payload);
-  return seen(context, submitting.user, { kind, tookMs: delivered.tookMs });
+  const kind = applyResponseAction(context, filled, delivered.payload);
+  return outcomeWithView(context, input.user, { kind, tookMs: delivered.tookMs });
 }
 
-function openView(context: ActContext, { user, viewId }: Submitting): OpenView {
+function openView(context: UserActionContext, { user, viewId }: SubmitInput): OpenView {
   const view = viewId === undefined ? context.modals.of(user) : context.modals.find(viewId);
   if (view === undefined || view.user !== user) throw new Error('no such view is open');
   return view;
 }
 
-function seen(context: ActContext, user: string, { kind, tookMs }: Seen): Seen {
+function outcomeWithView(
+  context: UserActionContext,
+  user: string,
+  { kind, tookMs }: ActionOutcome,
+): ActionOutcome {
   const view = context.modals.of(user);
   return { kind, tookMs, view };
 }
 
 /** Returns the errors of Slack's own field validation, by block ID. */
-function incomplete(view: OpenView): Readonly<Record<string, string>> {
+function fieldErrors(view: OpenView): Readonly<Record<string, string>> {
   const errors: Record<string, string> = {};
   for (const block of view.definition.blocks) {
     const { element } = block;
@@ -76,9 +80,9 @@ function lengthProblem(element: Fields, state: ElementState | undefined): string
   const value = state?.['value'];
   if (typeof value !== 'string') return undefined;
   if (element['type'] === 'number_input') return numberProblem(element, value);
-  const { min_length: least, max_length: most } = element as { min_length?: number; max_length?: number };
-  if (least !== undefined && value.length < least) return `Please enter at least ${least} characters.`;
-  if (most !== undefined && value.length > most) return `Please enter at most ${most} characters.`;
+  const { min_length: min, max_length: max } = element as { min_length?: number; max_length?: number };
+  if (min !== undefined && value.length < min) return `Please enter at least ${min} characters.`;
+  if (max !== undefined && value.length > max) return `Please enter at most ${max} characters.`;
   return undefined;
 }
 
@@ -96,7 +100,11 @@ function numberProblem(element: Fields, value: string): string | undefined {
 }
 
 /** Applies the acknowledgement's `response_action` to the submitted modal. */
-function answerView(context: ActContext, submitted: OpenView, answer: Fields): Seen['kind'] {
+function applyResponseAction(
+  context: UserActionContext,
+  submitted: OpenView,
+  answer: Fields,
+): ActionOutcome['kind'] {
   const view = context.modals.find(submitted.id);
   if (view === undefined) return 'acknowledged';
   const act = actions[stringOf(answer['response_action'] ?? 'close')];
@@ -106,12 +114,14 @@ function answerView(context: ActContext, submitted: OpenView, answer: Fields): S
     return 'acknowledged';
   } catch (error) {
     if (!(error instanceof SlackError)) throw error;
-    context.modals.setErrors(view, trouble);
+    context.modals.setErrors(view, connectionError);
     return 'invalid_response';
   }
 }
 
-const actions: Readonly<Record<string, (context: ActContext, view: OpenView, answer: Fields) => void>> = {
+const actions: Readonly<
+  Record<string, (context: UserActionContext, view: OpenView, answer: Fields) => void>
+> = {
   close: ({ modals }, { user }) => modals.close(user),
   errors: ({ modals }, view, answer) => modals.setErrors(view, readErrors(view, answer['errors'])),
   update: ({ modals }, view, answer) => void modals.update(view.id, checkView(answer['view'])),

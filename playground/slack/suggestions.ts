@@ -2,23 +2,23 @@
 
 import { checkSuggestions } from './block-kit.ts';
 import type { Option } from './element-state.ts';
-import type { Pointed, Pressing } from './interaction-target.ts';
-import { pointAt } from './interaction-target.ts';
+import type { InteractionTarget, PressInput } from './interaction-target.ts';
+import { findTarget } from './interaction-target.ts';
 import { messageObject } from './methods-chat.ts';
 import { viewObject } from './methods-views.ts';
 import { malformed } from './read-call.ts';
 import type { Block, Fields } from './shapes.ts';
 import { actionIdOf, listOf } from './shapes.ts';
-import type { ActContext } from './user-action.ts';
+import type { UserActionContext } from './user-action.ts';
 import { payloadBase } from './user-action.ts';
 
-export interface Suggesting extends Omit<Pressing, 'value' | 'values'> {
+export interface SuggestInput extends Omit<PressInput, 'value' | 'values'> {
   /** The text typed so far. */
   readonly value: string;
 }
 
 /** The options that the user sees under the field, or the reason why there are none. */
-export interface Suggested {
+export interface SuggestResult {
   readonly kind:
     | 'options'
     | 'too_short'
@@ -30,44 +30,44 @@ export interface Suggested {
 }
 
 /** The options suggested for each element so far. Users can only choose from these. */
-const offered = new WeakMap<ActContext['workspace'], Map<string, readonly Option[]>>();
+const offered = new WeakMap<UserActionContext['workspace'], Map<string, readonly Option[]>>();
 
 /** Returns all options suggested for an element so far. */
-export function suggestedFor({ workspace }: ActContext, element: Block): readonly Option[] {
+export function suggestedFor({ workspace }: UserActionContext, element: Block): readonly Option[] {
   return offered.get(workspace)?.get(actionIdOf(element)) ?? [];
 }
 
 /** Asks the app for options. It has three seconds to answer. */
-export async function suggest(context: ActContext, suggesting: Suggesting): Promise<Suggested> {
-  if (isGone(context, suggesting)) return { kind: 'closed', options: [] };
-  const pointed = pointAt(context, suggesting);
-  const least =
-    typeof pointed.element['min_query_length'] === 'number' ? pointed.element['min_query_length'] : 3;
-  if (suggesting.value.length < least) return { kind: 'too_short', options: [] };
+export async function suggest(context: UserActionContext, input: SuggestInput): Promise<SuggestResult> {
+  if (isFieldGone(context, input)) return { kind: 'closed', options: [] };
+  const target = findTarget(context, input);
+  const minLength =
+    typeof target.element['min_query_length'] === 'number' ? target.element['min_query_length'] : 3;
+  if (input.value.length < minLength) return { kind: 'too_short', options: [] };
   const payload = {
-    ...payloadBase(context, suggesting.user),
+    ...payloadBase(context, input.user),
     type: 'block_suggestion',
-    action_id: pointed.element['action_id'],
-    block_id: pointed.block.block_id,
-    value: suggesting.value,
-    ...suggestionPlace(context, pointed),
+    action_id: target.element['action_id'],
+    block_id: target.block.block_id,
+    value: input.value,
+    ...containerFields(context, target),
   };
   const delivered = await context.delivery.send('interactive', payload);
   if (delivered.kind !== 'acknowledged') return { kind: delivered.kind, options: [] };
-  return remember(context, pointed.element, readSuggestions(delivered.payload));
+  return remember(context, target.element, readSuggestions(delivered.payload));
 }
 
 /**
  * Whether the field no longer exists. The user can submit the modal, or the app can replace the field, during a
  * search.
  */
-function isGone({ modals }: ActContext, { viewId, blockId }: Suggesting): boolean {
+function isFieldGone({ modals }: UserActionContext, { viewId, blockId }: SuggestInput): boolean {
   if (viewId === undefined) return false;
   const blocks = modals.find(viewId)?.definition.blocks ?? [];
   return !blocks.some(({ block_id: id }) => blockId === undefined || id === blockId);
 }
 
-function suggestionPlace(context: ActContext, { place }: Pointed): Fields {
+function containerFields(context: UserActionContext, { place }: InteractionTarget): Fields {
   if ('view' in place) {
     return { container: { type: 'view', view_id: place.view.id }, view: viewObject(context, place.view) };
   }
@@ -79,7 +79,7 @@ function suggestionPlace(context: ActContext, { place }: Pointed): Fields {
   };
 }
 
-function readSuggestions(answer: Fields): Suggested {
+function readSuggestions(answer: Fields): SuggestResult {
   const errors = checkSuggestions(answer);
   if (errors.length > 0) {
     malformed('invalid_suggestions', { errors });
@@ -88,7 +88,7 @@ function readSuggestions(answer: Fields): Suggested {
   return { kind: 'options', options: listOf(answer['options']) as readonly Option[] };
 }
 
-function remember({ workspace }: ActContext, element: Block, suggested: Suggested): Suggested {
+function remember({ workspace }: UserActionContext, element: Block, suggested: SuggestResult): SuggestResult {
   const known = offered.get(workspace) ?? new Map<string, readonly Option[]>();
   const id = actionIdOf(element);
   known.set(id, [...suggested.options, ...(known.get(id) ?? [])]);

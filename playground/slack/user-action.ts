@@ -5,7 +5,7 @@ import type { MethodContext } from './method.ts';
 import type { Entry, Fields, OpenView } from './shapes.ts';
 
 /** The parts of the mock that user actions need. */
-export interface ActContext extends MethodContext {
+export interface UserActionContext extends MethodContext {
   readonly delivery: Delivery;
   /** A factor for Slack's time limits. Values below 1 shorten them. */
   readonly scale: number;
@@ -14,7 +14,7 @@ export interface ActContext extends MethodContext {
 }
 
 /** The immediate result of a user's action. */
-export interface Seen {
+export interface ActionOutcome {
   /**
    * `acknowledged`: the app acknowledged the action. `incomplete`: a modal has empty or invalid fields, so nothing
    * was sent. `posted`: a plain message was posted. The other kinds are errors that Slack shows to the user.

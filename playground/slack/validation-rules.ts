@@ -28,13 +28,13 @@ export const number: Rule = (value, pointer, problems) => {
 };
 
 /** It is unclear whether Slack counts UTF-16 units or characters. Counting units is stricter. */
-export function string(most: number, least = 0): Rule {
+export function string(max: number, min = 0): Rule {
   return (value, pointer, problems) => {
     if (typeof value !== 'string') problems.push({ message: 'must provide a string', pointer });
-    else if (value.length > most)
-      problems.push({ message: `must be less than ${most + 1} characters`, pointer });
-    else if (value.length < least)
-      problems.push({ message: `must be more than ${least - 1} characters`, pointer });
+    else if (value.length > max)
+      problems.push({ message: `must be less than ${max + 1} characters`, pointer });
+    else if (value.length < min)
+      problems.push({ message: `must be more than ${min - 1} characters`, pointer });
   };
 }
 
@@ -44,15 +44,15 @@ export function oneOf(...values: readonly string[]): Rule {
   };
 }
 
-/** An array of `least` to `most` items that all follow a rule. */
-export function list(of: Rule, most: number, least = 1): Rule {
+/** An array of `min` to `max` items that all follow a rule. */
+export function list(of: Rule, max: number, min = 1): Rule {
   return (value, pointer, problems) => {
     if (!Array.isArray(value)) {
       problems.push({ message: 'must provide an array', pointer });
       return;
     }
-    if (value.length > most) problems.push({ message: `no more than ${most} items allowed`, pointer });
-    if (value.length < least) problems.push({ message: `must provide at least ${least} items`, pointer });
+    if (value.length > max) problems.push({ message: `no more than ${max} items allowed`, pointer });
+    if (value.length < min) problems.push({ message: `must provide at least ${min} items`, pointer });
     for (const [index, each] of value.entries()) of(each, `${pointer}/${index}`, problems);
   };
 }

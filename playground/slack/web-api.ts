@@ -4,7 +4,7 @@ import type { Received, Reply } from '../http-stand-in.ts';
 import type { Method, MethodContext } from './method.ts';
 import { chatMethods } from './methods-chat.ts';
 import { viewMethods } from './methods-views.ts';
-import { peopleMethods } from './methods-workspace.ts';
+import { workspaceMethods } from './methods-workspace.ts';
 import { RateLimiter } from './rate-limiter.ts';
 import type { ApiCall } from './read-call.ts';
 import { malformed, readCall, SlackError } from './read-call.ts';
@@ -28,9 +28,9 @@ interface WebApi {
   answer(received: Received): Reply;
 }
 
-const methods: Readonly<Record<string, Method>> = { ...chatMethods, ...peopleMethods, ...viewMethods };
+const methods: Readonly<Record<string, Method>> = { ...chatMethods, ...workspaceMethods, ...viewMethods };
 
-const cut: Reply = { take: (_response, request) => request.socket.destroy() };
+const dropConnection: Reply = { take: (_response, request) => request.socket.destroy() };
 
 /** Handles all methods: checks the rate limit, the token and the scope, then runs the method. */
 export function makeWebApi(
@@ -64,9 +64,11 @@ export function makeWebApi(
     try {
       call = readCall(received);
       const wait = methods[call.method] === undefined ? 0 : waitOf(call);
-      if (wait > 0) return limited(wait);
+      if (wait > 0) return rateLimitedReply(wait);
       const body = { ok: true, ...run(call) };
-      return lost(call) ? cut : { status: 200, headers: scopesOf(methods[call.method], app), body };
+      return lost(call)
+        ? dropConnection
+        : { status: 200, headers: scopesOf(methods[call.method], app), body };
     } catch (error) {
       if (!(error instanceof SlackError)) throw error;
       return { status: 200, body: { ok: false, error: error.message, ...error.extra } };
@@ -99,7 +101,7 @@ function checkToken(token: string, method: Method, app: Tokens): void {
   }
 }
 
-function limited(seconds: number): Reply {
+function rateLimitedReply(seconds: number): Reply {
   return {
     status: 429,
     headers: { 'retry-after': String(seconds) },
@@ -107,14 +109,14 @@ function limited(seconds: number): Reply {
   };
 }
 
-const usualScopes = ['commands', 'chat:write', 'users:read', 'im:write', 'app_mentions:read', 'im:history'];
+const defaultScopes = ['commands', 'chat:write', 'users:read', 'im:write', 'app_mentions:read', 'im:history'];
 
 /**
  * Returns the header with the token's scopes, which Slack sends with every response. Default: our manifest's scopes.
  */
 function scopesOf(
   method: Method | undefined,
-  { scopes = usualScopes }: Tokens,
+  { scopes = defaultScopes }: Tokens,
 ): Readonly<Record<string, string>> {
   const given = method?.token === 'app' ? ['connections:write'] : scopes;
   return { 'x-oauth-scopes': given.join(',') };

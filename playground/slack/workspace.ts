@@ -180,12 +180,12 @@ export function randomId(prefix: string): string {
 /** Gives every block and element an id, like Slack, so that actions can be told apart. */
 export function withIds(blocks: readonly Block[]): readonly Block[] {
   return blocks.map((block) => ({
-    ...named(block),
+    ...withActionIds(block),
     block_id: block.block_id ?? randomBytes(4).toString('base64url').slice(0, 5),
   }));
 }
 
-function named(block: Block): Block {
+function withActionIds(block: Block): Block {
   const give = (element: unknown): unknown =>
     isInteractive(element)
       ? { ...element, action_id: element.action_id ?? randomBytes(4).toString('base64url') }

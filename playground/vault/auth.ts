@@ -29,7 +29,7 @@ export interface Auth {
 }
 
 /** Answers POST auth/kubernetes/login. */
-export async function answerLogin(
+export async function handleLogin(
   { tokens, roles, reviewToken }: Auth,
   { body }: VaultRequest,
 ): Promise<Reply> {
@@ -56,7 +56,7 @@ export async function answerLogin(
 }
 
 /** Answers auth/token/lookup-self, renew-self and revoke-self. The policy was already checked. */
-export function answerToken(tokens: Tokens, { path, body, token }: VaultRequest): Reply {
+export function handleToken(tokens: Tokens, { path, body, token }: VaultRequest): Reply {
   if (token === undefined) return unknownToken();
   if (path === 'auth/token/lookup-self') return withData(describe(token, tokens.left(token)));
   if (path === 'auth/token/revoke-self') {

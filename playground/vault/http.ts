@@ -37,11 +37,11 @@ export function readRequest(
     body,
     contentType: headers['content-type'] ?? '',
     token,
-    who: whoOf(headers, token),
+    who: actorOf(headers, token),
   };
 }
 
-function whoOf(headers: Received['headers'], token: Token | undefined): string {
+function actorOf(headers: Received['headers'], token: Token | undefined): string {
   return headers['x-chatelaine-actor'] ?? token?.displayName ?? 'nobody';
 }
 
@@ -103,7 +103,7 @@ export function refuse(status: number, ...errors: readonly string[]): Reply {
 }
 
 /** One error as Go's multierror prints it. */
-export function framed(error: string): string {
+export function multiError(error: string): string {
   return `1 error occurred:\n\t* ${error}\n\n`;
 }
 
@@ -111,7 +111,7 @@ export function framed(error: string): string {
  * The response when a policy denies a request. OpenBao 2.4 wraps this error in a multierror, but not `unknownToken`.
  */
 export function deniedByPolicy(): Reply {
-  return refuse(403, framed('permission denied'));
+  return refuse(403, multiError('permission denied'));
 }
 
 /** The answer if the token is unknown or has expired. */

@@ -3,7 +3,7 @@
 import type { Reply } from '../http-stand-in.ts';
 import {
   emptyNotFound,
-  framed,
+  multiError,
   noContent,
   notFound,
   refuse,
@@ -18,7 +18,7 @@ interface KvRequest extends VaultRequest {
   readonly kind: string;
   readonly secret: string;
   /** Versions written after this time aren't visible yet, because reads from a standby can lag. */
-  readonly seenUntil: number;
+  readonly visibleUntil: number;
 }
 
 type Answer = (store: KvStore, request: KvRequest) => Reply;
@@ -54,7 +54,7 @@ const answers: Readonly<Record<string, Answer>> = {
 };
 
 /** Responds as the KV v2 engine of OpenBao 2.4 was observed to. */
-export function answerKv(store: KvStore, request: KvRequest): Reply {
+export function handleKv(store: KvStore, request: KvRequest): Reply {
   const answer = answers[`${request.kind} ${request.operation}`];
   if (answer === undefined) {
     const warnings = ['Invalid path for a versioned K/V secrets engine.'];
@@ -91,19 +91,19 @@ function readSubkeys(store: KvStore, request: KvRequest): Reply {
 
 function lookUp(
   store: KvStore,
-  { secret, query, seenUntil }: KvRequest,
+  { secret, query, visibleUntil }: KvRequest,
 ): { readonly entry: KvEntry; readonly version: KvVersion } | undefined {
   const entry = store.entry(secret);
   if (entry === undefined) return undefined;
-  const wanted = Number(query.get('version') ?? 0) || newestSeen(entry, seenUntil);
+  const wanted = Number(query.get('version') ?? 0) || newestVisibleVersion(entry, visibleUntil);
   const version = entry.versions.get(wanted);
   return version === undefined ? undefined : { entry, version };
 }
 
-function newestSeen({ versions }: KvEntry, seenUntil: number): number {
+function newestVisibleVersion({ versions }: KvEntry, visibleUntil: number): number {
   return Math.max(
     0,
-    ...[...versions.values()].filter(({ at }) => at <= seenUntil).map(({ version }) => version),
+    ...[...versions.values()].filter(({ at }) => at <= visibleUntil).map(({ version }) => version),
   );
 }
 
@@ -153,15 +153,15 @@ function timesOf({ at, deletedAt, destroyed }: KvVersion): object {
   };
 }
 
-function readMetadata(store: KvStore, { secret, seenUntil }: KvRequest): Reply {
+function readMetadata(store: KvStore, { secret, visibleUntil }: KvRequest): Reply {
   const entry = store.entry(secret);
   if (entry === undefined) return notFound;
-  const versions = [...entry.versions.values()].filter(({ at }) => at <= seenUntil);
+  const versions = [...entry.versions.values()].filter(({ at }) => at <= visibleUntil);
   return withData({
     cas_required: entry.casRequired,
     created_time: timeOf(entry.createdAt),
     current_metadata_version: entry.metadataVersion,
-    current_version: newestSeen(entry, seenUntil),
+    current_version: newestVisibleVersion(entry, visibleUntil),
     custom_metadata: entry.custom ?? null,
     delete_version_after: formatDuration(entry.deleteVersionAfter),
     max_versions: entry.maxVersions,
@@ -212,7 +212,7 @@ function assertCustom(key: string, value: unknown): void {
   if (typeof value !== 'string') {
     const cause =
       'json: cannot unmarshal number into Go struct field KeyMetadata.custom_metadata of type string';
-    throw new KvRefusal(500, framed(cause));
+    throw new KvRefusal(500, multiError(cause));
   }
   const size = Buffer.byteLength(value);
   if (size === 0 || size > 512) {
@@ -226,7 +226,7 @@ function assertCustom(key: string, value: unknown): void {
 }
 
 function invalidCustom(why: string): KvRefusal {
-  return new KvRefusal(400, framed(`custom_metadata validation failed: ${why}`));
+  return new KvRefusal(400, multiError(`custom_metadata validation failed: ${why}`));
 }
 
 function markVersions(

@@ -146,7 +146,7 @@ export class KvStore {
   }
 
   #add(path: string, { data, who, at = this.#now() }: KvWrite): KvVersion {
-    const entry = this.#made(path, at);
+    const entry = this.#getOrCreate(path, at);
     entry.current += 1;
     entry.updatedAt = at;
     const version = {
@@ -159,7 +159,7 @@ export class KvStore {
     };
     entry.versions.set(entry.current, version);
     this.#dropOld(entry);
-    this.#tell({ path, version: entry.current, what: 'written', who });
+    this.#notify({ path, version: entry.current, what: 'written', who });
     return version;
   }
 
@@ -194,7 +194,7 @@ export class KvStore {
       const version = entry.versions.get(number);
       if (version === undefined || version.destroyed) continue;
       entry.versions.set(number, this.#marked(entry, version, what));
-      this.#tell({ path, version: number, what, who });
+      this.#notify({ path, version: number, what, who });
     }
   }
 
@@ -207,19 +207,19 @@ export class KvStore {
   /** Changes metadata, and creates the path if `create` allows it. Returns whether it exists. */
   annotate(path: string, who: string, create: boolean, change: (entry: KvEntry) => void): boolean {
     if (!create && !this.#entries.has(path)) return false;
-    const entry = this.#made(path, this.#now());
+    const entry = this.#getOrCreate(path, this.#now());
     change(entry);
     entry.metadataVersion += 1;
-    this.#tell({ path, version: entry.current, what: 'annotated', who });
+    this.#notify({ path, version: entry.current, what: 'annotated', who });
     return true;
   }
 
   /** Removes a path with all its versions. */
   remove(path: string, who: string): void {
-    if (this.#entries.delete(path)) this.#tell({ path, version: 0, what: 'removed', who });
+    if (this.#entries.delete(path)) this.#notify({ path, version: 0, what: 'removed', who });
   }
 
-  #made(path: string, at: number): KvEntry {
+  #getOrCreate(path: string, at: number): KvEntry {
     const known = this.#entries.get(path);
     if (known !== undefined) return known;
     const entry: KvEntry = {
@@ -238,7 +238,7 @@ export class KvStore {
     return entry;
   }
 
-  #tell(change: KvChange): void {
+  #notify(change: KvChange): void {
     for (const listener of this.#listeners) listener(change);
   }
 }

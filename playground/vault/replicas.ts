@@ -10,7 +10,7 @@ const version = '2.4.0';
 export interface ReplicaState {
   readonly name: string;
   sealed: boolean;
-  given: Set<string>;
+  submittedKeys: Set<string>;
   nonce: string;
 }
 
@@ -31,7 +31,7 @@ export class Replicas {
     this.all = Array.from({ length: count }, (_, index) => ({
       name: `vault-${index}`,
       sealed: false,
-      given: new Set<string>(),
+      submittedKeys: new Set<string>(),
       nonce: '',
     }));
     this.unsealKeys = Array.from({ length: shares }, () => randomBytes(33).toString('base64'));
@@ -57,7 +57,7 @@ export class Replicas {
   seal(name: string): void {
     const replica = this.find(name);
     replica.sealed = true;
-    replica.given.clear();
+    replica.submittedKeys.clear();
     this.#elect();
   }
 
@@ -65,7 +65,7 @@ export class Replicas {
   unseal(name: string): void {
     const replica = this.find(name);
     replica.sealed = false;
-    replica.given.clear();
+    replica.submittedKeys.clear();
     this.#elect();
   }
 
@@ -73,27 +73,27 @@ export class Replicas {
    * Submits one unseal key. As in the real Vault, an invalid key is only detected once the threshold is reached. All
    * submitted keys are then discarded, and this returns false.
    */
-  give(name: string, key: string): boolean {
+  submitKey(name: string, key: string): boolean {
     const replica = this.find(name);
     if (!replica.sealed) return true;
-    if (replica.given.size === 0) replica.nonce = randomUUID();
-    replica.given.add(key);
-    if (replica.given.size < threshold) return true;
-    const genuine = [...replica.given].every((each) => this.unsealKeys.includes(each));
+    if (replica.submittedKeys.size === 0) replica.nonce = randomUUID();
+    replica.submittedKeys.add(key);
+    if (replica.submittedKeys.size < threshold) return true;
+    const genuine = [...replica.submittedKeys].every((each) => this.unsealKeys.includes(each));
     if (genuine) this.unseal(name);
-    else replica.given.clear();
+    else replica.submittedKeys.clear();
     return genuine;
   }
 
   reset(name: string): void {
-    this.find(name).given.clear();
+    this.find(name).submittedKeys.clear();
   }
 
   #elect(): void {
-    const able = this.all.filter(({ sealed }) => !sealed);
-    const quorum = able.length > this.all.length / 2;
-    const still = able.find(({ name }) => name === this.#active);
-    const next = quorum ? (still ?? able[0])?.name : undefined;
+    const available = this.all.filter(({ sealed }) => !sealed);
+    const quorum = available.length > this.all.length / 2;
+    const still = available.find(({ name }) => name === this.#active);
+    const next = quorum ? (still ?? available[0])?.name : undefined;
     if (next === this.#active) return;
     this.#active = next;
     if (next === undefined) return;
@@ -102,15 +102,15 @@ export class Replicas {
   }
 
   sealStatus(name: string): object {
-    const { sealed, given, nonce } = this.find(name);
+    const { sealed, submittedKeys, nonce } = this.find(name);
     return {
       type: 'shamir',
       initialized: true,
       sealed,
       t: threshold,
       n: shares,
-      progress: given.size,
-      nonce: given.size > 0 ? nonce : '',
+      progress: submittedKeys.size,
+      nonce: submittedKeys.size > 0 ? nonce : '',
       version,
       build_date: '',
       migration: false,
@@ -150,11 +150,11 @@ export class Replicas {
       version,
       node_type: 'voter',
     }));
-    const able = servers.filter(({ healthy }) => healthy).length;
+    const available = servers.filter(({ healthy }) => healthy).length;
     const quorum = Math.floor(servers.length / 2) + 1;
     return {
-      healthy: able === servers.length,
-      failure_tolerance: Math.max(0, able - quorum),
+      healthy: available === servers.length,
+      failure_tolerance: Math.max(0, available - quorum),
       servers: Object.fromEntries(servers.map((each) => [each.id, each])),
       leader: this.#active ?? '',
       voters: servers.map(({ id }) => id),

@@ -128,16 +128,16 @@ export const homelab: VaultSeed = [
 const day = 24 * 60 * 60_000;
 
 /** Writes the seed's secrets, with a history that ends some days before `now`. */
-export function plantSeed(store: KvStore, seed: VaultSeed, now: number): void {
-  for (const [index, secret] of seed.entries()) plant(store, secret, now - (4 + index) * day);
+export function seedStore(store: KvStore, seed: VaultSeed, now: number): void {
+  for (const [index, secret] of seed.entries()) seedSecret(store, secret, now - (4 + index) * day);
 }
 
-function plant(store: KvStore, secret: SeedSecret, newest: number): void {
+function seedSecret(store: KvStore, secret: SeedSecret, newest: number): void {
   const { path, version, writtenBy = [] } = secret;
   for (let number = 1; number <= version; number += 1) {
     const who = writtenBy[version - number] ?? 'setup';
     const at = timeOfVersion(secret, number, newest);
-    store.write(path, { data: drawVersion(secret), cas: number - 1, who, at });
+    store.write(path, { data: generateVersion(secret), cas: number - 1, who, at });
   }
   const custom = customOf(secret, newest);
   if (Object.keys(custom).length === 0) return;
@@ -151,8 +151,8 @@ function timeOfVersion({ version }: SeedSecret, number: number, newest: number):
 }
 
 /** Generates the data of one version. */
-export function drawVersion({ properties }: SeedSecret): Readonly<Record<string, string>> {
-  return Object.fromEntries(Object.entries(properties).map(([name, kind]) => [name, draw(kind)]));
+export function generateVersion({ properties }: SeedSecret): Readonly<Record<string, string>> {
+  return Object.fromEntries(Object.entries(properties).map(([name, kind]) => [name, generateValue(kind)]));
 }
 
 /** Returns the `custom_metadata` of a secret whose newest version was written at `newest`. It may be empty. */
@@ -171,7 +171,7 @@ export function customOf(secret: SeedSecret, newest: number): Readonly<Record<st
   };
 }
 
-function draw(kind: SeedSecret['properties'][string]): string {
+function generateValue(kind: SeedSecret['properties'][string]): string {
   if (kind === 'hex') return randomBytes(16).toString('hex');
   if (kind === 'password') return randomBytes(18).toString('base64url');
   if (kind === 'key') return randomBytes(32).toString('base64');

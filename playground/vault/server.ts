@@ -4,7 +4,7 @@ import { parseDuration } from '../../src/core/text.ts';
 import type { Received, Reply } from '../http-stand-in.ts';
 import { AccessLogins } from './access.ts';
 import type { Auth, KubernetesRole, ReviewToken } from './auth.ts';
-import { answerLogin, answerToken } from './auth.ts';
+import { handleLogin, handleToken } from './auth.ts';
 import { DatabaseEngine } from './database-engine.ts';
 import type { VaultFaults } from './faults.ts';
 import type { VaultRequest } from './http.ts';
@@ -19,7 +19,7 @@ import {
   unknownToken,
   withData,
 } from './http.ts';
-import { answerKv } from './kv-handlers.ts';
+import { handleKv } from './kv-handlers.ts';
 import { KvStore } from './kv-store.ts';
 import type { PolicyRule } from './policy.ts';
 import { capabilitiesOn, isAllowed, loadPolicies, parsePolicy } from './policy.ts';
@@ -73,7 +73,7 @@ export class VaultServer {
   handle(name: string, received: Received): Promise<Reply> | Reply {
     const request = readRequest(received, (id) => this.tokens.find(id));
     if (request === undefined) return refuse(400, 'error parsing JSON');
-    const open = answerOpenSys(this.replicas, name, request);
+    const open = handlePublicSys(this.replicas, name, request);
     if (open !== undefined) return open;
     if (this.replicas.find(name).sealed) return refuse(503, 'Vault is sealed');
     // During an election, or if no leader can be elected, standbys redirect to the last leader that they knew.
@@ -82,13 +82,13 @@ export class VaultServer {
       return { status: 307, headers: { location: `${this.replicas.lastActiveAddress}${received.url}` } };
     }
     if (request.path === 'auth/kubernetes/login' && request.operation === 'write') {
-      return answerLogin(this.#auth, request);
+      return handleLogin(this.#auth, request);
     }
-    const refusal = this.#refusal(request);
+    const refusal = this.#authorize(request);
     return refusal ?? this.#answer(name, request);
   }
 
-  #refusal({ token, path, body, ...request }: VaultRequest): Reply | undefined {
+  #authorize({ token, path, body, ...request }: VaultRequest): Reply | undefined {
     if (token === undefined) return unknownToken();
     if (this.faults.denied && path.startsWith(`${mount}/`)) return deniedByPolicy();
     if (token.policies.includes('root')) return undefined;
@@ -116,10 +116,10 @@ export class VaultServer {
     if (path.startsWith(`${mount}/`)) return this.#answerKv(name, request);
     const engine = [this.database, this.access].find((each) => each.answers(path));
     if (engine !== undefined) return engine.answer(request);
-    if (/^auth\/token\/(?:lookup|renew|revoke)-self$/.test(path)) return answerToken(this.tokens, request);
+    if (/^auth\/token\/(?:lookup|renew|revoke)-self$/.test(path)) return handleToken(this.tokens, request);
     if (path === 'auth/token/create' && operation === 'write') return this.#createToken(body);
     if (path === 'sys/capabilities-self' && operation === 'write') return this.#capabilities(request);
-    if (path === 'sys/seal') return answerSeal(this.replicas, name);
+    if (path === 'sys/seal') return handleSeal(this.replicas, name);
     if (path === 'sys/storage/raft/autopilot/state') return withData(this.replicas.autopilot());
     return this.#answerSetting(request);
   }
@@ -147,9 +147,9 @@ export class VaultServer {
     const [, kind = '', ...segments] = request.path.split('/');
     const secret = segments.join('/').replace(/\/$/, '');
     const writes = kind === 'data' && (request.operation === 'write' || request.operation === 'patch');
-    if (writes && this.faults.conflict > 0) this.#writeAsAnother(secret);
+    if (writes && this.faults.conflict > 0) this.#simulateConcurrentWrite(secret);
     const lag = name === this.replicas.active ? 0 : this.faults.standbyLag;
-    const reply = answerKv(this.store, { ...request, kind, secret, seenUntil: this.#now() - lag });
+    const reply = handleKv(this.store, { ...request, kind, secret, visibleUntil: this.#now() - lag });
     // Clients compare `deletion_time` with the Date header, so both must come from the same clock.
     const date = new Date(this.#now()).toUTCString();
     if (!writes || this.faults.loseAnswer === 0)
@@ -158,7 +158,7 @@ export class VaultServer {
     return { take: (_response, incoming) => incoming.socket.destroy() };
   }
 
-  #writeAsAnother(secret: string): void {
+  #simulateConcurrentWrite(secret: string): void {
     this.faults.conflict -= 1;
     const entry = this.store.entry(secret);
     const data = entry?.versions.get(entry.current)?.data ?? { value: 'of somebody else' };
@@ -225,7 +225,7 @@ function noRoute(path: string): Reply {
 /**
  * Serves the `sys` paths that need no token, most of which also work while sealed. Returns undefined for other paths.
  */
-function answerOpenSys(replicas: Replicas, name: string, request: VaultRequest): Reply | undefined {
+function handlePublicSys(replicas: Replicas, name: string, request: VaultRequest): Reply | undefined {
   const { path, operation } = request;
   if (path === 'sys/seal-status' && operation === 'read')
     return { status: 200, body: replicas.sealStatus(name) };
@@ -242,12 +242,12 @@ function unseal(replicas: Replicas, name: string, body: Readonly<Record<string, 
   if (reset === true) replicas.reset(name);
   else if (typeof key !== 'string' || !/^[A-Za-z0-9+/]{20,}={0,2}$/.test(key)) {
     return refuse(400, "'key' must be a valid hex or base64 string");
-  } else if (!replicas.give(name, key)) return refuse(400, 'unseal failed, invalid key');
+  } else if (!replicas.submitKey(name, key)) return refuse(400, 'unseal failed, invalid key');
   return { status: 200, body: replicas.sealStatus(name) };
 }
 
 /** Answers PUT sys/seal, whose token was already checked. */
-function answerSeal(replicas: Replicas, name: string): Reply {
+function handleSeal(replicas: Replicas, name: string): Reply {
   if (replicas.active !== name) {
     return refuse(500, 'vault cannot seal when in standby mode; please restart instead');
   }

@@ -10,7 +10,7 @@ import type { VaultForSync } from './for-sync.ts';
 import { vaultForSync } from './for-sync.ts';
 import type { KvChange, KvStore, ReadSecret } from './kv-store.ts';
 import type { VaultSeed } from './seed.ts';
-import { plantSeed } from './seed.ts';
+import { seedStore } from './seed.ts';
 import { VaultServer } from './server.ts';
 
 export interface VaultStandInOptions extends StandInOptions {
@@ -85,7 +85,7 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
     reviewToken: options.reviewToken ?? (() => Promise.resolve(undefined)),
     addressOf: (name) => addresses.get(name) ?? '',
   });
-  plantSeed(server.store, seed, now());
+  seedStore(server.store, seed, now());
   http.push(
     await startHttpStandIn('vault', (received) => throughService(server, received), {
       ...common,

@@ -1,7 +1,7 @@
 import { afterEach, expect, it } from 'vitest';
 import { channels, homelab, people } from '../../playground/slack/seed.ts';
 import { startSlack } from '../../playground/slack/stand-in.ts';
-import { converse, findPerson, hear, showMrkdwn } from '../../playground/text-client.ts';
+import { converse, findPerson, showMrkdwn, watchExternalAction } from '../../playground/text-client.ts';
 import { startEchoApp } from './slack/echo-app.ts';
 
 const closing: (() => Promise<unknown>)[] = [];
@@ -76,7 +76,7 @@ it('waits for the very card that will change, and takes no alert that comes mean
     channel,
     write: (text: string) => void lines.push(text),
   };
-  const good = await hear(conversation, 'ada merges', async () => {
+  const good = await watchExternalAction(conversation, 'ada merges', async () => {
     await post({ channel, text: '▲ home/mealie fails' });
     // Later than whatever is quiet by then.
     setTimeout(() => void app.client.apiCall('chat.update', { ...card('✅ api-key is live'), ts }), 1_500);

@@ -10,9 +10,9 @@ import {
   startHttpStandIn,
 } from '../../playground/http-stand-in.ts';
 import { openRealScene } from '../../playground/real/scene.ts';
-import { plantSecrets } from '../../playground/real/seed.ts';
+import { seedSecrets } from '../../playground/real/seed.ts';
 import { NamedManifest, type Servers, startServers } from '../../playground/real/servers.ts';
-import { type AskVault, askVault } from '../../playground/real/vault.ts';
+import { askVault, type CallVault } from '../../playground/real/vault.ts';
 import { withApps } from '../bot/apps.ts';
 import type { Pull, Version } from './evidence.ts';
 import {
@@ -123,11 +123,11 @@ export async function openRealServers({ apps, workspace }: StageOptions): Promis
   };
 }
 
-async function plant(servers: Servers, ask: AskVault, apps: StageOptions['apps']): Promise<void> {
+async function plant(servers: Servers, ask: CallVault, apps: StageOptions['apps']): Promise<void> {
   const names = new Set(apps.map(({ name }) => name));
   const { seed, vaultSeed = [] } = withApps(apps);
   const secrets = vaultSeed.filter(({ path }) => names.has(path.replace('media/', '')));
-  await plantSecrets(ask, secrets, Date.now());
+  await seedSecrets(ask, secrets, Date.now());
   for (const { path } of secrets) await ask('POST', `kv/metadata/${path}`, { max_versions: keptVersions });
   const own = (seed?.objects ?? []).filter(({ metadata }) => names.has(metadata.name ?? ''));
   await servers.apply(own.map((object) => NamedManifest.parse(object)));
@@ -214,7 +214,7 @@ const Metadata = z.object({
 });
 const Data = z.object({ data: z.object({ data: z.record(z.string(), z.unknown()) }) });
 
-async function versionsIn(ask: AskVault, folder = ''): Promise<readonly Version[]> {
+async function versionsIn(ask: CallVault, folder = ''): Promise<readonly Version[]> {
   const { keys } = Keys.parse(await ask('LIST', `kv/metadata/${folder}`)).data;
   const found: Version[] = [];
   for (const key of keys) {
@@ -225,7 +225,7 @@ async function versionsIn(ask: AskVault, folder = ''): Promise<readonly Version[
   return found;
 }
 
-async function versionsOf(ask: AskVault, path: string): Promise<readonly Version[]> {
+async function versionsOf(ask: CallVault, path: string): Promise<readonly Version[]> {
   const { versions } = Metadata.parse(await ask('GET', `kv/metadata/${path}`)).data;
   return Promise.all(
     Object.entries(versions).map(

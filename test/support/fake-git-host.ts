@@ -1,4 +1,4 @@
-import { close, newestStatus, open, settleBranch } from '../../playground/git-host/pull-lifecycle.ts';
+import { close, newestStatus, open, syncPullsWithBranch } from '../../playground/git-host/pull-lifecycle.ts';
 import { Repository } from '../../playground/git-host/repository.ts';
 import type { PullRequest, RepositoryState } from '../../playground/git-host/state.ts';
 import { headOf, newRepositoryState } from '../../playground/git-host/state.ts';
@@ -189,7 +189,7 @@ export class FakeGitHost implements GitHost {
     const head = headOf(this.#state, branch);
     if (head === undefined) return;
     this.#state.git.moveBranch(branch, undefined, head);
-    settleBranch(this.#state, branch);
+    syncPullsWithBranch(this.#state, branch);
     this.did.push('delete branch');
   }
 
@@ -274,7 +274,7 @@ export class FakeGitHost implements GitHost {
     const commit = git.makeCommit({ tree, parents, message, author: bot }) ?? '';
     if (!git.moveBranch(branch, commit, headOf(this.#state, branch)))
       throw new Error(`${branch} can't be moved`);
-    settleBranch(this.#state, branch);
+    syncPullsWithBranch(this.#state, branch);
     return commit as CommitId;
   }
 

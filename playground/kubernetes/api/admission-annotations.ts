@@ -4,7 +4,7 @@
  * the CEL expressions.
  */
 
-import { account } from './admission.ts';
+import { botUsername } from './admission.ts';
 import type { JsonObject, KubeObject } from './kube-object.ts';
 import { isObject, objectsAt, sameJson, valueAt } from './kube-object.ts';
 import type { AdmissionRequest } from './object-api.ts';
@@ -54,10 +54,10 @@ export const policyMessages = {
 /** Throws Invalid (422) with the policy's message if the bot's account changes more than its allowed annotations. */
 export function admitAnnotationsOnly(request: AdmissionRequest): void {
   const { caller, type } = request;
-  if (caller.username !== account || !groups.includes(type.group)) return;
-  const wrong = problemOf(request);
-  if (wrong === undefined) return;
-  const message = `ValidatingAdmissionPolicy '${policyName}' with binding '${policyName}' denied request: ${wrong}`;
+  if (caller.username !== botUsername || !groups.includes(type.group)) return;
+  const problem = problemOf(request);
+  if (problem === undefined) return;
+  const message = `ValidatingAdmissionPolicy '${policyName}' with binding '${policyName}' denied request: ${problem}`;
   const { name } = request.object.metadata;
   throw new StatusError(422, 'Invalid', `${qualifiedResource(type)} "${name}" is forbidden: ${message}`, {
     name,
@@ -87,10 +87,10 @@ function problemOf(request: AdmissionRequest): string | undefined {
   const annotations = annotationsOf(type.resource);
   const isUpdate = operation === 'UPDATE' && subresource === undefined;
   if (!isUpdate || previous === undefined || annotations === undefined) return policyMessages.update;
-  if (!sameBut(annotations, object.metadata.annotations, previous.metadata.annotations)) {
+  if (!equalExcept(annotations, object.metadata.annotations, previous.metadata.annotations)) {
     return policyMessages.annotations;
   }
-  if (!sameBut(serverOwned, object.metadata, previous.metadata)) return policyMessages.metadata;
+  if (!equalExcept(serverOwned, object.metadata, previous.metadata)) return policyMessages.metadata;
   return type.group === 'apps'
     ? workloadProblem(object, previous)
     : specProblem(type.resource, object, previous);
@@ -104,34 +104,34 @@ function specProblem(resource: string, object: KubeObject, previous: KubeObject)
 
 /** Checks only the status, because a write to the status subresource leaves everything else unchanged. */
 function renewalProblem(object: KubeObject, previous: KubeObject | undefined): string | undefined {
-  if (!sameBut(['conditions'], object.status, previous?.status)) return policyMessages.certificateStatus;
+  if (!equalExcept(['conditions'], object.status, previous?.status)) return policyMessages.certificateStatus;
   const [now, before] = [object, previous].map((each) => objectsAt(each, 'status', 'conditions'));
   const others = (conditions: readonly JsonObject[] = []): readonly JsonObject[] =>
     conditions.filter(({ type }) => type !== 'Issuing');
   const issuing = (now ?? []).filter(({ type }) => type === 'Issuing');
   const wasThere = (before ?? []).some(({ type }) => type === 'Issuing');
-  const isMeant = issuing.every(
+  const isAllowedChange = issuing.every(
     (each) =>
       (each['status'] === 'True' && each['reason'] === 'ManuallyTriggered') ||
       (before ?? []).some((old) => sameJson(each, old)),
   );
-  const good = sameJson(others(now), others(before)) && isMeant && (issuing.length > 0 || !wasThere);
+  const good = sameJson(others(now), others(before)) && isAllowedChange && (issuing.length > 0 || !wasThere);
   return good ? undefined : policyMessages.certificateConditions;
 }
 
 function workloadProblem(object: KubeObject, previous: KubeObject): string | undefined {
-  if (!sameBut(['template'], object.spec, previous.spec)) return policyMessages.workloadSpec;
+  if (!equalExcept(['template'], object.spec, previous.spec)) return policyMessages.workloadSpec;
   const now = valueAt(object.spec, 'template');
   const before = valueAt(previous.spec, 'template');
-  if (!sameBut(['metadata'], now, before)) return policyMessages.pods;
+  if (!equalExcept(['metadata'], now, before)) return policyMessages.pods;
   const [metadata, metadataBefore] = [valueAt(now, 'metadata'), valueAt(before, 'metadata')];
-  if (!sameBut(['annotations'], metadata, metadataBefore)) return policyMessages.podMetadata;
+  if (!equalExcept(['annotations'], metadata, metadataBefore)) return policyMessages.podMetadata;
   const [notes, notesBefore] = [valueAt(metadata, 'annotations'), valueAt(metadataBefore, 'annotations')];
-  return sameBut([restartedBy], notes, notesBefore) ? undefined : policyMessages.podAnnotations;
+  return equalExcept([restartedBy], notes, notesBefore) ? undefined : policyMessages.podAnnotations;
 }
 
 /** Whether two objects are equal apart from these keys. An absent object counts as empty. */
-function sameBut(keys: readonly string[], a: unknown, b: unknown): boolean {
+function equalExcept(keys: readonly string[], a: unknown, b: unknown): boolean {
   const without = (value: unknown): unknown =>
     Object.fromEntries(Object.entries(isObject(value) ? value : {}).filter(([key]) => !keys.includes(key)));
   return sameJson(without(a), without(b));

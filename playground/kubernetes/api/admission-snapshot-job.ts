@@ -4,8 +4,8 @@
  * server runs the CEL expressions.
  */
 
-import { account } from './admission.ts';
-import { jobDefaults, ownLabels } from './defaults.ts';
+import { botUsername } from './admission.ts';
+import { generatedJobLabels, jobDefaults } from './defaults.ts';
 import type { KubeObject } from './kube-object.ts';
 import { objectAt, sameJson, textAt, valueAt } from './kube-object.ts';
 import type { AdmissionRequest } from './object-api.ts';
@@ -14,7 +14,7 @@ import { StatusError } from './status-errors.ts';
 
 export const snapshotPolicyName = 'chatelaine-snapshot-job-only';
 
-const known = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
+const standardMetadataKeys = ['name', 'namespace', 'uid', 'creationTimestamp', 'generation', 'managedFields'];
 
 export const snapshotMessages = {
   kind: 'chatelaine may do nothing to Jobs and CronJobs but make a Job',
@@ -31,7 +31,7 @@ export const snapshotMessages = {
 /** Throws Invalid (422) with the policy's message if the bot's account creates any Job other than the snapshot Job. */
 export function admitSnapshotJobOnly(request: AdmissionRequest, cronJob: KubeObject | undefined): void {
   const { caller, type, object } = request;
-  if (caller.username !== account || type.group !== 'batch') return;
+  if (caller.username !== botUsername || type.group !== 'batch') return;
   const { name } = object.metadata;
   const refuse = (message: string): StatusError =>
     new StatusError(422, 'Invalid', `${qualifiedResource(type)} "${name}" is forbidden: ${message}`, {
@@ -45,8 +45,8 @@ export function admitSnapshotJobOnly(request: AdmissionRequest, cronJob: KubeObj
     throw refuse(
       `${denied}: failed to configure binding: no params found for policy binding with \`Deny\` parameterNotFoundAction`,
     );
-  const wrong = jobProblem(request, cronJob);
-  if (wrong !== undefined) throw refuse(`${denied}: ${wrong}`);
+  const problem = jobProblem(request, cronJob);
+  if (problem !== undefined) throw refuse(`${denied}: ${problem}`);
 }
 
 function jobProblem(
@@ -64,7 +64,7 @@ function metadataProblem({ metadata }: KubeObject, cronJob: KubeObject, wanted: 
   const isBeside = metadata.namespace === namespace && metadata.name.startsWith(`${name}-asked-`);
   if (!isBeside || !/^[a-z0-9]{8,24}$/.test(metadata.name.slice(`${name}-asked-`.length)))
     return snapshotMessages.place;
-  const allowed = [...known, 'resourceVersion', 'labels', 'annotations', 'ownerReferences'];
+  const allowed = [...standardMetadataKeys, 'resourceVersion', 'labels', 'annotations', 'ownerReferences'];
   const same = (key: string): boolean =>
     sameJson(objectAt(metadata, key), objectAt(valueAt(wanted, 'metadata'), key));
   if (!Object.keys(metadata).every((key) => allowed.includes(key)) || !same('labels') || !same('annotations'))
@@ -76,14 +76,14 @@ function metadataProblem({ metadata }: KubeObject, cronJob: KubeObject, wanted: 
 function jobSpecProblem({ metadata, spec = {} }: KubeObject, wanted: object): string | undefined {
   const wantedSpec = objectAt(wanted, 'spec');
   const rest = without(spec, ['template', 'selector']);
-  if (!sameJson(rest, { ...withoutDefaults(rest, wantedSpec), ...without(wantedSpec, ['template']) }))
+  if (!sameJson(rest, { ...appliedDefaults(rest, wantedSpec), ...without(wantedSpec, ['template']) }))
     return snapshotMessages.spec;
   const selector = { matchLabels: { 'batch.kubernetes.io/controller-uid': metadata.uid } };
   if (!sameJson(spec['selector'], selector)) return snapshotMessages.selector;
   const [pods, wantedPods] = [objectAt(spec, 'template'), objectAt(wantedSpec, 'template')];
   if (!sameJson(pods['spec'], wantedPods['spec'])) return snapshotMessages.pods;
   const [podMetadata, wantedMetadata] = [objectAt(pods, 'metadata'), objectAt(wantedPods, 'metadata')];
-  const labels = { ...objectAt(wantedMetadata, 'labels'), ...ownLabels(metadata) };
+  const labels = { ...objectAt(wantedMetadata, 'labels'), ...generatedJobLabels(metadata) };
   const apart = ['labels', 'creationTimestamp'];
   return sameJson(podMetadata['labels'], labels) &&
     sameJson(without(podMetadata, apart), without(wantedMetadata, apart)) &&
@@ -93,7 +93,7 @@ function jobSpecProblem({ metadata, spec = {} }: KubeObject, wanted: object): st
 }
 
 /** Returns the default values in a Job's spec that the CronJob doesn't set itself. */
-function withoutDefaults(spec: object, wanted: object): object {
+function appliedDefaults(spec: object, wanted: object): object {
   return Object.fromEntries(
     Object.entries(jobDefaults).filter(([key, value]) => !(key in wanted) && valueAt(spec, key) === value),
   );

@@ -4,10 +4,10 @@ import type { KubeObject } from './kube-object.ts';
 import { textAt, valueAt } from './kube-object.ts';
 
 /** The bot's username. The policies only apply to its requests. */
-export const account = 'system:serviceaccount:chatelaine:chatelaine';
+export const botUsername = 'system:serviceaccount:chatelaine:chatelaine';
 
 /** Whether the policy and its binding exist and deny requests. An admin can delete either of them. */
-export function policyInForce(
+export function isPolicyEnforced(
   get: (kind: string, name: string) => KubeObject | undefined,
   name: string,
 ): boolean {

@@ -5,7 +5,7 @@ import { ExternalSecretSpec } from '../external-secrets/spec.ts';
 import type { Json, KubeObject, Manifest } from './kube-object.ts';
 import { isObject, objectAt } from './kube-object.ts';
 import type { ResourceType } from './resource-types.ts';
-import type { FieldFault } from './status-errors.ts';
+import type { FieldError } from './status-errors.ts';
 import { invalid } from './status-errors.ts';
 
 /** Fills in the API server's defaults, limited to the fields that this project reads. */
@@ -64,10 +64,10 @@ function namespace(object: Manifest): Manifest {
 function externalSecretSpec(type: ResourceType, object: Manifest): ExternalSecretSpec {
   const result = ExternalSecretSpec.safeParse(object['spec'] ?? {});
   if (result.success) return result.data;
-  throw invalid(type, object.metadata.name ?? '', result.error.issues.map(faultOf));
+  throw invalid(type, object.metadata.name ?? '', result.error.issues.map(toFieldError));
 }
 
-function faultOf(issue: z.core.$ZodIssue): FieldFault {
+function toFieldError(issue: z.core.$ZodIssue): FieldError {
   const field = issue.path.reduce<string>(
     (path, step) => (typeof step === 'number' ? `${path}[${step}]` : `${path}.${String(step)}`),
     'spec',
@@ -90,7 +90,7 @@ export const jobDefaults = {
 } as const;
 
 /** The labels that the API server adds to a Job's pods, from the Job's uid and name. */
-export function ownLabels({ uid, name }: KubeObject['metadata']): Readonly<Record<string, string>> {
+export function generatedJobLabels({ uid, name }: KubeObject['metadata']): Readonly<Record<string, string>> {
   return {
     'batch.kubernetes.io/controller-uid': uid,
     'batch.kubernetes.io/job-name': name,
@@ -100,12 +100,12 @@ export function ownLabels({ uid, name }: KubeObject['metadata']): Readonly<Recor
 }
 
 /** Adds the selector and pod labels that the API server generates for a new Job. */
-export function withOwnLabels(job: KubeObject): KubeObject {
+export function withGeneratedJobLabels(job: KubeObject): KubeObject {
   if (job.kind !== 'Job') return job;
   const { uid } = job.metadata;
   const template = objectAt(job.spec, 'template');
   const metadata = objectAt(template, 'metadata');
-  const labels = { ...objectAt(metadata, 'labels'), ...ownLabels(job.metadata) };
+  const labels = { ...objectAt(metadata, 'labels'), ...generatedJobLabels(job.metadata) };
   const selector = { matchLabels: { 'batch.kubernetes.io/controller-uid': uid } };
   return {
     ...job,

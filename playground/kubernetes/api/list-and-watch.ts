@@ -46,7 +46,7 @@ export function listObjects(store: ObjectStore, route: Route, query: URLSearchPa
   const version = page?.version ?? store.version;
   const metadata = {
     resourceVersion: String(version),
-    ...nextPage(items, left.length, version, isNarrowed(query)),
+    ...nextPage(items, left.length, version, hasSelector(query)),
   };
   const head = `{"kind":"${type.kind}List","apiVersion":"${groupVersionOf(type)}","metadata":${JSON.stringify(metadata)}`;
   const texts = items.map((item) => (type.custom ? store.json(item) : withoutKind(store.json(item))));
@@ -67,7 +67,7 @@ function keyOfObject({ metadata }: KubeObject): string {
   return keyOf(metadata.namespace, metadata.name);
 }
 
-function isNarrowed(query: URLSearchParams): boolean {
+function hasSelector(query: URLSearchParams): boolean {
   return ['labelSelector', 'fieldSelector'].some((each) => (query.get(each) ?? '') !== '');
 }
 
@@ -188,7 +188,7 @@ export class Watches {
   }
 
   #send(response: ServerResponse, change: Change, selected: Selector): void {
-    const type = seenAs(change, selected);
+    const type = filteredEventType(change, selected);
     if (type === undefined) return;
     // An object that leaves the selection is shown as it was before, but with the version of the change.
     const { object } = change;
@@ -210,7 +210,10 @@ function startingVersion(text: string): number {
 }
 
 /** Returns the event type that a filtered watch sees: ADDED if the object starts matching, DELETED if it stops. */
-function seenAs({ type, object, previous }: Change, selected: Selector): Change['type'] | undefined {
+function filteredEventType(
+  { type, object, previous }: Change,
+  selected: Selector,
+): Change['type'] | undefined {
   const now = selected(object);
   if (type !== 'MODIFIED' || previous === undefined) return now ? type : undefined;
   const before = selected(previous);

@@ -1,7 +1,7 @@
 /** Reads and writes objects with the semantics of the Kubernetes API server. */
 
 import { randomUUID } from 'node:crypto';
-import { defaultObject, withOwnLabels } from './defaults.ts';
+import { defaultObject, withGeneratedJobLabels } from './defaults.ts';
 import type { KubeObject, Manifest, Metadata } from './kube-object.ts';
 import { sameJson } from './kube-object.ts';
 import type { ObjectStore } from './object-store.ts';
@@ -100,7 +100,7 @@ export class ObjectApi {
     }
     const name = this.#newName(manifest.metadata);
     const kept = type.status && options.keepStatus !== true ? withoutStatus(manifest) : manifest;
-    const first = firstObject(type, kept, { namespace, name });
+    const first = initialObject(type, kept, { namespace, name });
     checkObject(type, first);
     const named: KubeObject = {
       ...first,
@@ -113,7 +113,7 @@ export class ObjectApi {
         ...(type.generation ? { generation: 1 } : {}),
       },
     };
-    const object = withOwnLabels(named);
+    const object = withGeneratedJobLabels(named);
     admit({ caller: options.caller, operation: 'CREATE', type, object });
     if (store.get(type.kind, namespace, name) !== undefined) throw alreadyExists(type, name);
     return options.dryRun === true ? object : store.save(object);
@@ -140,7 +140,7 @@ export class ObjectApi {
     const current = this.store.get(type.kind, target.namespace, name);
     if (current === undefined) return this.#updateMissing(type, target, manifest, options);
     checkUid(type, current, manifest);
-    if (resourceVersion === '' && mustNameVersion(type)) throw versionRequired(type, name);
+    if (resourceVersion === '' && requiresResourceVersion(type)) throw versionRequired(type, name);
     return this.#replace(type, current, manifest, options);
   }
 
@@ -224,7 +224,7 @@ export class ObjectApi {
 }
 
 /** Whether a PUT for this kind must specify the resourceVersion that it replaces. */
-function mustNameVersion(type: ResourceType): boolean {
+function requiresResourceVersion(type: ResourceType): boolean {
   return type.custom || type.kind === 'Lease';
 }
 
@@ -240,9 +240,9 @@ function checkUid(type: ResourceType, { metadata }: KubeObject, manifest: Manife
 }
 
 /** The metadata fields that clients control. */
-type Written = 'labels' | 'annotations' | 'finalizers' | 'ownerReferences' | 'managedFields';
+type ClientMetadataKey = 'labels' | 'annotations' | 'finalizers' | 'ownerReferences' | 'managedFields';
 
-function writtenMetadata(metadata: Partial<Metadata>): Pick<Metadata, Written> {
+function clientMetadata(metadata: Partial<Metadata>): Pick<Metadata, ClientMetadataKey> {
   const { labels, annotations, finalizers, ownerReferences, managedFields } = metadata;
   return dropUndefined({ labels, annotations, finalizers, ownerReferences, managedFields });
 }
@@ -254,13 +254,13 @@ function dropUndefined<T extends object>(value: T): { [K in keyof T]: Exclude<T[
 }
 
 /** Returns the object to create, with defaults but without the fields that the server assigns. */
-function firstObject(
+function initialObject(
   type: ResourceType,
   manifest: Manifest,
   place: { readonly namespace: string | undefined; readonly name: string },
 ): Manifest {
   const { generateName } = manifest.metadata;
-  const metadata = { ...dropUndefined({ ...place, generateName }), ...writtenMetadata(manifest.metadata) };
+  const metadata = { ...dropUndefined({ ...place, generateName }), ...clientMetadata(manifest.metadata) };
   return defaultObject(type, { ...manifest, metadata });
 }
 
@@ -289,7 +289,7 @@ function nextObject(
     ? { ...withoutStatus(written), ...dropUndefined({ status: current.status }) }
     : written;
   const { labels: _l, annotations: _a, finalizers: _f, ownerReferences: _o, ...kept } = current.metadata;
-  const metadata: Metadata = { ...kept, ...writtenMetadata(manifest.metadata) };
+  const metadata: Metadata = { ...kept, ...clientMetadata(manifest.metadata) };
   const next: KubeObject = { ...content, metadata };
   return type.generation && !sameContent(current, next)
     ? { ...next, metadata: { ...metadata, generation: (kept.generation ?? 0) + 1 } }

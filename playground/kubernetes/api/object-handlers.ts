@@ -42,7 +42,7 @@ export interface ApiRequest {
 }
 
 /** Handles a request. Throws StatusError. */
-export function answerObject(server: ApiServer, request: ApiRequest): Reply {
+export function handleObjectRequest(server: ApiServer, request: ApiRequest): Reply {
   return request.route.subresource === undefined ? onObject(server, request) : onSubresource(server, request);
 }
 

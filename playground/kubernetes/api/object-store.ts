@@ -27,7 +27,7 @@ interface Kind {
 export class ObjectStore {
   #version = 1;
   readonly #kinds = new Map<string, Kind>();
-  readonly #everything = new Set<(change: Change) => void>();
+  readonly #globalListeners = new Set<(change: Change) => void>();
   /** Caches each object's JSON, so that long lists and many watches stay cheap. */
   readonly #json = new WeakMap<KubeObject, string>();
 
@@ -66,7 +66,7 @@ export class ObjectStore {
     const previous = objects.get(key);
     const saved = this.#versioned(object);
     objects.set(key, saved);
-    this.#tell(
+    this.#notify(
       previous === undefined
         ? { type: 'ADDED', object: saved, version: this.#version }
         : { type: 'MODIFIED', object: saved, previous, version: this.#version },
@@ -79,7 +79,7 @@ export class ObjectStore {
     const { metadata, kind } = object;
     this.#kind(kind).objects.delete(keyOf(metadata.namespace, metadata.name));
     const last = this.#versioned(object);
-    this.#tell({ type: 'DELETED', object: last, previous: object, version: this.#version });
+    this.#notify({ type: 'DELETED', object: last, previous: object, version: this.#version });
     return last;
   }
 
@@ -88,12 +88,12 @@ export class ObjectStore {
     return { ...object, metadata: { ...object.metadata, resourceVersion: String(this.#version) } };
   }
 
-  #tell(change: Change): void {
+  #notify(change: Change): void {
     const kind = this.#kind(change.object.kind);
     kind.changes.push(change);
     if (kind.changes.length > keptChanges) kind.oldest = kind.changes.shift()?.version ?? kind.oldest;
     for (const listener of kind.listeners) listener(change);
-    for (const listener of this.#everything) listener(change);
+    for (const listener of this.#globalListeners) listener(change);
   }
 
   /** Changes after a version, or undefined if some of them are no longer kept. */
@@ -117,8 +117,8 @@ export class ObjectStore {
 
   /** Reports every further change of any kind. */
   listenToAll(listener: (change: Change) => void): () => void {
-    this.#everything.add(listener);
-    return () => this.#everything.delete(listener);
+    this.#globalListeners.add(listener);
+    return () => this.#globalListeners.delete(listener);
   }
 
   json(object: KubeObject): string {

@@ -12,7 +12,7 @@ const texts = { type: 'array', items: text };
 
 const choice = (...choices: readonly string[]): object => ({ type: 'string', enum: choices });
 
-const usual = (value: string, ...others: readonly string[]): object => ({
+const enumWithDefault = (value: string, ...others: readonly string[]): object => ({
   ...choice(value, ...others),
   default: value,
 });
@@ -32,9 +32,9 @@ const remoteRef = object(
     key: text,
     property: text,
     version: text,
-    conversionStrategy: usual('Default', 'Unicode'),
-    decodingStrategy: usual('None', 'Auto', 'Base64', 'Base64URL'),
-    metadataPolicy: usual('None', 'Fetch'),
+    conversionStrategy: enumWithDefault('Default', 'Unicode'),
+    decodingStrategy: enumWithDefault('None', 'Auto', 'Base64', 'Base64URL'),
+    metadataPolicy: enumWithDefault('None', 'Fetch'),
   },
   'key',
 );
@@ -42,13 +42,13 @@ const remoteRef = object(
 const target = {
   ...object({
     name: text,
-    creationPolicy: usual('Owner', 'Orphan', 'Merge', 'None'),
-    deletionPolicy: usual('Retain', 'Delete', 'Merge'),
+    creationPolicy: enumWithDefault('Owner', 'Orphan', 'Merge', 'None'),
+    deletionPolicy: enumWithDefault('Retain', 'Delete', 'Merge'),
     immutable: { type: 'boolean' },
     template: object({
       type: text,
-      engineVersion: usual('v2'),
-      mergePolicy: usual('Replace', 'Merge'),
+      engineVersion: enumWithDefault('v2'),
+      mergePolicy: enumWithDefault('Replace', 'Merge'),
       data: { type: 'object', additionalProperties: text },
       metadata: object({ labels: { type: 'object', additionalProperties: text } }),
     }),
@@ -104,7 +104,7 @@ const published = [
   { group: 'cert-manager.io', kind: 'Certificate', name: 'io.cert-manager.v1', schema: certificateSchema },
 ] as const;
 
-const ofMetadata = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
+const objectMetaSchemaName = 'io.k8s.apimachinery.pkg.apis.meta.v1.ObjectMeta';
 
 /**
  * Returns the schema document for an API group, or undefined for any other path. Any authenticated caller can read
@@ -118,11 +118,11 @@ export function openapi(path: string): Reply | undefined {
     ...schema,
     properties: {
       ...(schema['properties'] as object),
-      metadata: { allOf: [{ $ref: `#/components/schemas/${ofMetadata}` }] },
+      metadata: { allOf: [{ $ref: `#/components/schemas/${objectMetaSchemaName}` }] },
     },
     'x-kubernetes-group-version-kind': [{ group, version: 'v1', kind }],
   };
-  const schemas = { [`${name}.${kind}`]: whole, [ofMetadata]: { type: 'object' } };
+  const schemas = { [`${name}.${kind}`]: whole, [objectMetaSchemaName]: { type: 'object' } };
   return {
     status: 200,
     body: { openapi: '3.0.0', info: { title: 'Kubernetes' }, paths: {}, components: { schemas } },

@@ -16,23 +16,23 @@ interface Access {
 }
 
 /** The permissions that the built-in roles grant to every authenticated account, limited to the APIs served here. */
-export const everybody: readonly string[] = [
+export const authenticatedPermissions: readonly string[] = [
   'create authorization.k8s.io selfsubjectaccessreviews',
   'create authorization.k8s.io selfsubjectrulesreviews',
   'create authentication.k8s.io selfsubjectreviews',
 ];
 
 /** The permissions of the built-in `system:auth-delegator` role. */
-const delegator: readonly string[] = [
+const authDelegatorPermissions: readonly string[] = [
   'create authentication.k8s.io tokenreviews',
   'create authorization.k8s.io subjectaccessreviews',
 ];
 
 /** Whether the stored roles and bindings allow a request. Anything that they don't grant is denied. */
-export function mayAccess(store: ObjectStore, caller: Caller, access: Access): boolean {
+export function isAuthorized(store: ObjectStore, caller: Caller, access: Access): boolean {
   if (caller.groups.includes('system:masters')) return true;
-  if (everybody.includes(`${access.verb} ${access.group} ${access.resource}`)) return true;
-  return bindingsOf(store, caller, access.namespace).some((binding) => roleGives(store, binding, access));
+  if (authenticatedPermissions.includes(`${access.verb} ${access.group} ${access.resource}`)) return true;
+  return bindingsOf(store, caller, access.namespace).some((binding) => roleAllows(store, binding, access));
 }
 
 export function bindingsOf(
@@ -63,9 +63,9 @@ function accountName(namespace: string | undefined, name: string): string {
   return `system:serviceaccount:${namespace ?? ''}:${name}`;
 }
 
-function roleGives(store: ObjectStore, binding: KubeObject, access: Access): boolean {
+function roleAllows(store: ObjectStore, binding: KubeObject, access: Access): boolean {
   if (textAt(binding, 'roleRef', 'name') === 'system:auth-delegator') {
-    return delegator.includes(`${access.verb} ${access.group} ${access.resource}`);
+    return authDelegatorPermissions.includes(`${access.verb} ${access.group} ${access.resource}`);
   }
   return objectsAt(roleOf(store, binding), 'rules').some((rule) => {
     const covers = (field: string, value: string): boolean => {

@@ -6,7 +6,7 @@ import { listAt, objectsAt, textAt, valueAt } from './kube-object.ts';
 import type { Caller } from './object-api.ts';
 import { wholeSeconds } from './object-api.ts';
 import type { ObjectStore } from './object-store.ts';
-import { bindingsOf, everybody, mayAccess, roleOf } from './rbac.ts';
+import { authenticatedPermissions, bindingsOf, isAuthorized, roleOf } from './rbac.ts';
 import { typeOfKind } from './resource-types.ts';
 import { notFound } from './status-errors.ts';
 import type { ReviewedToken } from './tokens.ts';
@@ -41,7 +41,7 @@ export function reviews(store: ObjectStore, tokens: Tokens): readonly Review[] {
         const resource = textAt(asked, 'resource') ?? '';
         const namespace = textAt(asked, 'namespace');
         const name = textAt(asked, 'name');
-        const allowed = mayAccess(store, caller, {
+        const allowed = isAuthorized(store, caller, {
           verb: textAt(asked, 'verb') ?? '',
           group: textAt(asked, 'group') ?? '',
           resource: subresource === undefined ? resource : `${resource}/${subresource}`,
@@ -109,7 +109,7 @@ export function answerTokenRequest(
 /** Returns all rules that apply to a caller in a namespace, as SelfSubjectRulesReview lists them. */
 function rulesFor(store: ObjectStore, caller: Caller, namespace: string): readonly JsonObject[] {
   if (caller.groups.includes('system:masters')) return [{ verbs: ['*'], apiGroups: ['*'], resources: ['*'] }];
-  const own = everybody.map((line): JsonObject => {
+  const own = authenticatedPermissions.map((line): JsonObject => {
     const [verb = '', group = '', resource = ''] = line.split(' ');
     return { verbs: [verb], apiGroups: [group], resources: [resource] };
   });

@@ -48,7 +48,7 @@ function labelRequirement(text: string): (labels: Readonly<Record<string, string
   return (labels) => key in labels === (not === '');
 }
 
-const everywhere = ['metadata.name', 'metadata.namespace'];
+const commonFields = ['metadata.name', 'metadata.namespace'];
 
 /** The fields by which the real server can select objects of these kinds, besides their names. */
 const fieldsOfKind: Readonly<Record<string, readonly string[]>> = {
@@ -72,7 +72,7 @@ const fieldsOfKind: Readonly<Record<string, readonly string[]>> = {
 
 /** Parses a field selector. Throws BadRequest for a field that the real server doesn't index either. */
 export function fieldSelector(kind: string, text: string): Selector {
-  const known = [...everywhere, ...(fieldsOfKind[kind] ?? [])];
+  const known = [...commonFields, ...(fieldsOfKind[kind] ?? [])];
   const requirements = requirementsOf(text).map((part) => {
     const [, field = '', operator, value = ''] = equality.exec(part) ?? [];
     if (operator === undefined) throw badRequest(`invalid selector: '${part}'; can't understand '${part}'`);

@@ -4,9 +4,9 @@ import type { Handler, Received, Reply } from '../../http-stand-in.ts';
 import { discovery, publicEndpoint } from './discovery.ts';
 import type { Caller } from './object-api.ts';
 import type { ApiRequest, ApiServer } from './object-handlers.ts';
-import { answerObject } from './object-handlers.ts';
+import { handleObjectRequest } from './object-handlers.ts';
 import { openapi } from './openapi.ts';
-import { mayAccess } from './rbac.ts';
+import { isAuthorized } from './rbac.ts';
 import { resourceTypes, typeOfKind } from './resource-types.ts';
 import { answerReview, reviews } from './reviews.ts';
 import { readRoute, readUnknown, verbOf } from './route.ts';
@@ -17,10 +17,10 @@ import type { Tokens } from './tokens.ts';
 export function serveApi(server: ApiServer): Handler {
   return (received) => {
     try {
-      const proxied = throughProxy(server, received);
+      const proxied = proxyToPod(server, received);
       if (proxied !== undefined) return proxied;
-      const reply = isMissing(server, received) ? noSuchPage : answer(server, received);
-      return isLost(server, received, reply) ? cut : reply;
+      const reply = isGroupMissing(server, received) ? noSuchPage : answer(server, received);
+      return consumeLostResponseFault(server, received, reply) ? dropConnection : reply;
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
       return { status: error.code, body: error.status };
@@ -29,14 +29,14 @@ export function serveApi(server: ApiServer): Handler {
 }
 
 /** Handles `/api/v1/namespaces/security/pods/vault-0:8200/proxy/…`. Returns undefined for any other path. */
-function throughProxy(server: ApiServer, received: Received): Promise<Reply> | undefined {
+function proxyToPod(server: ApiServer, received: Received): Promise<Reply> | undefined {
   const { pathname } = new URL(received.url, 'http://kubernetes');
   const [, namespace, pod, path = ''] =
     /^\/api\/v1\/namespaces\/([^/]+)\/pods\/([^/:]+):\d+\/proxy(\/.*)$/.exec(pathname) ?? [];
   if (pod === undefined || server.askPod === undefined) return undefined;
   const caller = authenticate(server.tokens, received);
   const access = { verb: 'get', group: '', resource: 'pods/proxy', namespace };
-  if (!mayAccess(server.api.store, caller, access)) {
+  if (!isAuthorized(server.api.store, caller, access)) {
     throw forbidden({
       user: caller.username,
       type: typeOfKind('Pod'),
@@ -48,9 +48,9 @@ function throughProxy(server: ApiServer, received: Received): Promise<Reply> | u
   return server.askPod(pod, path).then((reply) => reply ?? noSuchPage);
 }
 
-const cut: Reply = { take: (_response, request) => request.socket.destroy() };
+const dropConnection: Reply = { take: (_response, request) => request.socket.destroy() };
 
-function isLost({ faults }: ApiServer, { method, url }: Received, reply: Reply): boolean {
+function consumeLostResponseFault({ faults }: ApiServer, { method, url }: Received, reply: Reply): boolean {
   const changed = method !== 'GET' && !url.includes('dryRun') && 'status' in reply && reply.status < 300;
   if (!changed || faults.loseAnswer === 0) return false;
   faults.loseAnswer -= 1;
@@ -71,10 +71,10 @@ function answer(server: ApiServer, received: Received): Reply {
   if (route === undefined || verb === undefined) return unknownPath(server, received, url, caller);
   const request: ApiRequest = { received, route, verb, query: url.searchParams, caller };
   authorize(server, request);
-  return answerObject(server, request);
+  return handleObjectRequest(server, request);
 }
 
-function isMissing({ faults }: ApiServer, { url }: Received): boolean {
+function isGroupMissing({ faults }: ApiServer, { url }: Received): boolean {
   return faults.missingGroups.has(/^\/apis\/([^/?]+)/.exec(url)?.[1] ?? '');
 }
 
@@ -102,7 +102,7 @@ function unknownPath({ api }: ApiServer, { method }: Received, url: URL, caller:
   if (asked !== undefined) {
     const verb = verbOf(method, asked, url.searchParams) ?? 'get';
     const { group } = asked.type;
-    if (!mayAccess(api.store, caller, { verb, group, resource: asked.type.resource })) {
+    if (!isAuthorized(api.store, caller, { verb, group, resource: asked.type.resource })) {
       throw forbidden({ user: caller.username, verb, ...asked });
     }
     const known = asked.groupVersion.includes('/')
@@ -125,7 +125,7 @@ function answerReviews(
   );
   if (review === undefined || received.method !== 'POST') return undefined;
   const access = { verb: 'create', group: review.group, resource: review.resource };
-  if (faults.denied || !mayAccess(api.store, caller, access)) {
+  if (faults.denied || !isAuthorized(api.store, caller, access)) {
     const message = `${review.resource}.${review.group} is forbidden: User "${caller.username}" cannot create resource "${review.resource}" in API group "${review.group}" at the cluster scope`;
     throw new StatusError(403, 'Forbidden', message, { group: review.group, kind: review.resource });
   }
@@ -139,7 +139,8 @@ function authorize({ api, faults }: ApiServer, { route, verb, caller }: ApiReque
     name,
   };
   const resource = subresource === undefined ? type.resource : `${type.resource}/${subresource}`;
-  if (!faults.denied && mayAccess(api.store, caller, { verb, group: type.group, resource, ...place })) return;
+  if (!faults.denied && isAuthorized(api.store, caller, { verb, group: type.group, resource, ...place }))
+    return;
   throw forbidden({
     user: caller.username,
     verb,

@@ -59,27 +59,29 @@ export function preconditionFailed(type: ResourceType, name: string, why: string
   return new StatusError(409, 'Conflict', message, detailsOf(type, name, type.kind));
 }
 
-export interface FieldFault {
+export interface FieldError {
   readonly field: string;
   readonly reason: 'FieldValueInvalid' | 'FieldValueRequired' | 'FieldValueTooLong' | 'FieldValueForbidden';
   readonly message: string;
 }
 
-export function invalid(type: ResourceType, name: string, faults: readonly FieldFault[]): StatusError {
-  return faulty(`${qualifiedKind(type)} "${name}"`, detailsOf(type, name, type.kind), faults);
+export function invalid(type: ResourceType, name: string, errors: readonly FieldError[]): StatusError {
+  return validationError(`${qualifiedKind(type)} "${name}"`, detailsOf(type, name, type.kind), errors);
 }
 
 /** A PUT lacks the resourceVersion that its kind requires. Here the real server names the resource, not the kind. */
 export function versionRequired(type: ResourceType, name: string): StatusError {
   const message = 'Invalid value: 0: must be specified for an update';
-  const fault: FieldFault = { field: 'metadata.resourceVersion', reason: 'FieldValueInvalid', message };
-  return faulty(`${qualifiedResource(type)} "${name}"`, detailsOf(type, name, type.resource), [fault]);
+  const fault: FieldError = { field: 'metadata.resourceVersion', reason: 'FieldValueInvalid', message };
+  return validationError(`${qualifiedResource(type)} "${name}"`, detailsOf(type, name, type.resource), [
+    fault,
+  ]);
 }
 
-function faulty(what: string, details: JsonObject, faults: readonly FieldFault[]): StatusError {
-  const said = faults.map(({ field, message }) => `${field}: ${message}`);
-  const text = said.length === 1 ? said[0] : `[${said.join(', ')}]`;
-  const causes = faults.map(({ reason, message, field }) => ({ reason, message, field }));
+function validationError(what: string, details: JsonObject, errors: readonly FieldError[]): StatusError {
+  const messages = errors.map(({ field, message }) => `${field}: ${message}`);
+  const text = messages.length === 1 ? messages[0] : `[${messages.join(', ')}]`;
+  const causes = errors.map(({ reason, message, field }) => ({ reason, message, field }));
   return new StatusError(422, 'Invalid', `${what} is invalid: ${text}`, { ...details, causes });
 }
 

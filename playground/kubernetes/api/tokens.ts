@@ -22,7 +22,7 @@ interface IssuedToken {
 /** The API server's own audience. The server rejects tokens issued for any other audience. */
 const ownAudience = 'https://kubernetes.default.svc';
 
-interface Held {
+interface StoredToken {
   readonly caller: Caller;
   readonly audiences: readonly string[];
   /** The expiry time in epoch milliseconds. */
@@ -37,7 +37,7 @@ const administrator: Caller = {
 
 /** The issued bearer tokens, stored by hash. */
 export class Tokens {
-  readonly #held = new Map<string, Held>();
+  readonly #tokens = new Map<string, StoredToken>();
   readonly #store: ObjectStore;
   readonly #now: () => Date;
 
@@ -50,7 +50,7 @@ export class Tokens {
   issueAdministrator(): string {
     const token = randomBytes(24).toString('base64url');
     const expires = Number.POSITIVE_INFINITY;
-    this.#held.set(hash(token), { caller: administrator, audiences: [ownAudience], expires });
+    this.#tokens.set(hash(token), { caller: administrator, audiences: [ownAudience], expires });
     return token;
   }
 
@@ -83,25 +83,25 @@ export class Tokens {
     const groups = ['system:serviceaccounts', `system:serviceaccounts:${namespace}`, 'system:authenticated'];
     const expires = (issuedAt + seconds) * 1_000;
     const caller = { username, uid, groups };
-    this.#held.set(hash(token), { caller, audiences, expires, account: { namespace, name } });
+    this.#tokens.set(hash(token), { caller, audiences, expires, account: { namespace, name } });
     return { token, expires: wholeSeconds(new Date(expires)), audiences };
   }
 
   /** Identifies a token's owner. The token must be valid for one of the audiences, and its account must still exist. */
   review(token: string, audiences: readonly string[] = [ownAudience]): ReviewedToken {
-    const held = this.#held.get(hash(token));
-    if (held === undefined || held.expires <= this.#now().getTime() || !this.#stillThere(held)) {
+    const stored = this.#tokens.get(hash(token));
+    if (stored === undefined || stored.expires <= this.#now().getTime() || !this.#accountExists(stored)) {
       return { authenticated: false, error: 'invalid bearer token' };
     }
-    const good = held.audiences.filter((audience) => audiences.includes(audience));
+    const good = stored.audiences.filter((audience) => audiences.includes(audience));
     if (good.length === 0) {
-      const error = `token audiences ${JSON.stringify(held.audiences)} is invalid for the target audiences ${JSON.stringify(audiences)}`;
+      const error = `token audiences ${JSON.stringify(stored.audiences)} is invalid for the target audiences ${JSON.stringify(audiences)}`;
       return { authenticated: false, error };
     }
-    return { authenticated: true, user: held.caller, audiences: good };
+    return { authenticated: true, user: stored.caller, audiences: good };
   }
 
-  #stillThere({ account, caller }: Held): boolean {
+  #accountExists({ account, caller }: StoredToken): boolean {
     if (account === undefined) return true;
     const found = this.#store.get('ServiceAccount', account.namespace, account.name);
     return found?.metadata.uid === caller.uid;

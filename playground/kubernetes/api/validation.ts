@@ -4,7 +4,7 @@ import type { JsonObject, Manifest } from './kube-object.ts';
 import { isObject, textAt, valueAt } from './kube-object.ts';
 import type { ResourceType } from './resource-types.ts';
 import { groupVersionOf } from './resource-types.ts';
-import type { FieldFault } from './status-errors.ts';
+import type { FieldError } from './status-errors.ts';
 import { badRequest, invalid, StatusError } from './status-errors.ts';
 
 const label = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';
@@ -12,9 +12,9 @@ const subdomain = new RegExp(`^${label}(\\.${label})*$`);
 const qualified = '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]';
 const keyName = new RegExp(`^${qualified}$`);
 const labelValue = new RegExp(`^(${qualified})?$`);
-const mostAnnotationBytes = 262_144;
+const maxAnnotationBytes = 262_144;
 
-function fault(field: string, value: string, why: string): FieldFault {
+function invalidValue(field: string, value: string, why: string): FieldError {
   return {
     field,
     reason: 'FieldValueInvalid',
@@ -79,11 +79,11 @@ function checkTimes(body: unknown, where: string): void {
 /** Throws Invalid if the real server would reject the metadata, or one of the spec fields that matter here. */
 export function checkObject(type: ResourceType, object: Manifest): void {
   const name = object.metadata.name ?? '';
-  const faults = [...nameFaults(type, name), ...keyFaults(object), ...specFaults(type, object)];
-  if (faults.length > 0) throw invalid(type, name, faults);
+  const errors = [...nameErrors(type, name), ...metadataErrors(object), ...specErrors(type, object)];
+  if (errors.length > 0) throw invalid(type, name, errors);
 }
 
-function nameFaults(type: ResourceType, name: string): readonly FieldFault[] {
+function nameErrors(type: ResourceType, name: string): readonly FieldError[] {
   const field = 'metadata.name';
   if (name === '') {
     const message = 'Required value: name or generateName is required';
@@ -91,10 +91,10 @@ function nameFaults(type: ResourceType, name: string): readonly FieldFault[] {
   }
   if (type.group === 'rbac.authorization.k8s.io') return [];
   const most = type.kind === 'Namespace' ? 63 : 253;
-  if (name.length > most) return [fault(field, name, `must be no more than ${most} characters`)];
+  if (name.length > most) return [invalidValue(field, name, `must be no more than ${most} characters`)];
   if (subdomain.test(name) && (type.kind !== 'Namespace' || !name.includes('.'))) return [];
   return [
-    fault(
+    invalidValue(
       field,
       name,
       "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*')",
@@ -102,15 +102,15 @@ function nameFaults(type: ResourceType, name: string): readonly FieldFault[] {
   ];
 }
 
-function keyFaults({ metadata }: Manifest): readonly FieldFault[] {
+function metadataErrors({ metadata }: Manifest): readonly FieldError[] {
   const { annotations = {}, labels = {} } = metadata;
-  const faults = [
-    ...Object.keys(annotations).flatMap((key) => keyFault('metadata.annotations', key)),
-    ...Object.keys(labels).flatMap((key) => keyFault('metadata.labels', key)),
+  const errors = [
+    ...Object.keys(annotations).flatMap((key) => keyErrors('metadata.annotations', key)),
+    ...Object.keys(labels).flatMap((key) => keyErrors('metadata.labels', key)),
     ...Object.values(labels)
       .filter((value) => value.length > 63 || !labelValue.test(value))
       .map((value) =>
-        fault(
+        invalidValue(
           'metadata.labels',
           value,
           "a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character",
@@ -121,17 +121,17 @@ function keyFaults({ metadata }: Manifest): readonly FieldFault[] {
     (sum, [key, value]) => sum + Buffer.byteLength(key) + Buffer.byteLength(value),
     0,
   );
-  if (bytes <= mostAnnotationBytes) return faults;
-  const message = `Too long: may not be more than ${mostAnnotationBytes} bytes`;
-  return [...faults, { field: 'metadata.annotations', reason: 'FieldValueTooLong', message }];
+  if (bytes <= maxAnnotationBytes) return errors;
+  const message = `Too long: may not be more than ${maxAnnotationBytes} bytes`;
+  return [...errors, { field: 'metadata.annotations', reason: 'FieldValueTooLong', message }];
 }
 
-function keyFault(field: string, key: string): readonly FieldFault[] {
+function keyErrors(field: string, key: string): readonly FieldError[] {
   const parts = key.split('/');
   const [prefix, name = ''] = parts.length === 1 ? [undefined, key] : parts;
   if (parts.length > 2 || name.length > 63 || !keyName.test(name)) {
     return [
-      fault(
+      invalidValue(
         field,
         key,
         "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character",
@@ -139,23 +139,23 @@ function keyFault(field: string, key: string): readonly FieldFault[] {
     ];
   }
   if (prefix === undefined || (prefix.length <= 253 && subdomain.test(prefix))) return [];
-  return [fault(field, key, 'prefix part must be a lowercase RFC 1123 subdomain')];
+  return [invalidValue(field, key, 'prefix part must be a lowercase RFC 1123 subdomain')];
 }
 
-function specFaults(type: ResourceType, object: Manifest): readonly FieldFault[] {
+function specErrors(type: ResourceType, object: Manifest): readonly FieldError[] {
   if (type.kind !== 'Lease') return [];
   const seconds = valueAt(object, 'spec', 'leaseDurationSeconds');
   const transitions = valueAt(object, 'spec', 'leaseTransitions');
-  const faults: FieldFault[] = [];
+  const errors: FieldError[] = [];
   if (typeof seconds === 'number' && seconds <= 0) {
     const message = `Invalid value: ${seconds}: must be greater than 0`;
-    faults.push({ field: 'spec.leaseDurationSeconds', reason: 'FieldValueInvalid', message });
+    errors.push({ field: 'spec.leaseDurationSeconds', reason: 'FieldValueInvalid', message });
   }
   if (typeof transitions === 'number' && transitions < 0) {
     const message = `Invalid value: ${transitions}: must be greater than or equal to 0`;
-    faults.push({ field: 'spec.leaseTransitions', reason: 'FieldValueInvalid', message });
+    errors.push({ field: 'spec.leaseTransitions', reason: 'FieldValueInvalid', message });
   }
-  return faults;
+  return errors;
 }
 
 /** Parses a request body as a JSON object. Throws BadRequest. */

@@ -10,10 +10,10 @@ import type { Controller } from '../controller.ts';
 import { controllerOf, pause, withReady } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import { operatorCaller } from './events.ts';
-import type { OperatorParts } from './operator-parts.ts';
+import type { OperatorContext } from './operator-context.ts';
 
 /** Reconciles a ClusterExternalSecret whenever it, one of its ExternalSecrets or a namespace changes. */
-export function runClusterExternalSecrets({ api, timing, now }: OperatorParts): Controller {
+export function runClusterExternalSecrets({ api, timing, now }: OperatorContext): Controller {
   const reconcile = (name: string): void => {
     const parent = api.store.get('ClusterExternalSecret', undefined, name);
     if (parent !== undefined) reconcileClusterExternalSecret(api, parent, now());

@@ -26,7 +26,7 @@ export class EventRecorder {
   /** Records an event about an object. */
   record(about: KubeObject, type: 'Normal' | 'Warning', reason: string, message: string): void {
     const { uid, namespace = 'default' } = about.metadata;
-    if (!this.#mayStillSay(uid)) return;
+    if (!this.#takeToken(uid)) return;
     const key = [uid, type, reason, message].join('\n');
     const known = this.#names.get(key);
     const earlier = known === undefined ? undefined : this.#api.store.get('Event', namespace, known);
@@ -46,7 +46,7 @@ export class EventRecorder {
     this.#api.create(eventType, namespace, { ...body, metadata: { name, namespace } }, options);
   }
 
-  #mayStillSay(uid: string): boolean {
+  #takeToken(uid: string): boolean {
     const now = this.#now().getTime();
     const budget = this.#budgets.get(uid) ?? { left: burst, at: now };
     const left = Math.min(burst, budget.left + (now - budget.at) / refillMs);
@@ -55,14 +55,14 @@ export class EventRecorder {
   }
 }
 
-interface Said {
+interface EventFields {
   readonly type: string;
   readonly reason: string;
   readonly message: string;
   readonly at: string;
 }
 
-function eventBody(about: KubeObject, { type, reason, message, at }: Said) {
+function eventBody(about: KubeObject, { type, reason, message, at }: EventFields) {
   const { name, namespace, uid, resourceVersion } = about.metadata;
   const { apiVersion, kind } = about;
   return {

@@ -23,7 +23,7 @@ export function findStore(store: ObjectStore, ref: StoreRef, namespace: string):
       `could not get ${kind} "${name}", ${kind}.external-secrets.io "${name}" not found`,
     );
   }
-  if (!isOpenTo(found, store.get('Namespace', undefined, namespace))) {
+  if (!allowsNamespace(found, store.get('Namespace', undefined, namespace))) {
     throw new ProviderError(
       `using cluster store "${name}" is not allowed from namespace "${namespace}": denied by spec.condition`,
     );
@@ -42,7 +42,7 @@ function findGenerator(store: ObjectStore, { name = '' }: StoreRef, namespace: s
 }
 
 /** Whether a store's conditions let this namespace use it. Without conditions, any namespace may. */
-function isOpenTo({ spec }: KubeObject, namespace: KubeObject | undefined): boolean {
+function allowsNamespace({ spec }: KubeObject, namespace: KubeObject | undefined): boolean {
   const conditions = objectsAt(spec, 'conditions');
   if (conditions.length === 0) return true;
   const { name = '', labels = {} } = namespace?.metadata ?? {};

@@ -4,50 +4,50 @@ import type { VaultForSync } from '../../vault/for-sync.ts';
 import type { KubeObject } from '../api/kube-object.ts';
 import { keyOf, textAt } from '../api/kube-object.ts';
 import { StatusError } from '../api/status-errors.ts';
-import type { Controller, ControllerParts } from '../controller.ts';
-import { controllerOf, pause, together } from '../controller.ts';
+import type { Controller, ControllerContext } from '../controller.ts';
+import { combineControllers, controllerOf, pause } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import { runClusterExternalSecrets } from './cluster-external-secrets.ts';
 import { EventRecorder } from './events.ts';
 import type { StoreRef } from './find-store.ts';
 import { findStore } from './find-store.ts';
-import type { OperatorParts } from './operator-parts.ts';
+import type { OperatorContext } from './operator-context.ts';
 import { VaultReader } from './provider.ts';
-import type { Begun, Next, Reconciler } from './reconcile.ts';
+import type { Reconciler, Requeue, StartedReconcile } from './reconcile.ts';
 import { beginReconcile, finishReconcile, readValues } from './reconcile.ts';
 import { runStores } from './stores.ts';
 
 /** Starts the simulated External Secrets Operator. Reconciles all existing objects before it returns. */
-export function startOperator(parts: ControllerParts & { readonly vault: VaultForSync }): Controller {
-  const all: OperatorParts = { ...parts, events: new EventRecorder(parts.api, parts.now) };
+export function startOperator(context: ControllerContext & { readonly vault: VaultForSync }): Controller {
+  const all: OperatorContext = { ...context, events: new EventRecorder(context.api, context.now) };
   const stores = runStores(all);
   const parents = runClusterExternalSecrets(all);
-  const secrets = runExternalSecrets(all, () => stores.hasten());
-  return together([stores, parents, secrets]);
+  const secrets = runExternalSecrets(all, () => stores.recheckSoon());
+  return combineControllers([stores, parents, secrets]);
 }
 
 const workers = 4;
-const longestBackoffMs = 7 * 60_000;
+const maxBackoffMs = 7 * 60_000;
 
 /**
  * Reconciles ExternalSecrets when they or their Secrets change, and when a refresh is due. Calls `sealed` after a
  * reconcile during which Vault is sealed.
  */
-function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controller {
-  const { api, vault, timing, random, faults } = parts;
-  const reconciler = reconcilerOf(parts);
+function runExternalSecrets(context: OperatorContext, sealed: () => void): Controller {
+  const { api, vault, timing, random, faults } = context;
+  const reconciler = reconcilerOf(context);
   const failures = new Map<string, number>();
   const targets = new Targets();
 
   async function reconcile(key: string): Promise<void> {
     const took = timing.reconcileMs + random() * timing.spreadMs;
     try {
-      const begun = begin(key);
-      if (!isBegun(begun)) return plan(key, begun);
+      const started = begin(key);
+      if (!isStarted(started)) return plan(key, started);
       await pause(took * 0.45);
-      const read = readValues(reconciler, begun);
+      const read = readValues(reconciler, started);
       await pause(took * 0.4);
-      plan(key, finishReconcile(reconciler, begun, read));
+      plan(key, finishReconcile(reconciler, started, read));
     } catch (error) {
       if (!(error instanceof StatusError)) throw error;
       plan(key, 'backoff');
@@ -55,17 +55,17 @@ function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controlle
     if (vault.sealed()) sealed();
   }
 
-  function begin(key: string): Begun | Next {
+  function begin(key: string): StartedReconcile | Requeue {
     if (faults.frozenExternalSecrets.has(key)) return { afterMs: 250 };
     const [namespace = '', name = ''] = key.split('/');
     return beginReconcile(reconciler, namespace, name);
   }
 
-  function plan(key: string, next: Next): void {
+  function plan(key: string, next: Requeue): void {
     if (next === 'backoff') {
       const count = failures.get(key) ?? 0;
       failures.set(key, count + 1);
-      queue.add(key, Math.min(timing.backoffMs * 2 ** count, longestBackoffMs));
+      queue.add(key, Math.min(timing.backoffMs * 2 ** count, maxBackoffMs));
       return;
     }
     failures.delete(key);
@@ -77,8 +77,11 @@ function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controlle
   // ExternalSecrets that exist at startup are reconciled immediately, without the simulated delays.
   for (const object of api.store.list('ExternalSecret')) {
     const key = targets.note(object);
-    const begun = begin(key);
-    plan(key, isBegun(begun) ? finishReconcile(reconciler, begun, readValues(reconciler, begun)) : begun);
+    const started = begin(key);
+    plan(
+      key,
+      isStarted(started) ? finishReconcile(reconciler, started, readValues(reconciler, started)) : started,
+    );
   }
   const pickUpMs = Math.max(1, timing.reconcileMs * 0.15);
   const stops = [
@@ -90,11 +93,11 @@ function runExternalSecrets(parts: OperatorParts, sealed: () => void): Controlle
   return controllerOf(queue, stops);
 }
 
-function isBegun(begun: Begun | Next): begun is Begun {
-  return typeof begun === 'object' && 'source' in begun;
+function isStarted(started: StartedReconcile | Requeue): started is StartedReconcile {
+  return typeof started === 'object' && 'source' in started;
 }
 
-function reconcilerOf({ api, events, now, vault, faults }: OperatorParts): Reconciler {
+function reconcilerOf({ api, events, now, vault, faults }: OperatorContext): Reconciler {
   const readerOf = (namespace: string) => (ref: StoreRef) =>
     new VaultReader(vault, findStore(api.store, ref, namespace), faults.storeDenied);
   return { api, events, now, readerOf };

@@ -109,9 +109,9 @@ export class VaultReader {
 
   #checkAccess(method: string, path: string): void {
     const { server } = this.#store;
-    if (this.#vault.sealed()) throw new ProviderError(sealedRefusal(server));
+    if (this.#vault.sealed()) throw new ProviderError(sealedErrorMessage(server));
     if (!this.#denied) return;
-    const refusal = vaultRefusal(
+    const refusal = vaultErrorMessage(
       `${method} ${server}/v1/${path}`,
       403,
       '* 1 error occurred:\n\t* permission denied\n\n',
@@ -138,14 +138,14 @@ export class ProviderError extends Error {
 }
 
 /** Formats an error response as the Vault Go client prints it. */
-function vaultRefusal(request: string, code: number, errors: string): string {
+function vaultErrorMessage(request: string, code: number, errors: string): string {
   return `Error making API request.\n\nURL: ${request}\nCode: ${code}. Errors:\n\n${errors}`;
 }
 
 /** The error of a login while Vault is sealed. */
-export function sealedRefusal(server: string): string {
+export function sealedErrorMessage(server: string): string {
   const request = `PUT ${server}/v1/auth/kubernetes/login`;
-  return `unable to log in to auth method: unable to log in with Kubernetes auth: ${vaultRefusal(request, 503, '* Vault is sealed')}`;
+  return `unable to log in to auth method: unable to log in with Kubernetes auth: ${vaultErrorMessage(request, 503, '* Vault is sealed')}`;
 }
 
 /** The Vault that a store points at. */

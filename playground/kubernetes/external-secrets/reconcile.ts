@@ -27,10 +27,10 @@ export interface Reconciler {
 }
 
 /** When to reconcile a key next: never, after a delay, immediately, or with backoff. */
-export type Next = 'nothing' | { readonly afterMs: number } | 'again' | 'backoff';
+export type Requeue = 'nothing' | { readonly afterMs: number } | 'again' | 'backoff';
 
 /** A reconcile in progress, with the object as it was at the start. A later change to the object causes a conflict. */
-export interface Begun {
+export interface StartedReconcile {
   readonly source: KubeObject;
   readonly spec: ExternalSecretSpec;
   readonly startedAt: Date;
@@ -45,7 +45,11 @@ const finalizer = 'externalsecrets.external-secrets.io/externalsecret-cleanup';
 const options = { caller: operatorCaller };
 
 /** First step: checks whether the object needs a sync. If it doesn't, returns when to reconcile it next. */
-export function beginReconcile(parts: Reconciler, namespace: string, name: string): Begun | Next {
+export function beginReconcile(
+  parts: Reconciler,
+  namespace: string,
+  name: string,
+): StartedReconcile | Requeue {
   const { api, now } = parts;
   const found = api.store.get('ExternalSecret', namespace, name);
   if (found === undefined) return 'nothing';
@@ -57,10 +61,10 @@ export function beginReconcile(parts: Reconciler, namespace: string, name: strin
   if (shouldRefresh(source, spec, startedAt) || !isSecretValid(secret, spec)) {
     return { source, spec, startedAt };
   }
-  return later(nextRefreshMs(source, spec, startedAt));
+  return requeueAfter(nextRefreshMs(source, spec, startedAt));
 }
 
-function later(afterMs: number | undefined): Next {
+function requeueAfter(afterMs: number | undefined): Requeue {
   return afterMs === undefined ? 'nothing' : { afterMs };
 }
 
@@ -79,7 +83,7 @@ function withFinalizer(api: ObjectApi, source: KubeObject): KubeObject {
   return api.patch(type, { namespace, name }, change, options);
 }
 
-function cleanUp({ api }: Reconciler, source: KubeObject): Next {
+function cleanUp({ api }: Reconciler, source: KubeObject): Requeue {
   const { namespace, name, finalizers = [] } = source.metadata;
   const change = (current: KubeObject): KubeObject => ({
     ...current,
@@ -90,7 +94,7 @@ function cleanUp({ api }: Reconciler, source: KubeObject): Next {
 }
 
 /** Second step: reads from the provider. */
-export function readValues(parts: Reconciler, { source, spec }: Begun): ReadResult {
+export function readValues(parts: Reconciler, { source, spec }: StartedReconcile): ReadResult {
   const missing = (message: string): void =>
     parts.events.record(source, 'Normal', 'MissingProviderSecret', message);
   try {
@@ -103,17 +107,17 @@ export function readValues(parts: Reconciler, { source, spec }: Begun): ReadResu
 }
 
 /** Last step: writes the Secret, then the status, using the resource version that the first step read. */
-export function finishReconcile(parts: Reconciler, begun: Begun, read: ReadResult): Next {
-  const { source, spec, startedAt } = begun;
+export function finishReconcile(parts: Reconciler, started: StartedReconcile, read: ReadResult): Requeue {
+  const { source, spec, startedAt } = started;
   const outcome = 'failure' in read ? read.failure : writeSecret(parts, source, spec, read.values);
   if (outcome.event !== undefined) parts.events.record(source, 'Warning', 'UpdateFailed', outcome.event);
-  removeFormerTarget(parts.api, begun, outcome);
-  if (!saveStatus(parts, begun, outcome)) return 'again';
+  removeFormerTarget(parts.api, started, outcome);
+  if (!saveStatus(parts, started, outcome)) return 'again';
   if (outcome.status === 'False') return outcome.final === true ? 'nothing' : 'backoff';
-  return later(nextRefreshMs(source, spec, startedAt));
+  return requeueAfter(nextRefreshMs(source, spec, startedAt));
 }
 
-function removeFormerTarget(api: ObjectApi, { source }: Begun, { binding }: Outcome): void {
+function removeFormerTarget(api: ObjectApi, { source }: StartedReconcile, { binding }: Outcome): void {
   const former = textAt(source, 'status', 'binding', 'name') ?? '';
   if (binding === undefined || former === '' || former === binding) return;
   const { namespace, uid } = source.metadata;
@@ -123,7 +127,11 @@ function removeFormerTarget(api: ObjectApi, { source }: Begun, { binding }: Outc
 }
 
 /** Returns whether the status could be written. A conflict means that the object has changed meanwhile. */
-function saveStatus({ api, now }: Reconciler, { source, startedAt }: Begun, outcome: Outcome): boolean {
+function saveStatus(
+  { api, now }: Reconciler,
+  { source, startedAt }: StartedReconcile,
+  outcome: Outcome,
+): boolean {
   const { status: ready, reason, message, binding } = outcome;
   const conditions = withReady(source, { status: ready, reason, message }, wholeSeconds(now()));
   const advanced =

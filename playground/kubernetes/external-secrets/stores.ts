@@ -10,25 +10,25 @@ import { controllerOf, pause, withReady } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import { EventRecorder, operatorCaller } from './events.ts';
 import { readyCondition, vaultOf } from './find-store.ts';
-import type { OperatorParts } from './operator-parts.ts';
-import { sealedRefusal } from './provider.ts';
+import type { OperatorContext } from './operator-context.ts';
+import { sealedErrorMessage } from './provider.ts';
 
 const kinds = ['SecretStore', 'ClusterSecretStore'];
 
 /** Updates the status of stores when they change, and every five minutes. */
-export function runStores(parts: OperatorParts): Controller & { hasten(): void } {
-  const { api, timing } = parts;
+export function runStores(context: OperatorContext): Controller & { recheckSoon(): void } {
+  const { api, timing } = context;
   const queue = new WorkQueue(1, async (key) => {
     const [kind = '', namespace = '', name = ''] = key.split('/');
     await pause(timing.reconcileMs / 2);
     const store = api.store.get(kind, namespace === '' ? undefined : namespace, name);
     if (store === undefined) return;
-    validateStore(parts, store);
+    validateStore(context, store);
     queue.add(key, timing.storeRetryMs);
   });
   const all = (): readonly KubeObject[] => kinds.flatMap((kind) => api.store.list(kind));
   for (const store of all()) {
-    validateStore(parts, store);
+    validateStore(context, store);
     queue.add(keyOfStore(store), timing.storeRetryMs);
   }
   const stops = kinds.map((kind) =>
@@ -42,9 +42,9 @@ export function runStores(parts: OperatorParts): Controller & { hasten(): void }
      * next regular check to see the effect of a seal. Recovery after an unseal isn't sped up, because users should
      * learn about that delay.
      */
-    hasten() {
-      const well = all().filter((store) => readyCondition(store)?.['status'] === 'True');
-      for (const store of well) queue.add(keyOfStore(store), Math.max(1, timing.reconcileMs));
+    recheckSoon() {
+      const readyStores = all().filter((store) => readyCondition(store)?.['status'] === 'True');
+      for (const store of readyStores) queue.add(keyOfStore(store), Math.max(1, timing.reconcileMs));
     },
     ...controllerOf(queue, stops),
   };
@@ -75,7 +75,7 @@ function validateStore({ api, events, now, vault }: StoreValidator, store: KubeO
     ? { status: 'False', reason: 'InvalidProviderConfig', message: 'unable to create client' }
     : { status: 'True', reason: 'Valid', message: 'store validated' };
   if (sealed) {
-    events.record(store, 'Warning', 'InvalidProviderConfig', sealedRefusal(vaultOf(store).server));
+    events.record(store, 'Warning', 'InvalidProviderConfig', sealedErrorMessage(vaultOf(store).server));
   } else {
     events.record(store, 'Normal', 'Valid', 'store validated');
   }

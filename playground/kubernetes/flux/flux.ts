@@ -1,15 +1,15 @@
 /** Starts the simulated Flux controllers. */
 
-import type { Controller, ControllerParts } from '../controller.ts';
-import { together } from '../controller.ts';
+import type { Controller, ControllerContext } from '../controller.ts';
+import { combineControllers } from '../controller.ts';
 import type { ReadTree } from './build.ts';
 import { runHelmReleases } from './helm-releases.ts';
 import { runKustomizations } from './kustomizations.ts';
 import { runSources } from './sources.ts';
 
 /** Starts the controllers for GitRepositories, Kustomizations and HelmReleases. */
-export function startFlux(parts: ControllerParts, readTree: ReadTree): Controller {
-  const sources = runSources(parts, readTree, () => kustomizations.hasten());
-  const kustomizations = runKustomizations(parts, () => sources);
-  return together([sources, kustomizations, runHelmReleases(parts)]);
+export function startFlux(context: ControllerContext, readTree: ReadTree): Controller {
+  const sources = runSources(context, readTree, () => kustomizations.enqueueAll());
+  const kustomizations = runKustomizations(context, () => sources);
+  return combineControllers([sources, kustomizations, runHelmReleases(context)]);
 }

@@ -4,10 +4,10 @@ import { createHash } from 'node:crypto';
 import type { JsonObject, KubeObject } from '../api/kube-object.ts';
 import { keyOf, objectsAt } from '../api/kube-object.ts';
 import { wholeSeconds } from '../api/object-api.ts';
-import type { Controller, ControllerParts } from '../controller.ts';
+import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, pause } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
-import { handled, isAsked, messageOf, writeStatus } from './reconcile.ts';
+import { handledRequestStatus, messageOf, needsReconcile, writeStatus } from './reconcile.ts';
 import { valuesFrom, watchSecrets } from './values-from.ts';
 
 /** Returns a release's status fields. The release version only increases if the values have changed. */
@@ -23,8 +23,8 @@ function upgrade(object: KubeObject, values: unknown, lastDeployed: string): Jso
 }
 
 /** Upgrades a HelmRelease whenever its values change. No workloads are created, because the seed data has them. */
-export function runHelmReleases(parts: ControllerParts): Controller {
-  const { api, timing, now } = parts;
+export function runHelmReleases(context: ControllerContext): Controller {
+  const { api, timing, now } = context;
   const queue = new WorkQueue(4, async (key) => {
     await pause(timing.reconcileMs);
     const [namespace = '', name = ''] = key.split('/');
@@ -35,10 +35,10 @@ export function runHelmReleases(parts: ControllerParts): Controller {
       const status = upgrade(object, [object.spec, valuesFrom(api, object, ['valuesFrom'])], time);
       const message = `Helm upgrade succeeded for release ${namespace}/${name}`;
       const ready = { status: 'True', reason: 'UpgradeSucceeded', message } as const;
-      writeStatus(api, object, { ready, more: { ...status, ...handled(object) }, time });
+      writeStatus(api, object, { ready, more: { ...status, ...handledRequestStatus(object) }, time });
     } catch (error) {
       const ready = { status: 'False', reason: 'ValuesError', message: messageOf(error) } as const;
-      writeStatus(api, object, { ready, more: handled(object), time });
+      writeStatus(api, object, { ready, more: handledRequestStatus(object), time });
       queue.add(key, Math.max(50, timing.reconcileMs * 10));
     }
   });
@@ -46,8 +46,8 @@ export function runHelmReleases(parts: ControllerParts): Controller {
   for (const each of api.store.list('HelmRelease')) add(each);
   return controllerOf(queue, [
     api.store.listen('HelmRelease', ({ type, object, previous }) => {
-      if (type !== 'DELETED' && isAsked(object, previous)) add(object);
+      if (type !== 'DELETED' && needsReconcile(object, previous)) add(object);
     }),
-    watchSecrets(parts, 'HelmRelease', ['valuesFrom'], add),
+    watchSecrets(context, 'HelmRelease', ['valuesFrom'], add),
   ]);
 }

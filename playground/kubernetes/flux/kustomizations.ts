@@ -4,18 +4,18 @@ import type { JsonObject, KubeObject, Manifest } from '../api/kube-object.ts';
 import { keyOf, listAt, objectsAt, textAt } from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
 import { wholeSeconds } from '../api/object-api.ts';
-import type { Controller, ControllerParts, Ready } from '../controller.ts';
+import type { Controller, ControllerContext, Ready } from '../controller.ts';
 import { controllerOf, pause } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import { applyManifest, idOf, prune } from './apply.ts';
 import { BuildError, buildFolder, prepareManifests } from './build.ts';
-import { handled, isAsked, messageOf, writeStatus } from './reconcile.ts';
+import { handledRequestStatus, messageOf, needsReconcile, writeStatus } from './reconcile.ts';
 import type { Sources } from './sources.ts';
 import { valuesFrom, watchSecrets } from './values-from.ts';
 
 interface Kustomizations extends Controller {
   /** Queues all Kustomizations, so that they pick up new revisions. */
-  hasten(): void;
+  enqueueAll(): void;
 }
 
 interface Outcome {
@@ -24,8 +24,8 @@ interface Outcome {
 }
 
 /** Applies Kustomizations when they change, on request, and when their source has a new revision. */
-export function runKustomizations(parts: ControllerParts, sources: () => Sources): Kustomizations {
-  const { api, timing, now } = parts;
+export function runKustomizations(context: ControllerContext, sources: () => Sources): Kustomizations {
+  const { api, timing, now } = context;
   /** The last applied manifests, by object id, to find the fields that have since disappeared. */
   const applied = new Map<string, Manifest>();
 
@@ -34,7 +34,7 @@ export function runKustomizations(parts: ControllerParts, sources: () => Sources
     const namespace = textAt(object.spec, 'sourceRef', 'namespace') ?? object.metadata.namespace ?? '';
     const fetched = sources().fetched(namespace, name);
     if (fetched === undefined) return failed('ArtifactFailed', 'Source artifact not found, retrying in 30s');
-    const waitsFor = dependencyOf(api, object);
+    const waitsFor = unmetDependency(api, object);
     if (waitsFor !== undefined) {
       return failed(
         'DependencyNotReady',
@@ -96,7 +96,11 @@ export function runKustomizations(parts: ControllerParts, sources: () => Sources
     if (object.spec?.['suspend'] === true) {
       const ready = readyOf(object);
       const [reason = '', message = ''] = ['reason', 'message'].map((field) => textAt(ready, field));
-      writeStatus(api, object, { ready: { status: 'True', reason, message }, more: handled(object), time });
+      writeStatus(api, object, {
+        ready: { status: 'True', reason, message },
+        more: handledRequestStatus(object),
+        time,
+      });
       return;
     }
     const { ready, status } = reconcile(object);
@@ -105,30 +109,35 @@ export function runKustomizations(parts: ControllerParts, sources: () => Sources
       { type: 'Ready', ...ready, lastTransitionTime: time },
       ...(ready.status === 'False' ? [{ ...retrying, lastTransitionTime: time }] : []),
     ];
-    writeStatus(api, object, { ready, more: { ...status, ...handled(object) }, time, conditions });
+    writeStatus(api, object, {
+      ready,
+      more: { ...status, ...handledRequestStatus(object) },
+      time,
+      conditions,
+    });
     if (ready.status === 'False') queue.add(key, Math.max(50, timing.reconcileMs * 10));
-    else hastenDependants(key);
+    else enqueueDependants(key);
   });
 
-  function hastenDependants(key: string): void {
+  function enqueueDependants(key: string): void {
     for (const each of api.store.list('Kustomization')) {
       const isWaiting = readyOf(each)?.['reason'] === 'DependencyNotReady';
       if (isWaiting && dependenciesOf(each).includes(key)) add(each);
     }
   }
   const add = ({ metadata }: KubeObject): void => queue.add(keyOf(metadata.namespace, metadata.name));
-  const hasten = (): void => {
+  const enqueueAll = (): void => {
     for (const each of api.store.list('Kustomization')) add(each);
   };
-  hasten();
+  enqueueAll();
   const stop = api.store.listen('Kustomization', ({ type, object, previous }) => {
-    if (type !== 'DELETED' && isAsked(object, previous)) add(object);
+    if (type !== 'DELETED' && needsReconcile(object, previous)) add(object);
   });
   return {
-    hasten,
+    enqueueAll,
     ...controllerOf(queue, [
       stop,
-      watchSecrets(parts, 'Kustomization', ['postBuild', 'substituteFrom'], add),
+      watchSecrets(context, 'Kustomization', ['postBuild', 'substituteFrom'], add),
     ]),
   };
 }
@@ -156,7 +165,7 @@ function dependenciesOf({ spec, metadata }: KubeObject): readonly string[] {
 }
 
 /** Returns a message about the first dependency that isn't Ready, or undefined if all are. */
-function dependencyOf(api: ObjectApi, object: KubeObject): string | undefined {
+function unmetDependency(api: ObjectApi, object: KubeObject): string | undefined {
   for (const key of dependenciesOf(object)) {
     const [namespace = '', name = ''] = key.split('/');
     const found = api.store.get('Kustomization', namespace, name);

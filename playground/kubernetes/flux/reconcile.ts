@@ -9,7 +9,7 @@ import type { Ready } from '../controller.ts';
 import { withReady } from '../controller.ts';
 
 /** Whether a change requires a reconcile: the object is new, its spec changed, or a reconcile was requested. */
-export function isAsked(object: KubeObject, previous: KubeObject | undefined): boolean {
+export function needsReconcile(object: KubeObject, previous: KubeObject | undefined): boolean {
   return (
     previous === undefined ||
     object.metadata.generation !== previous.metadata.generation ||
@@ -30,7 +30,7 @@ export const fluxCaller: Caller = {
 const requestedAt = 'reconcile.fluxcd.io/requestedAt';
 
 /** Returns the status field that acknowledges a reconcile request, or an empty object if there was no request. */
-export function handled({ metadata }: KubeObject): JsonObject {
+export function handledRequestStatus({ metadata }: KubeObject): JsonObject {
   const asked = metadata.annotations?.[requestedAt];
   return asked === undefined ? {} : { lastHandledReconcileAt: asked };
 }

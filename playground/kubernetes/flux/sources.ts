@@ -3,11 +3,11 @@
 import type { KubeObject } from '../api/kube-object.ts';
 import { keyOf, textAt } from '../api/kube-object.ts';
 import { wholeSeconds } from '../api/object-api.ts';
-import type { Controller, ControllerParts } from '../controller.ts';
+import type { Controller, ControllerContext } from '../controller.ts';
 import { controllerOf, pause } from '../controller.ts';
 import { WorkQueue } from '../work-queue.ts';
 import type { GitTree, ReadTree } from './build.ts';
-import { handled, isAsked, writeStatus } from './reconcile.ts';
+import { handledRequestStatus, needsReconcile, writeStatus } from './reconcile.ts';
 
 interface Fetched {
   readonly tree: GitTree;
@@ -21,8 +21,8 @@ export interface Sources extends Controller {
 }
 
 /** Fetches each GitRepository at startup, when its spec changes, and on request. The interval is ignored. */
-export function runSources(parts: ControllerParts, readTree: ReadTree, onFetched: () => void): Sources {
-  const { api, timing, now } = parts;
+export function runSources(context: ControllerContext, readTree: ReadTree, onFetched: () => void): Sources {
+  const { api, timing, now } = context;
   const trees = new Map<string, Fetched>();
 
   async function fetch(source: KubeObject): Promise<void> {
@@ -35,7 +35,7 @@ export function runSources(parts: ControllerParts, readTree: ReadTree, onFetched
       const message = `failed to checkout and determine revision: unable to clone '${url}': ${why}`;
       writeStatus(api, source, {
         ready: { status: 'False', reason: 'GitOperationFailed', message },
-        more: handled(source),
+        more: handledRequestStatus(source),
         time,
       });
       return;
@@ -51,7 +51,7 @@ export function runSources(parts: ControllerParts, readTree: ReadTree, onFetched
     const message = `stored artifact for revision '${revision}'`;
     writeStatus(api, source, {
       ready: { status: 'True', reason: 'Succeeded', message },
-      more: { artifact, ...handled(source) },
+      more: { artifact, ...handledRequestStatus(source) },
       time,
     });
     onFetched();
@@ -66,7 +66,7 @@ export function runSources(parts: ControllerParts, readTree: ReadTree, onFetched
   const add = ({ metadata }: KubeObject): void => queue.add(keyOf(metadata.namespace, metadata.name));
   for (const source of api.store.list('GitRepository')) add(source);
   const stop = api.store.listen('GitRepository', ({ type, object, previous }) => {
-    if (type !== 'DELETED' && isAsked(object, previous)) add(object);
+    if (type !== 'DELETED' && needsReconcile(object, previous)) add(object);
   });
   return {
     fetched: (namespace, name) => trees.get(keyOf(namespace, name)),

@@ -3,7 +3,7 @@
 import type { JsonObject, KubeObject } from '../api/kube-object.ts';
 import { objectsAt, sameJson, textAt } from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
-import type { ControllerParts } from '../controller.ts';
+import type { ControllerContext } from '../controller.ts';
 import { BuildError } from './build.ts';
 
 /** When a Secret with this label changes, Flux immediately reconciles the objects that read values from it. */
@@ -14,7 +14,7 @@ const watchLabel = 'reconcile.fluxcd.io/watch';
  * `from`.
  */
 export function watchSecrets(
-  { api }: ControllerParts,
+  { api }: ControllerContext,
   kind: string,
   from: readonly string[],
   add: (user: KubeObject) => void,

@@ -1,3 +1,5 @@
+/** Controls the side panel next to the conversation. */
+
 import { byId } from './dom.js';
 
 const toggle = byId('behind-toggle');

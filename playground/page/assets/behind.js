@@ -1,3 +1,5 @@
+/** Renders the "behind the scenes" panels and fault switches. */
+
 import { byId, h } from './dom.js';
 import { perform } from './server.js';
 

@@ -1,11 +1,13 @@
+/** Renders Block Kit blocks. */
+
 import { confirmed } from './confirm.js';
 import { h } from './dom.js';
 import { mrkdwn, plain } from './mrkdwn.js';
 import { selectOf } from './select.js';
 
 /**
- * Draws Block Kit. Calls `act(element, block, value)` for what a person does. It resolves when the app has
- * acknowledged that, and rejects otherwise.
+ * Draws blocks, and calls `act(element, block, value)` for each user action. `act` resolves when the app has
+ * acknowledged the action, and rejects otherwise.
  */
 export function drawBlocks(blocks, act, place) {
   return blocks.map((block) => drawBlock(block, act, place));
@@ -60,7 +62,7 @@ function drawElement(element, block, act, place) {
   return selectOf(element, { block, place, changed: (value) => act(element, block, value) });
 }
 
-/** A button that leads to a page is a link here, so that the page of a pull request opens beside the conversation. */
+/** Draws a URL button as a link, so that a pull request can open in the side panel. */
 function drawLink(element, block, act) {
   const link = h(
     'a',
@@ -73,7 +75,7 @@ function drawLink(element, block, act) {
     },
     element.text.text,
   );
-  // Slack tells the app of it as well, and whoever presses it sees nothing of the answer.
+  // Slack also sends the click to the app, but doesn't show the user the result.
   link.addEventListener('click', () => void act(element, block).catch(() => undefined));
   return link;
 }

@@ -1,3 +1,5 @@
+/** The message composer, with its command completion and history. */
+
 import { byId, h } from './dom.js';
 import { noteTyped } from './messages.js';
 import { perform } from './server.js';
@@ -6,7 +8,7 @@ import { state } from './state.js';
 const form = byId('composer');
 const input = byId('composer-input');
 const list = byId('completions');
-/** Position in what was said before; -1 is the line being typed. */
+/** The position in the message history. -1 is the line being typed. */
 let past = -1;
 let draft = '';
 let chosen = -1;
@@ -72,7 +74,7 @@ function onKey(event) {
   }
 }
 
-/** Steps through what this person said before, as in a shell. */
+/** Steps through the user's message history, as in a shell. */
 function recall(step, event) {
   const said = state.said.get(state.user) ?? [];
   const next = past + step;
@@ -95,7 +97,7 @@ function grow() {
   input.style.height = `${Math.min(input.scrollHeight, 160)}px`;
 }
 
-/** Commands as Slack lists them, then example lines and lines that were said before. */
+/** Returns the completions: slash commands, then examples and previously sent lines. */
 function options() {
   const text = input.value;
   if (!text.startsWith('/')) return [];

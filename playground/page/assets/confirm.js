@@ -1,3 +1,5 @@
+/** The confirmation dialog of Block Kit elements. */
+
 import { byId, h } from './dom.js';
 import { mrkdwn, plain } from './mrkdwn.js';
 

@@ -1,5 +1,7 @@
+/** Small DOM helpers. */
+
 /**
- * Makes an element. Text is always text: nothing that a message says is ever read as markup.
+ * Creates an element. Strings become text nodes, so message content is never parsed as markup.
  * @param {string} tag `button.primary#send` is not supported on purpose: classes go into `class`.
  * @param {Record<string, unknown>} [attributes] `on…` are listeners; undefined and false are left out.
  * @param {...(Node | string | undefined | false)} children

@@ -1,3 +1,5 @@
+/** Renders the input elements of a modal. */
+
 import { textOf } from './blocks.js';
 import { h } from './dom.js';
 import { selectOf } from './select.js';
@@ -5,8 +7,8 @@ import { selectOf } from './select.js';
 let counter = 0;
 
 /**
- * One element of an input block. `state` is what it holds: a text, a list or chosen options. `changed(value)`
- * is called after each change.
+ * Draws the element of an input block. `state` holds its text or selected options. `changed(value)` is called
+ * after each change.
  */
 export function drawField(element, { block, place, state, label, changed }) {
   if (element.type.endsWith('_select')) {

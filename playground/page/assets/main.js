@@ -1,3 +1,5 @@
+/** The page's entry point, which connects the server's event stream to the views. */
+
 import { startAside } from './aside.js';
 import { drawBehind } from './behind.js';
 import { describeComposer, startComposer } from './composer.js';
@@ -39,7 +41,7 @@ function choosePerson(id) {
   state.user = id;
   state.conversations.clear();
   state.unread.clear();
-  // Nothing that the other person saw stays on the screen.
+  // Clear the previous user's messages from the screen.
   byId('log').replaceChildren();
   showModal(null);
   stop = follow(id, listeners);

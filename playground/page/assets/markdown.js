@@ -1,3 +1,5 @@
+/** Renders the Markdown of pull requests. */
+
 import { h } from './dom.js';
 
 /** The Markdown that the bot's pull requests use: paragraphs, lists, tables, bold, code. Never HTML. */

@@ -1,3 +1,5 @@
+/** Renders the messages of the current channel. */
+
 import { drawBlocks } from './blocks.js';
 import { byId, clockTime, h } from './dom.js';
 import { mrkdwn } from './mrkdwn.js';
@@ -5,11 +7,11 @@ import { perform } from './server.js';
 import { personName, state } from './state.js';
 
 const log = byId('log');
-/** Elements by ts. Each has the version that it shows. */
+/** The rendered messages by ts, each with the version that it shows. */
 let drawn = new Map();
 /** Threads by the ts of their message. They appear below that message, collapsed as in Slack. */
 let threads = new Map();
-/** Commands as typed, by channel. Slack shows them to nobody, the page only to whoever typed them. */
+/** Commands as typed, by channel. Slack doesn't display them, but the page shows them to their sender. */
 const typed = [];
 
 /** Draws the whole conversation of the current channel. */
@@ -47,7 +49,7 @@ export function updateEntry(ts, entry) {
   if (entry !== null && entry.author !== state.user) announce(entry);
 }
 
-/** Shows a person the line that they typed. */
+/** Shows the user the command that they typed. */
 export function noteTyped(text) {
   const line = { user: state.user, channel: state.channel, text, at: Date.now() / 1000 };
   typed.push(line);
@@ -97,7 +99,7 @@ function append(node) {
   log.append(node);
 }
 
-/** Screen readers get the top-level text, and only the first state of a card that is still working. */
+/** Screen readers get the top-level text, and only the first state of a message that is in progress. */
 let lastAnnounced = '';
 function announce(entry) {
   if (entry.text.startsWith('●') && entry.version > 1) return;

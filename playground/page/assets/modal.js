@@ -1,3 +1,5 @@
+/** Renders the modal that the user has open. */
+
 import { drawBlocks } from './blocks.js';
 import { byId, h } from './dom.js';
 import { drawField, valueOf } from './fields.js';
@@ -5,7 +7,7 @@ import { perform } from './server.js';
 import { state } from './state.js';
 
 const dialog = byId('modal');
-/** The current view, and what was entered: by block id, kept as long as the block exists. */
+/** The current view and the entered values. Values are kept by block ID as long as the block exists. */
 let view;
 let values = {};
 let busy = false;
@@ -18,8 +20,8 @@ export function startModal() {
 }
 
 /**
- * Shows the view that a person has open, or none. Whatever didn't change stays as it is in the document: a
- * cursor, a selection, an open list of options.
+ * Shows the user's open view, or closes the modal if there is none. Unchanged blocks stay in the document, so
+ * they keep their cursor, selection and open list of options.
  */
 export function showModal(next) {
   if (next === null) {
@@ -92,7 +94,7 @@ function updateBlocks(frame, before) {
     return node;
   });
   for (const node of [...frame.children]) if (!nodes.includes(node)) node.remove();
-  // What was entered into a removed block is removed with it.
+  // Discard the values of removed blocks.
   const present = new Set(view.definition.blocks.map((block) => block.block_id));
   for (const id of Object.keys(values)) if (!present.has(id)) delete values[id];
   for (const [index, node] of nodes.entries()) {
@@ -104,7 +106,7 @@ function updateBlocks(frame, before) {
   if (wrong) focusQuietly(wrong);
   else if (lost) {
     const again = frame.querySelector(`[data-action="${CSS.escape(focused)}"]`);
-    // Somebody was choosing while the app updated the field: reopen the list with the current options.
+    // If the app updated the field while its list was open, reopen the list with the current options.
     if (wasOpen) again?.focus();
     else focusQuietly(again);
   }

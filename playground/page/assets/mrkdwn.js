@@ -1,3 +1,5 @@
+/** Renders Slack's mrkdwn markup. */
+
 import { h } from './dom.js';
 import { channelName, state, userName } from './state.js';
 

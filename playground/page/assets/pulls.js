@@ -1,15 +1,15 @@
+/** Renders the Git host's pull requests in the side panel, either as a list or as a single pull request. */
+
 import { showBehind } from './aside.js';
 import { byId, h } from './dom.js';
 import { markdown } from './markdown.js';
 import { perform } from './server.js';
 
-/* The pages of the Git host: a list beside the conversation, which a single pull request can replace. */
-
 let pulls = [];
 let accounts = [];
-/** The number of the open pull request. */
+/** The number of the pull request that is displayed. */
 let opened;
-/** Whoever acts on the host. Kept from one pull request to the next. */
+/** The Git host account that performs actions. It stays selected when another pull request is opened. */
 let login = '';
 
 export function startPulls() {
@@ -59,7 +59,7 @@ const ended = { merged: ['merged', 'good'], closed: ['closed', 'quiet'] };
 
 function badgeOf({ state, statuses }) {
   if (ended[state]) return ended[state];
-  // The bot's statuses say whether somebody else has approved it. A review alone may come from whoever asked.
+  // Use the bot's statuses to tell whether it is approved, because a review could come from the requester.
   const approved = statuses.length > 0 && statuses.every((each) => each.state === 'success');
   return approved ? ['approved', 'good'] : ['waits', 'warn'];
 }
@@ -129,7 +129,7 @@ function drawOpened() {
   ]);
   replace(byId('pull-facts'), [pull.head, badgeOf(pull), pull.mergedBy], () => drawFacts(pull));
   replace(byId('pull-checks'), [pull.statuses, pull.reviews], () => drawChecks(pull));
-  // Not for another login: a button that is replaced while somebody presses it does nothing.
+  // Don't redraw when the login changes, because a button that is replaced during a click loses the click.
   replace(byId('pull-acts'), [pull.state, accounts], () => drawActs(pull));
   replace(byId('pull-files'), pull.files, () => pull.files.map(drawFile));
   replace(byId('pull-body'), pull.body, () => markdown(pull.body));

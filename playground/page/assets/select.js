@@ -1,3 +1,5 @@
+/** A searchable select element. */
+
 import { h } from './dom.js';
 import { perform } from './server.js';
 import { state } from './state.js';
@@ -159,7 +161,7 @@ export function selectOf(element, { block, place, chosen = initial(element), lab
       mark();
     } else if (event.key === 'Enter') {
       event.preventDefault();
-      // If somebody types and presses Enter at once, they mean what they typed, not what was offered before.
+      // If Enter follows typing immediately, search first, so that it doesn't select a stale option.
       if (timer !== undefined) await lookNow();
       if (!list.hidden && offered[at]) take(offered[at]);
     } else if (event.key === 'Escape' && !list.hidden) {

@@ -1,13 +1,15 @@
+/** The client for the playground's page server. */
+
 const token = document.querySelector('meta[name=playground-token]').content;
 
-/** Whatever stays the same while the page is open. */
+/** Fetches the data that doesn't change while the page is open. */
 export async function readWorld() {
   const response = await fetch('world');
   return response.json();
 }
 
 /**
- * Does something as a person. Resolves with what they see of it, or throws the problem in words.
+ * Performs a user action and returns its result. Throws the server's error message if it fails.
  * @param {'say' | 'press' | 'suggest' | 'submit' | 'close' | 'shortcut' | 'home' | 'switch' | 'run' | 'pull'} act
  */
 export async function perform(act, fields) {
@@ -21,7 +23,7 @@ export async function perform(act, fields) {
   return answer.seen;
 }
 
-/** Reports everything that changes for a person. Returns a function that stops this. */
+/** Subscribes to the changes that a user can see. Returns a function that unsubscribes. */
 export function follow(user, listeners) {
   const source = new EventSource(`events?user=${encodeURIComponent(user)}`);
   for (const [event, listener] of Object.entries(listeners)) {

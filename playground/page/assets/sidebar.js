@@ -1,3 +1,5 @@
+/** Renders the sidebar with its channels and users. */
+
 import { byId, h } from './dom.js';
 import { state } from './state.js';
 
@@ -8,7 +10,7 @@ const kinds = {
   stranger: 'another workspace',
 };
 
-/** Draws channels and people. Calls the functions with the id of whatever was clicked. */
+/** Draws channels and users. The callbacks receive the ID of the clicked item. */
 export function drawSidebar({ chooseChannel, choosePerson }) {
   byId('team-name').textContent = state.world.team;
   byId('channels').replaceChildren(

@@ -1,17 +1,18 @@
 /** The state of the page. Modules read it, and main.js changes most of it. */
+
 export const state = {
   world: undefined,
   user: '',
   channel: '',
   /** The channels and direct messages of the current person. */
   channels: [],
-  /** What the app's Home tab shows the current person, or null. */
+  /** The current user's Home tab, or null. */
   home: null,
   /** For each channel, its entries by ts, in order. */
   conversations: new Map(),
   /** Channels with unread entries. */
   unread: new Set(),
-  /** For each person, what they said, newest last. */
+  /** Each user's message history, newest last. */
   said: new Map(),
 };
 

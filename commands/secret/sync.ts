@@ -37,6 +37,7 @@ export const sync = defineCommand({
       replyTo,
       locks: [],
     });
-    return { operationCard };
+    const status = { label: 'Status', command: `secret status ${secret.name}` };
+    return { operationCard, jsonParts: () => ({ actions: [...(operationCard?.actions ?? []), status] }) };
   },
 });

@@ -411,7 +411,8 @@ const GrantedRight = z
   .enum([...rights, ...oldRights], {
     error: `Invalid option: expected one of ${rights.map((name) => `"${name}"`).join('|')}`,
   })
-  .transform((name): Right => (isOldRight(name) ? renamedRights[name] : name));
+  // Not `transform`, which would remove the default of `grants` from the JSON schema.
+  .overwrite((name) => (isOldRight(name) ? renamedRights[name] : name)) as z.ZodType<Right>;
 
 function isOldRight(name: string): name is keyof typeof renamedRights {
   return Object.hasOwn(renamedRights, name);

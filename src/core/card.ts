@@ -219,5 +219,5 @@ export interface Answer {
   /** For the `result` of JSON output. Not part of the card, because cards are stored, and computed only on demand. */
   readonly facts?: () => ResultFacts;
   /** Replaces these parts of the card in JSON output, which keeps the fields and columns of earlier releases. */
-  readonly jsonParts?: () => Pick<Card, 'fields' | 'table'>;
+  readonly jsonParts?: () => Pick<Card, 'fields' | 'table' | 'actions'>;
 }

@@ -33,3 +33,7 @@ test.each([
   const { properties } = chartSchema() as { readonly properties: { readonly config: object } };
   expect(new Ajv(options).validate(properties.config, configurationWith(may))).toBe(isValid);
 });
+
+test('the schema for editors keeps the default of grants', () => {
+  expect(configurationSchema().properties?.['grants']?.default).toEqual([]);
+});

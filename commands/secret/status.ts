@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { type Action, type Card, type Field, mentionPeople, type Text } from '../../src/core/card.ts';
 import { isFault } from '../../src/core/errors.ts';
-import { formatObjectName, type PropertyName, type VaultPath } from '../../src/core/names.ts';
+import { formatObjectName, PropertyName, type VaultPath } from '../../src/core/names.ts';
 import type { ResultEntry, ResultFacts } from '../../src/core/result.ts';
 import { describeDuration, nameOrCount, plural } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
@@ -30,6 +30,7 @@ import {
   readRotationPolicies,
   readVersionRecords,
 } from '../../src/secrets/metadata.ts';
+import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { keepsPreviousValue, propertiesNamedByReaders } from '../../src/secrets/plan.ts';
 import { describeEnd, longestLife } from '../../src/secrets/rotate-user.ts';
 import {
@@ -207,11 +208,10 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
   const { vault, call, clock } = context;
   const where = `${vault.mount}/${path}`;
   try {
-    const [metadata, properties] = await Promise.all([
-      vault.metadata(path, call),
-      vault.properties(path, call),
-    ]);
-    const locations = readLocations(metadata.custom, properties);
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+    const properties = [...tree.keys()].flatMap((name) => PropertyName.safeParse(name).data ?? []).toSorted();
+    const leaves = findLeaves(tree).names;
+    const locations = readLocations(metadata.custom, leaves);
     const proven = readProvenVersion(metadata.custom);
     const missing = missingProperties(secret, path, properties);
     return {
@@ -227,7 +227,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
         ...readRotationPolicies(metadata).map((due) => dueField(due, clock.now())),
       ],
       details: [
-        ...properties.map((name) => `${name}: ${describeLocation(locations.get(name))}`),
+        ...leaves.map((name) => `${name}: ${describeLocation(locations.get(name))}`),
         `${where} keeps ${describeMaxVersions(metadata)}.`,
         ...(proven === undefined ? [] : [`The last version seen to run everywhere was v${proven}.`]),
       ],

@@ -190,6 +190,15 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     expect([found?.final, more]).toEqual([undefined, []]);
   });
 
+  test('is found if the password is a nested key of an extracted object', async () => {
+    const { databases, change } = startWorld({ objects: { [kind]: object }, data });
+    const reads = [{ path: change.path, how: 'extract' as const, selector: 'db' }];
+    const readers = change.readers.map((reader) => ({ ...reader, reads }));
+    const properties = [PropertyName.parse('db.db-password')];
+    const [found] = await databases.databaseUsers({ ...change, readers, properties }, call());
+    expect(found?.password).toEqual(properties);
+  });
+
   test('has a line to add where it would not notice a new one', async () => {
     const { databases, change } = startWorld({ objects: { [kind]: object }, data });
     const [found] = await databases.databaseUsers(change, call());

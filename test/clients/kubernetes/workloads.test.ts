@@ -47,6 +47,14 @@ function using(secret: string, summaries: readonly ReturnType<typeof workload>[]
   return index.using(Namespace.parse('media'), ResourceName.parse(secret));
 }
 
+test('a workload lists the images of its containers and init containers', () => {
+  const containers = [{ image: 'n8nio/n8n:1', envFrom: [{ secretRef: { name: 'app' } }] }];
+  const summary = workload('Deployment', 'app', {
+    pod: { containers, initContainers: [{ image: 'restic/restic' }] },
+  });
+  expect(using('app', [summary])[0]?.images).toEqual(['n8nio/n8n:1', 'restic/restic']);
+});
+
 describe('how a pod uses a Secret', () => {
   const container = (extra: object) => ({ containers: [{ name: 'app', ...extra }] });
   const volume = (from: object, ...mounts: object[]) => ({

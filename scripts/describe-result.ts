@@ -1,8 +1,8 @@
+/** Generates docs/json-output.md and the JSON schema of the `result` object. */
+
 import { z } from 'zod';
 import { errorCodes } from '../src/core/errors.ts';
 import { CommandResult, resultVersion } from '../src/core/result.ts';
-
-/* Generates docs/json-output.md and the JSON schema of the `result` object. */
 
 interface Schema {
   readonly type?: string;

@@ -1,3 +1,5 @@
+/** `npm run docs`: writes the documentation and schema files that are generated from the source. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { chartSchema } from './describe-chart.ts';
@@ -6,7 +8,7 @@ import { configurationPage, configurationSchema } from './describe-configuration
 import { metricsPage } from './describe-metrics.ts';
 import { resultPage, resultSchema } from './describe-result.ts';
 
-/** The pages that are made from the source, by their path. A test holds that they are up to date. */
+/** Returns the generated files by path. A test checks that the committed copies are up to date. */
 export function documents(): Readonly<Record<string, string>> {
   return {
     'docs/commands.md': commandsPage(),

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Repository } from '../../playground/git-host/repository.ts';
+import { Repository } from '../../../playground/git-host/repository.ts';
 
 /* Git reads the folder for one request while the next one writes to it. */
 

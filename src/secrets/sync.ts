@@ -252,8 +252,6 @@ export async function planSync(
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
-    // Reusing an earlier mark wouldn't restart the workload, and it has to load the regenerated values.
-    if (regenerate === true && getsNewValues(found)) return undefined;
     const lacked = versionFor(found, 'no') ?? versionFor(found, 'unknown');
     if (lacked !== undefined) return lacked.mark;
     // Whoever has it already is only restarted again under a new mark, which has to go on telling what it has.

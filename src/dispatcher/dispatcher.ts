@@ -186,11 +186,12 @@ async function runCommand(
             // The command may have gone on planning after another replica took over the request.
             deadline.signal.throwIfAborted();
             if ((await request.mayBegin?.()) === false) throw notBegun(command);
-            const onFinalState = (final: Omit<OperationSnapshot, 'kind'>): void => {
-              ended = { kind: operation.kind, ...final };
-            };
-            const observed = { ...operation, onFinalState };
-            return shared.operations.start(observed);
+            return shared.operations.start({
+              ...operation,
+              onFinalState(final) {
+                ended = { kind: operation.kind, ...final };
+              },
+            });
           },
         },
         actor,

@@ -143,6 +143,12 @@ export interface StartRequest {
   readonly continues?: string | undefined;
   /** What no other operation may work on meanwhile: the lock's key, and a description for people. */
   readonly locks: readonly { readonly key: string; readonly what: string }[];
+  /** Receives the final state, if the operation ends in this process. */
+  readonly onFinalState?: (final: FinalState) => void;
+}
+
+export interface FinalState extends Pick<OperationStatus, 'fault'> {
+  readonly state: unknown;
 }
 
 export interface OperationStep<State> {

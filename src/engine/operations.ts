@@ -275,7 +275,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     if (journal === undefined) return undefined;
     received.delete(request.id);
     try {
-      const { card, shown } = await runOperation(options, operation, journal, call);
+      const { card, shown, ...final } = await runOperation(options, operation, journal, call);
+      request.onFinalState?.(final);
       if (shown) return card;
       throw cardRefused(card);
     } catch (error) {

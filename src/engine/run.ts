@@ -10,6 +10,7 @@ import { acquireLocks, type Journal, type JournalEntry, readJournalState, releas
 import {
   type CreateGate,
   type EndedOperation,
+  type FinalState,
   type Gate,
   type Operation,
   type OperationStatus,
@@ -31,7 +32,7 @@ export interface RunOptions extends Ports {
 }
 
 /** The last card of an operation, and whether it could be shown. */
-export interface OperationResult {
+export interface OperationResult extends FinalState {
   readonly card: Card;
   readonly shown: boolean;
 }
@@ -178,7 +179,7 @@ class OperationRun {
       await this.#journal.save({ phase: 'closed' }, this.#call);
     }
     this.#reportEnd(card);
-    return { card, shown };
+    return { card, shown, state: this.#state, fault: this.#journal.entry.fault };
   }
 
   /** Somebody removed the journal, so no replica can continue: this one reports the state of things. */
@@ -192,11 +193,12 @@ class OperationRun {
       state: 'Nobody goes on with it. What was done until then stays as it is.',
       next: 'Look at where things stand, then ask again if you still want to.',
     };
-    const card = this.#journal.entry.phase === 'working' ? this.#card(fault) : this.#card();
+    const endedBy = this.#journal.entry.phase === 'working' ? fault : undefined;
+    const card = this.#card(endedBy);
     await this.#release(this.#shutdownCall);
     const shown = await this.#showLast(card, this.#shutdownCall);
     this.#reportEnd(card);
-    return { card, shown };
+    return { card, shown, state: this.#state, fault: endedBy ?? this.#journal.entry.fault };
   }
 
   /** Another replica continues, and doesn't know of a card that was shown here. */

@@ -1,0 +1,358 @@
+import { describe, expect, test } from 'vitest';
+import type { Actor } from '../../src/core/names.ts';
+import { CommandResult } from '../../src/core/result.ts';
+import { runCli } from '../../src/terminal/cli.ts';
+import { reportAnswer } from '../../src/terminal/result.ts';
+import { externalSecret, workload } from '../support/fake-cluster.ts';
+import { fault } from '../support/fake-vault.ts';
+import { canary, type House, mediaPerson, openHouse, shownText, syncPerson } from '../support/house.ts';
+import { addUsersInTurn, logins } from '../support/users-in-turn.ts';
+
+interface Printed {
+  readonly code: number;
+  readonly json: Readonly<Record<string, unknown>>;
+  readonly result: CommandResult;
+}
+
+/** Also checks that the result matches its schema, and that no value is printed. */
+async function run(house: House, line: string): Promise<Printed> {
+  let text = '';
+  const code = await runCli(
+    {
+      dispatcher: house.dispatcher,
+      style: { colours: false, width: 80 },
+      output: 'json',
+      signal: new AbortController().signal,
+      write(more) {
+        text += more;
+      },
+    },
+    line.split(' '),
+  );
+  expect(text).not.toContain(canary);
+  const json = JSON.parse(text) as Printed['json'];
+  return { code, json, result: CommandResult.parse(json['result']) };
+}
+
+async function resultFor(house: House, line: string, actor: Actor): Promise<CommandResult> {
+  const reading = house.read(line, actor);
+  if (reading.kind !== 'ready') throw new Error(`/${line} was not accepted`);
+  return reportAnswer(reading.command, await house.run(reading, actor)).result;
+}
+
+const late = { state: 'late', reason: 'x', message: 'no answer in 5 s' } as const;
+
+describe('the result of a query', () => {
+  test('secret list has each ExternalSecret and the freezes', async () => {
+    const house = openHouse();
+    await house.ask('secret freeze media --reason moving');
+    expect((await run(house, 'secret list security')).result).toMatchObject({
+      version: 1,
+      command: 'secret list',
+      outcome: 'answered',
+      unchecked: [],
+      externalSecrets: [
+        { name: 'security/dex', ready: false, reason: 'SecretSyncedError', paths: ['security/dex'] },
+      ],
+      freezes: [{ scope: 'media', actor: 'U0ADMIN' }],
+    });
+  });
+
+  test('secret list --overdue reports paths that it could not read', async () => {
+    const house = openHouse();
+    house.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
+    expect((await run(house, 'secret list --overdue')).result).toMatchObject({
+      overdue: [],
+      unchecked: ['vault'],
+    });
+  });
+
+  test('secret status has the version, the keys and each state', async () => {
+    expect((await run(openHouse(), 'secret status media/jellyfin')).result).toMatchObject({
+      secret: 'media/jellyfin',
+      paths: [{ mount: 'kv', path: 'media/jellyfin', version: 7, keys: ['api-key'], missingKeys: [] }],
+    });
+    const house = openHouse();
+    await house.ask('secret rotate media/jellyfin');
+    const { result } = await run(house, 'secret status media/jellyfin');
+    expect(result.upToDate).toBe(true);
+    expect(Object.fromEntries(result.workloads?.map(({ name, state }) => [name, state]) ?? [])).toEqual({
+      'media/jellyfin': 'verified',
+      'home/homarr': 'no-restart-needed',
+    });
+  });
+
+  test('secret status shows a workload that was not restarted as stale', async () => {
+    const house = openHouse();
+    await house.ask('secret rotate media/jellyfin --no-restart');
+    const { result } = await run(house, 'secret status media/jellyfin');
+    expect(result.upToDate).toBe(false);
+    expect(result.workloads).toContainEqual({ kind: 'Deployment', name: 'media/jellyfin', state: 'stale' });
+  });
+
+  test('secret status verifies nothing while Vault is sealed', async () => {
+    const house = openHouse();
+    house.vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
+    const { result } = await run(house, 'secret status media/jellyfin');
+    expect(result).toMatchObject({
+      upToDate: false,
+      unchecked: ['vault'],
+      paths: [{ errorCode: 'vault-sealed' }],
+    });
+    const states = [...(result.externalSecrets ?? []), ...(result.workloads ?? [])].map(({ state }) => state);
+    expect(new Set(states)).toEqual(new Set(['unverifiable']));
+  });
+
+  test('secret status of a certificate', async () => {
+    const { result } = await run(openHouse(), 'secret status media/web');
+    expect(result.certificate).toMatchObject({ name: 'media/web', ready: true });
+  });
+
+  test('secret uses says what restarts each workload', async () => {
+    const { result } = await run(openHouse(), 'secret uses media/jellyfin');
+    expect(result.paths).toEqual([{ mount: 'kv', path: 'media/jellyfin', keys: ['api-key'] }]);
+    expect(result.workloads).toContainEqual({
+      kind: 'Deployment',
+      name: 'media/jellyfin',
+      restartedBy: 'bot',
+    });
+  });
+
+  test('secret history lists versions with their authors, newest first', async () => {
+    const house = openHouse();
+    await house.ask('secret rotate media/jellyfin');
+    const [path] = (await run(house, 'secret history media/jellyfin')).result.paths ?? [];
+    expect(path).toMatchObject({ version: 8, verifiedVersion: 8 });
+    expect(path?.versions?.[0]).toMatchObject({ version: 8, state: 'live', actor: 'U0ADMIN' });
+  });
+
+  test('vault status has each node', async () => {
+    const { vault } = (await run(openHouse(), 'vault status')).result;
+    expect(vault).toMatchObject({ available: true, login: 'logged-in' });
+    expect(vault?.nodes.map(({ state }) => state)).toContain('active');
+  });
+
+  test('the doctor has each finding', async () => {
+    const finding = {
+      area: 'Vault',
+      state: 'error',
+      what: 'the bot can read values',
+      evidence: 'read',
+    } as const;
+    const house = openHouse({ inspectors: [{ area: 'Vault', inspect: async () => [finding] }] });
+    const { code, result } = await run(house, 'vault doctor');
+    expect(result.findings).toEqual([{ area: 'Vault', state: 'error', message: 'the bot can read values' }]);
+    expect(code).toBe(1);
+  });
+});
+
+describe('the result of a refusal', () => {
+  test.each([
+    ['secret status media/nothing', 1, 'failed', 'no-such-secret'],
+    ['secret rotate home/paperless db-password', 1, 'failed', 'not-rotatable'],
+    ['secret rotate sonarr', 2, 'invalid', 'ambiguous-secret'],
+    ['secret list --bogus', 2, 'invalid', 'bad-argument'],
+    ['secret bogus', 2, 'invalid', 'unknown-command'],
+  ])('%s', async (line, exitCode, outcome, code) => {
+    expect(await run(openHouse(), line)).toMatchObject({
+      code: exitCode,
+      result: { outcome, error: { code, mayHaveChanged: false } },
+    });
+  });
+});
+
+describe('the result', () => {
+  test('of a change with a warning is not “done”', async () => {
+    const { code, result } = await run(openHouse(), 'secret policy media/sonarr typo --location shared');
+    expect([code, result.outcome]).toEqual([0, 'warning']);
+  });
+
+  test('counts what the caller can’t see instead of naming it', async () => {
+    const result = await resultFor(openHouse(), 'secret status media/jellyfin', mediaPerson);
+    expect(result.hidden).toEqual({ externalSecrets: 1, workloads: 1, databaseUsers: 0 });
+    expect(JSON.stringify(result)).not.toContain('homarr');
+  });
+
+  test('is not part of any card, because cards are stored', async () => {
+    const house = openHouse();
+    await run(house, 'secret rotate media/jellyfin');
+    const cards = [
+      ...house.messages.flat(),
+      await house.ask('secret list'),
+      await house.ask('secret sync a/b'),
+    ];
+    expect(JSON.stringify(cards)).not.toMatch(/"(?:result|facts|planned|jsonParts)"/);
+  });
+});
+
+describe('fields and columns of earlier releases', () => {
+  test.each([
+    ['secret list', [], ['Secret', 'State', 'Path in kv']],
+    [
+      'secret status media/jellyfin',
+      ['Properties', 'kv/media/jellyfin', 'Store'],
+      ['ExternalSecret', 'State', 'Last sync'],
+    ],
+    ['vault status', ['Login', 'Raft', 'Stores'], ['Replica', 'State', 'Raft', 'Version']],
+  ])('are in the JSON of %s, but not in its message', async (line, labels, columns) => {
+    const house = openHouse();
+    const { json } = await run(house, line);
+    const fields = (json['fields'] ?? []) as readonly { readonly label: string }[];
+    expect(fields.map(({ label }) => label)).toEqual(expect.arrayContaining(labels));
+    expect(json['table']).toMatchObject({ columns });
+    expect((await house.ask(line)).table?.columns ?? []).not.toContain(columns.at(-1));
+  });
+});
+
+describe('the result of an operation', () => {
+  test('a rotation has the versions, the keys and each state', async () => {
+    const house = openHouse();
+    const { code, json, result } = await run(house, 'secret rotate media/jellyfin');
+    expect(code).toBe(0);
+    expect(result).toMatchObject({
+      outcome: 'done',
+      operation: 'rotate',
+      secret: 'media/jellyfin',
+      paths: [
+        { path: 'media/jellyfin', write: 'written', version: 8, previousVersion: 7, keys: ['api-key'] },
+      ],
+      externalSecrets: [{ state: 'verified' }, { state: 'verified' }],
+    });
+    expect(result.workloads).toContainEqual({
+      kind: 'Deployment',
+      name: 'media/jellyfin',
+      restartedBy: 'bot',
+      state: 'verified',
+    });
+    const value = house.vault.store.read('media/jellyfin')?.data['api-key'];
+    expect(value).toHaveLength(32);
+    expect(JSON.stringify(json)).not.toContain(value);
+  });
+
+  test('an incomplete rotation says which ExternalSecret timed out', async () => {
+    const house = openHouse();
+    house.cluster.syncs.set('home/homarr', late);
+    const { code, result } = await run(house, 'secret rotate media/jellyfin');
+    expect([code, result.outcome]).toEqual([3, 'partial']);
+    expect(result.externalSecrets).toContainEqual({
+      name: 'home/homarr',
+      state: 'unverifiable',
+      cause: 'timed-out',
+    });
+  });
+
+  test('a failed write has its error code', async () => {
+    const house = openHouse();
+    house.vault.fails.set('patch', fault('vault-denied', 'permission denied'));
+    expect((await run(house, 'secret rotate media/jellyfin')).result).toMatchObject({
+      outcome: 'failed',
+      error: { code: 'vault-denied', mayHaveChanged: false },
+      paths: [{ write: 'not-written' }],
+    });
+  });
+
+  test('hides readers in other namespaces', async () => {
+    const result = await resultFor(openHouse(), 'secret sync media/jellyfin', syncPerson);
+    expect(result).toMatchObject({ outcome: 'partial', hidden: { externalSecrets: 1 } });
+    expect(JSON.stringify(result)).not.toContain('homarr');
+  });
+
+  test('an undo has the restored version', async () => {
+    const house = openHouse();
+    const running = run(house, 'secret undo media/jellyfin');
+    const shown = (): string => shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
+    await expect.poll(shown).toContain('kv rollback');
+    house.vault.overwrite('media/jellyfin', { 'api-key': canary });
+    expect((await running).result).toMatchObject({
+      outcome: 'done',
+      paths: [{ version: 8, restoredVersion: 6 }],
+    });
+  });
+
+  test('a switch of database users names both', async () => {
+    const house = openHouse();
+    addUsersInTurn(house);
+    const { result } = await run(house, 'secret rotate home/wallabag');
+    expect(result).toMatchObject({ outcome: 'done', operation: 'switch-login' });
+    expect(result.roles).toMatchObject([
+      { name: 'wallabag-b', write: 'written', previousUser: expect.any(String) as string },
+    ]);
+  });
+
+  test.each([
+    ['rotate-role', 'static', { staticRoles: [logins[0].role] }],
+    ['rotate-user', 'dynamic', { dynamicRoles: [logins[0].role] }],
+  ])('%s has its role', async (operation, type, roles) => {
+    const house = openHouse();
+    addUsersInTurn(house);
+    house.cluster.add(externalSecret('home/wallabag', [], roles));
+    expect((await run(house, 'secret rotate home/wallabag')).result).toMatchObject({
+      operation,
+      roles: [{ name: 'wallabag-a', type }],
+      externalSecrets: [{ name: 'home/wallabag' }],
+    });
+  });
+
+  test('a renewal has the certificate', async () => {
+    const house = openHouse();
+    const ready = { status: 'True', reason: 'Verified', message: '' } as const;
+    house.certificates.known.push({
+      kind: 'ClusterIssuer',
+      group: 'cert-manager.io',
+      name: 'letsencrypt',
+      type: 'ca',
+      ready,
+    });
+    const { result } = await run(house, 'secret rotate media/web');
+    expect(result).toMatchObject({ outcome: 'done', certificate: { name: 'media/web', renewal: 'renewed' } });
+  });
+
+  test.each(['secret leaked media/jellyfin', 'secret rotate media/jelly*'])(
+    '%s has each item',
+    async (line) => {
+      expect((await run(openHouse(), `${line} --confirm`)).result).toMatchObject({
+        outcome: 'done',
+        batch: {
+          manualCount: 0,
+          items: [{ path: 'media/jellyfin', keys: ['api-key'], state: 'verified', version: 8 }],
+        },
+      });
+    },
+  );
+
+  test.each([
+    ['is verified', { rolledOutAt: '2999-01-01T00:00:00Z' }, 0, 'done', []],
+    [
+      'can’t be verified',
+      {},
+      3,
+      'partial',
+      [{ kind: 'Deployment', name: 'media/sonarr', state: 'unverifiable' }],
+    ],
+  ])('a sync whose workload %s', async (_, more, code, outcome, workloads) => {
+    const house = openHouse();
+    house.cluster.run(workload('media/sonarr', more));
+    expect(await run(house, 'secret sync media/sonarr')).toMatchObject({
+      code,
+      json: {
+        actions: expect.arrayContaining([
+          { label: 'Status', command: 'secret status media/sonarr' },
+        ]) as unknown,
+      },
+      result: { outcome, workloads },
+    });
+  });
+});
+
+describe('the result of a command that has not started', () => {
+  test.each([
+    ['secret leaked media/jellyfin', { batch: { isLeak: true, items: [{ state: 'not-started' }] } }],
+    ['secret set media/jellyfin', { paths: [{ path: 'media/jellyfin', write: 'not-written' }] }],
+    ['secret rotate media/sonarr', { error: { code: 'location-unknown', candidates: ['token'] } }],
+  ])('%s', async (line, facts) => {
+    expect(await run(openHouse({ page: true }), line)).toMatchObject({
+      code: 1,
+      result: { outcome: 'not-started', ...facts },
+    });
+  });
+});

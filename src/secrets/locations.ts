@@ -76,7 +76,11 @@ export function readLocations(
   return new Map(
     names.flatMap((name): [string, StoredLocation][] => {
       const own = entries.filter((entry) => entry.name === name);
-      const relevant = own.length > 0 ? own : entries.filter((entry) => mayCover(entry, name));
+      const inherited = entries.filter((entry) => mayCover(entry, name));
+      // An answer for a nested key doesn't outweigh an object that is marked as an encryption key, unless it is confirmed.
+      const marks = inherited.filter(({ location }) => location === 'encryption-key');
+      const isExempt = marks.length > 0 && isConfirmedRotatable(custom, name);
+      const relevant = own.length === 0 ? inherited : [...own, ...(isExempt ? [] : marks)];
       const location = byRestriction.findLast((each) => relevant.some((entry) => entry.location === each));
       return location === undefined ? [] : [[name, location]];
     }),

@@ -44,6 +44,12 @@ describe('reading locations', () => {
     expect(locationOf({ [current]: 'smtp=external' }, 'smtp.password')).toBe('external');
     expect(locationOf({ [current]: 'smtp=vault-only' }, 'smtp.password')).toBeUndefined();
   });
+
+  test('marking an object as an encryption key overrides earlier answers for its keys, until one is confirmed', () => {
+    const custom = withLocation({ [current]: 'crypto.key=vault-only' }, 'crypto', 'encryption-key');
+    expect(locationOf(custom, 'crypto.key')).toBe('encryption-key');
+    expect(locationOf({ ...custom, [marks]: 'crypto=yes,crypto.key=no' }, 'crypto.key')).toBe('vault-only');
+  });
 });
 
 describe('writing locations', () => {

@@ -1,9 +1,11 @@
 /** Makes sure that a new value reaches the Secret intact when an ExternalSecret decodes what it reads. */
 import { ChatelaineError } from '../core/errors.ts';
-import { formatObjectName, type PropertyName, type VaultPath } from '../core/names.ts';
+import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { type Decoding, type ExternalSecret, extractedAs, type SecretRead } from '../ports/cluster.ts';
+import type { KeyTree } from '../ports/vault.ts';
 import type { KeyPairKind, Recipe } from './generate.ts';
+import { isNestedKey } from './nested-keys.ts';
 
 /** One way in which an ExternalSecret decodes a key. */
 export interface KeyDecoding {
@@ -12,15 +14,20 @@ export interface KeyDecoding {
   readonly decoding: Decoding | 'None';
 }
 
-/** How each reader decodes a key. `find` and reads of a whole secret get JSON, in which a value is never decoded. */
+/**
+ * How each reader decodes a key. `find` and reads of a whole secret or object get JSON, in which a value is never
+ * decoded. Without `tree`, the key is a top-level one.
+ */
 export function decodingsOf(
   readers: readonly ExternalSecret[],
   path: VaultPath,
   key: PropertyName,
+  tree: KeyTree = new Map(),
 ): readonly KeyDecoding[] {
+  const isNested = isNestedKey(tree, key);
   return readers.flatMap((reader) =>
     reader.reads
-      .filter((read) => read.path === path && read.version === undefined && readsKey(read, key))
+      .filter((read) => read.path === path && read.version === undefined && readsKey(read, key, isNested))
       .map((read) => {
         const [name = key] = read.secretKey === undefined ? extractedAs(read, key) : [read.secretKey];
         const inTemplate = reader.decodedInTemplate?.includes(name) === true;
@@ -29,8 +36,15 @@ export function decodingsOf(
   );
 }
 
-function readsKey({ how, property }: SecretRead, key: PropertyName): boolean {
-  return how === 'extract' || (how === 'data' && property === key);
+/** Whether the read yields the key's value on its own. An extract yields only the direct children of what it selects. */
+function readsKey({ how, property, selector }: SecretRead, key: PropertyName, isNested: boolean): boolean {
+  // A backslash escapes a dot that belongs to a key's name, and `|` descends like a dot.
+  const selected = selector?.replaceAll('\\', '').replaceAll('|', '.');
+  if (how !== 'extract') return how === 'data' && (property ?? selected) === key;
+  if (selected === undefined) return !isNested;
+  // Any other expression may select the key.
+  if (!PropertyName.safeParse(selected).success) return true;
+  return key.startsWith(`${selected}.`) && !key.slice(selected.length + 1).includes('.');
 }
 
 function combine(strategy: Decoding | undefined, inTemplate: boolean): KeyDecoding['decoding'] {

@@ -47,7 +47,9 @@ export function findSuspectedEncryptionKeys(
     .flatMap((workload) => workload.images ?? []);
   return names.filter((name) => {
     const secretKeys = reads.flatMap((read) => (read.property === name ? (read.secretKey ?? []) : []));
-    return [name, ...secretKeys].some((each) => looksLikeEncryptionKey(each, images));
+    // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
+    const innermost = name.slice(name.lastIndexOf('.') + 1);
+    return [name, innermost, ...secretKeys].some((each) => looksLikeEncryptionKey(each, images));
   });
 }
 

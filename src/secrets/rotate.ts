@@ -160,7 +160,11 @@ export async function planRotation(context: VersionContext, request: RotationReq
     ...plan.state,
     properties: properties.map((name) => ({
       ...chooseKey(plan.tree, name),
-      recipe: recipeThatArrives(recipeFor(request, custom, name), decodingsOf(readers, path, name), arrival),
+      recipe: recipeThatArrives(
+        recipeFor(request, custom, name),
+        decodingsOf(readers, path, name, plan.tree),
+        arrival,
+      ),
     })),
     location,
   };

@@ -22,7 +22,7 @@ import { prepareDelivery, provenMs, restartConsumers, takeRolloutTickets } from 
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, readLocations } from './locations.ts';
 import { readVersionRecords } from './metadata.ts';
-import { chooseKey, KeyChoice } from './nested-keys.ts';
+import { chooseKey, findLeaves, KeyChoice } from './nested-keys.ts';
 import { nestedPatchCommand } from './nested-patch-command.ts';
 import { type PlanContext, planVersion, type RestartMode, type VersionContext } from './plan.ts';
 import { assertUnprotected, encryptionKey, type Protection, unreadableLocation } from './protection.ts';
@@ -129,17 +129,19 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
   if (options.values !== undefined) assertNoQuotes(secret.name, databases, options.values);
   const readers = context.cluster.readersOf(path);
   for (const [key, value] of options.values ?? [])
-    assertValueArrives(value, decodingsOf(readers, path, key), `setting ${secret.name}`);
+    assertValueArrives(value, decodingsOf(readers, path, key, tree), `setting ${secret.name}`);
   const replaced = properties.filter((each) => existing.includes(each));
   if (options.isRestore !== true) assertReplaceable(custom, replaced, { ...options, target: secret.name });
-  const suspected = findSuspectedEncryptionKeys(context.cluster, path, replaced);
+  // A restore also replaces the keys inside objects.
+  const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
+  const suspected = findSuspectedEncryptionKeys(context.cluster, path, changed);
   return {
     ...state,
     properties: properties.map((name) => chooseKey(tree, name)),
     warnings: [
-      ...encryptionWarnings(custom, replaced, suspected),
+      ...encryptionWarnings(custom, changed, suspected),
       ...warningsFor(custom, secret.name, replaced),
-      ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key))),
+      ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
 }

@@ -146,3 +146,54 @@ describe('secrets with structure', () => {
     expect((await undoing).state).toBe('success');
   });
 });
+
+describe('decoding', () => {
+  test.each<[string, SecretRead, number]>([
+    ['its name', reads(`${path}#smtp.password`), 33],
+    ['an expression', { path, how: 'data', secretKey: 'password', selector: 'smtp|password' }, 33],
+    ['an extract of its object', { path, how: 'extract', selector: 'smtp' }, 33],
+    ['an extract of another object', { path, how: 'extract', selector: 'ldap' }, 32],
+    ['an extract of the whole secret', { path, how: 'extract' }, 32],
+  ])('a nested key is adapted to Auto only if it is decoded: read by %s', async (_title, read, length) => {
+    const house = houseWith({ smtp, ldap: smtp }, [{ ...read, decoding: 'Auto' }]);
+    await house.ask('secret rotate wiki/wiki smtp.password --location vault-only');
+    const password = expect.stringMatching(new RegExp(`^[A-Za-z0-9]{${length}}$`));
+    expect(dataIn(house)).toEqual({ smtp: { user: 'mailer', password }, ldap: smtp });
+  });
+
+  test('a top-level key that is read with an escaped dot is checked', async () => {
+    const read: SecretRead = {
+      path,
+      how: 'data',
+      secretKey: 'key',
+      selector: 'api\\.key',
+      decoding: 'Base64',
+    };
+    const house = houseWith({ 'api.key': canary }, [read]);
+    const card = await house.ask('secret rotate wiki/wiki api.key --location vault-only');
+    expect(wordsOf(card)).toContain('would not arrive intact');
+    expect(house.vault.writes).toEqual([]);
+  });
+});
+
+describe('a nested encryption key', () => {
+  const extract: readonly SecretRead[] = [{ path, how: 'extract', selector: 'laravel' }];
+
+  test('is suspected by its innermost name', async () => {
+    const house = houseWith({ laravel: { APP_KEY: canary } }, extract);
+    const card = await house.ask('secret rotate wiki/wiki laravel.APP_KEY --location vault-only');
+    expect(wordsOf(card)).toContain('encrypt stored data');
+    expect(house.vault.writes).toEqual([]);
+  });
+
+  test('is named in a warning before an undo', async () => {
+    const house = houseWith({ laravel: { key: canary } }, extract, {
+      'chatelaine-encryption-keys': 'laravel.key=yes',
+    });
+    const asked = house.ask('secret undo wiki/wiki --version 6');
+    const shown = (): string => wordsOf(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
+    await expect.poll(shown).toContain('bao kv rollback');
+    house.vault.overwrite(path, { laravel: 'restored' });
+    expect(wordsOf(await asked)).toContain('laravel.key is an encryption key');
+  });
+});

@@ -4,8 +4,10 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse } from 'yaml';
-import { connectGit, type GitAuth } from './clients/git/connect.ts';
-import { openSurveyor, type Surveyor } from './clients/kubernetes/survey.ts';
+import type { GitAuth } from './clients/git/connect.ts';
+import { connectGit } from './clients/git/connect.ts';
+import type { Surveyor } from './clients/kubernetes/survey.ts';
+import { openSurveyor } from './clients/kubernetes/survey.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/connect.ts';
 import type { SecretSource } from './config/schema.ts';
@@ -15,17 +17,15 @@ import { ChatelaineError, isFault } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import type { BranchName } from './core/names.ts';
 import { SecretValue } from './core/secret-value.ts';
-import { type Checkout, readCheckout, readRemote } from './init/checkout.ts';
+import type { Checkout } from './init/checkout.ts';
+import { readCheckout, readRemote } from './init/checkout.ts';
 import { readGitPlace } from './init/configuration.ts';
-import { type InitPorts, initialise } from './init/init.ts';
-import { readRelease } from './init/plan.ts';
-import {
-  Answers,
-  type Checks,
-  type Conversation,
-  type ConversationOptions,
-  openConversation,
-} from './init/questions.ts';
+import type { InitPorts } from './init/init.ts';
+import { initialise } from './init/init.ts';
+import type { Conversation, ConversationOptions } from './init/prompt.ts';
+import { Answers, openConversation } from './init/prompt.ts';
+import type { Checks } from './init/questions.ts';
+import { readRelease } from './init/release.ts';
 import { setUpVault } from './init/vault.ts';
 import type { Finding } from './ports/inspector.ts';
 import { createSlackInspector, listMembers } from './slack/inspect.ts';

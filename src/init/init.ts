@@ -5,30 +5,21 @@ import type { Call } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
-import { count, plural, trimEndSlashes } from '../core/text.ts';
+import { count, trimEndSlashes } from '../core/text.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
-import { type FluxStatus, isSameRepository } from '../ports/flux.ts';
-import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts';
-import { type Checkout, type NewFile, writeFiles } from './checkout.ts';
-import { buildConfiguration, completeConfiguration, type Facts, readGitPlace } from './configuration.ts';
-import { type AppLayout, readLayout, type Source } from './layout.ts';
-import {
-  type Chart,
-  choosePlace,
-  chooseTokensFile,
-  encryptTokens,
-  findRelease,
-  findSopsRules,
-  namespaceOf,
-  needsAgeKey,
-  type Place,
-  type PlannedChange,
-  type PlanOptions,
-  planFiles,
-  releaseName,
-  type TokensFile,
-  tokensName,
-} from './plan.ts';
+import type { FluxStatus } from '../ports/flux.ts';
+import { isSameRepository } from '../ports/flux.ts';
+import type { ClusterSurvey, VaultPod } from '../ports/inspector.ts';
+import type { Checkout, NewFile } from './checkout.ts';
+import { writeFiles } from './checkout.ts';
+import type { Facts } from './configuration.ts';
+import { buildConfiguration, completeConfiguration, readGitPlace } from './configuration.ts';
+import type { AppLayout, Source } from './layout.ts';
+import { readLayout } from './layout.ts';
+import type { Chart, PlannedChange, PlanOptions } from './plan.ts';
+import { needsAgeKey, planFiles } from './plan.ts';
+import type { Conversation } from './prompt.ts';
+import type { Checks, GitBase, Person } from './questions.ts';
 import {
   askAdministrators,
   askAlerts,
@@ -41,12 +32,13 @@ import {
   askSlack,
   askStore,
   askVaultAddress,
-  type Checks,
-  type Conversation,
-  type GitBase,
   noSlack,
-  type Person,
 } from './questions.ts';
+import type { Place } from './release.ts';
+import { choosePlace, findRelease, namespaceOf, releaseName, tokensName } from './release.ts';
+import { describeStore, describeVault, isSeen, nothingSeen, tellRepository } from './survey-report.ts';
+import type { TokensFile } from './tokens-file.ts';
+import { chooseTokensFile, encryptTokens, findSopsRules } from './tokens-file.ts';
 
 /** The external systems that `chatelaine init` uses. All access is read-only. */
 export interface InitPorts {
@@ -127,21 +119,6 @@ async function chooseChart({ conversation, chart }: InitOptions, { release }: Pl
   return url.startsWith('oci://') ? { url, version } : { url, version, image: await askImage(conversation) };
 }
 
-/** The survey used when the cluster is unreachable. */
-const nothingSeen: ClusterSurvey = {
-  server: '',
-  namespaces: [],
-  stores: [],
-  flux: { state: 'not-installed' },
-  issuers: [],
-  hasAdmissionPolicies: true,
-  unseen: [],
-};
-
-function isSeen({ server }: ClusterSurvey): boolean {
-  return server !== '';
-}
-
 /** If the cluster is unreachable, `init` continues, and asks for the missing facts or omits them. */
 async function look({ conversation, ports, call }: InitOptions): Promise<ClusterSurvey> {
   try {
@@ -169,78 +146,6 @@ function sourceOf(flux: FluxStatus, { remote, branch }: Checkout): Source | unde
   const found = sources.find((each) => each.branch !== undefined && isSameRepository(each.url, remote));
   if (found?.branch !== undefined) return { url: found.url, branch: found.branch };
   return { url: remote, branch: branch ?? 'main' };
-}
-
-function tellRepository(
-  conversation: Conversation,
-  { root, covering }: AppLayout,
-  seen: {
-    readonly survey: ClusterSurvey;
-    readonly source: Source | undefined;
-    readonly remote: string | undefined;
-  },
-): void {
-  const { survey, source, remote } = seen;
-  const { say } = conversation;
-  if (remote === undefined)
-    say('  ▲ this clone has no remote: nothing can be proposed until `git` is in the configuration');
-  if (!isSeen(survey)) return;
-  if (survey.flux.state === 'not-installed') {
-    say('  ✗ Flux was not seen in the cluster. The files are for Flux: https://fluxcd.io/flux/installation');
-  } else if (covering === undefined) {
-    say(`  ▲ no Kustomization of Flux applies ${root} of ${remote ?? 'this repository'}: see that one does`);
-  } else {
-    say(`  ✓ Flux applies ${root} from the branch ${source?.branch}`);
-  }
-}
-
-function describeStore({
-  kind,
-  name,
-  paths,
-  server,
-  mount = 'kv',
-  version,
-  hasOwnAuthority,
-}: VaultStore): readonly string[] {
-  return [
-    `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} of ${server}, mount ${mount}`,
-    ...(version === 'v1'
-      ? ['  ✗ that mount is KV v1: the bot needs versions. Enable versioning on it, or give it another mount']
-      : []),
-    ...(hasOwnAuthority
-      ? [
-          '  ▲ Vault’s certificate has an authority of its own: mount that as a file, and name it in vault.caFile',
-        ]
-      : []),
-  ];
-}
-
-function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
-  if (replicas.length === 0)
-    return [`  ▲ no pod of Vault was found behind ${address}: what to write for it comes at the end`];
-  const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
-  return [
-    `  ${replicas.some(({ state }) => state === 'active') ? '✓' : '▲'} Vault runs as ${describeReplicas(replicas)}`,
-    ...(sealed.length > 0
-      ? [
-          `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. The files can be written all the same.`,
-        ]
-      : []),
-  ];
-}
-
-function describeReplicas(replicas: readonly VaultPod[]): string {
-  return replicas
-    .map(({ name, state, node, unsealKey }) => {
-      const where = node === undefined ? '' : ` on ${node}`;
-      const how =
-        state === 'unreachable'
-          ? ''
-          : `, unsealed by ${unsealKey === undefined ? 'shares' : `a ${unsealKey}`}`;
-      return `${name}${where} (${state}${how})`;
-    })
-    .join('; ');
 }
 
 interface PersonalAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {

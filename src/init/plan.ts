@@ -2,112 +2,24 @@
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { Document, isCollection, isMap, isSeq, YAMLSeq } from 'yaml';
-import type { Configuration } from '../config/schema.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
-import { Namespace, type PropertyName, type ResourceName } from '../core/names.ts';
-import type { SecretValue } from '../core/secret-value.ts';
-import type { Encrypter, EncryptionRule, SopsRules } from '../ports/encrypter.ts';
-import { encryptionProblem } from '../proposals/manifests/check.ts';
-import {
-  type Layout,
-  readLayout as readStyle,
-  writeManifest,
-  writeYaml,
-} from '../proposals/manifests/habits.ts';
-import { addResource, kustomizationNames, type TextFile } from '../proposals/manifests/kustomization.ts';
+import type { Layout } from '../proposals/manifests/habits.ts';
+import { readLayout as readStyle, writeManifest, writeYaml } from '../proposals/manifests/habits.ts';
+import type { TextFile } from '../proposals/manifests/kustomization.ts';
+import { addResource, kustomizationNames } from '../proposals/manifests/kustomization.ts';
+import type { PlainMap } from '../proposals/manifests/yaml.ts';
 import {
   applyEdits,
   insertPair,
   isRecord,
   nodeAt,
-  type PlainMap,
   readDocuments,
   textOf,
 } from '../proposals/manifests/yaml.ts';
 import type { Checkout, NewFile } from './checkout.ts';
-import { completeConfiguration } from './configuration.ts';
-import { type AppFile, type AppLayout, commonManifest, isIn, readLayout } from './layout.ts';
-
-/** The Helm release name, which is also the name of the objects that the chart creates. */
-export const releaseName = 'chatelaine' as ResourceName;
-
-/** The Secret whose keys the chart mounts as files. */
-export const tokensName = `${releaseName}-tokens` as ResourceName;
-
-/** The existing or planned location of Chatelaine's manifests in the repository. */
-export interface Place {
-  readonly namespace: Namespace;
-  readonly folder: string;
-  /** The existing HelmRelease, written by an earlier run or by hand. */
-  readonly release?: TextFile & { readonly configuration: PlainMap };
-  readonly hasSecret: boolean;
-}
-
-/** Finds Chatelaine's HelmRelease anywhere in the repository. */
-export function findRelease({ files }: AppLayout): AppFile | undefined {
-  return files.find(
-    ({ kind, manifest }) =>
-      kind === 'HelmRelease' && nodeAtPlain(manifest, 'metadata', 'name') === releaseName,
-  );
-}
-
-/** Infers the namespace from the file's directory, as for any other app. */
-export function namespaceOf({ namespace, path }: AppFile): Namespace {
-  return Namespace.parse(namespace ?? basename(dirname(path)));
-}
-
-/**
- * Reads Chatelaine's namespace and configuration from the repository. Returns the defaults if it has no HelmRelease
- * yet.
- */
-export function readRelease(checkout: Checkout): {
-  readonly namespace: Namespace;
-  readonly configuration: Configuration;
-} {
-  const found = findRelease(readLayout(checkout, { state: 'not-installed' }, undefined));
-  const config = nodeAtPlain(found?.manifest, 'spec', 'values', 'config');
-  return {
-    namespace: found === undefined ? (releaseName as string as Namespace) : namespaceOf(found),
-    configuration: completeConfiguration(isRecord(config) ? config : {}),
-  };
-}
-
-export function choosePlace(checkout: Checkout, layout: AppLayout, namespace: Namespace): Place {
-  const found = findRelease(layout);
-  const folder = found === undefined ? newFolder(checkout, layout, namespace) : dirname(found.path);
-  const configuration = nodeAtPlain(found?.manifest, 'spec', 'values', 'config');
-  return {
-    namespace,
-    folder,
-    release: found && {
-      path: found.path,
-      text: found.text,
-      configuration: isRecord(configuration) ? configuration : {},
-    },
-    hasSecret: [...checkout.files].some(
-      ([path, text]) =>
-        dirname(path) === folder && new RegExp(`^ +name: ["']?${tokensName}["']?$`, 'm').test(text),
-    ),
-  };
-}
-
-function nodeAtPlain(value: unknown, ...keys: readonly string[]): unknown {
-  return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
-}
-
-/**
- * If apps have no directories of their own, Chatelaine gets a subdirectory only when its namespace's directory
- * already exists.
- */
-function newFolder(
-  { files }: Checkout,
-  { root, each, hasAppFolders }: AppLayout,
-  namespace: Namespace,
-): string {
-  const own = join(root, namespace);
-  const isShared = !hasAppFolders && ![...files.keys()].some((path) => isIn(path, own));
-  return join(own, isShared ? '' : releaseName, each?.folder ?? '');
-}
+import type { AppFile, AppLayout } from './layout.ts';
+import { commonManifest, isIn } from './layout.ts';
+import type { Place } from './release.ts';
+import { nodeAtPlain, releaseName } from './release.ts';
 
 export interface Chart {
   /** `oci://ghcr.io/owner/charts/chatelaine`, or a Git repository URL if no chart has been published. */
@@ -484,64 +396,4 @@ function extendRelease(
       why: `gets ${missing.map(([key]) => key).join(', ')}; the rest stays as you have it`,
     },
   ];
-}
-
-/** Finds the nearest `.sops.yaml` in or above a directory, as `sops` does. */
-export function findSopsRules({ files }: Checkout, folder: string): SopsRules | undefined {
-  for (let at = folder; ; at = dirname(at)) {
-    const path = at === '.' ? '.sops.yaml' : join(at, '.sops.yaml');
-    const text = files.get(path);
-    if (text !== undefined) return { path, text };
-    if (at === '.' || at === '') return undefined;
-  }
-}
-
-export interface TokensFile {
-  readonly path: string;
-  readonly rule: EncryptionRule;
-}
-
-/**
- * Chooses a file name for the encrypted Secret that matches one of the repository's SOPS rules. Throws sops-no-rule,
- * or another of the encrypter's errors.
- */
-export function chooseTokensFile(
-  encrypter: Encrypter,
-  { files }: Checkout,
-  { folder, rules }: { readonly folder: string; readonly rules: SopsRules },
-): TokensFile {
-  const encrypted = [...files].filter(([, text]) => /^sops:/m.test(text)).map(([path]) => basename(path));
-  const names = [...new Set(['secret.sops.yaml', ...encrypted, 'secret.enc.yaml', 'secret.yaml'])];
-  let first: unknown;
-  for (const name of names) {
-    try {
-      return { path: join(folder, name), rule: encrypter.ruleFor(rules, join(folder, name)) };
-    } catch (error) {
-      if (!isFault(error)) throw error;
-      first ??= error;
-      if (error.code !== 'sops-no-rule') break;
-    }
-  }
-  throw first;
-}
-
-/** Throws sops-rule-unusable if the rule encrypts fields that Flux must read, or leaves a value in plaintext. */
-export async function encryptTokens(
-  encrypter: Encrypter,
-  { path, rule }: TokensFile,
-  {
-    namespace,
-    values,
-  }: { readonly namespace: Namespace; readonly values: ReadonlyMap<PropertyName, SecretValue> },
-): Promise<NewFile> {
-  const text = await encrypter.encryptSecret({ name: tokensName, type: 'Opaque', labels: {}, values }, rule);
-  const wrong = encryptionProblem(text, { kind: 'Secret', target: { namespace, name: tokensName } });
-  if (wrong === undefined) return { path, text };
-  throw new ChatelaineError({
-    code: 'sops-rule-unusable',
-    doing: `encrypting ${path} by ${rule.name}`,
-    wrong,
-    state: 'Nothing was written.',
-    next: 'Give that rule `encrypted_regex: ^(data|stringData)$`, which is what Flux can read.',
-  });
 }

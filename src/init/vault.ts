@@ -4,8 +4,8 @@ import type { Call } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
 import { textOf } from '../proposals/manifests/yaml.ts';
-import { releaseName } from './plan.ts';
-import type { Conversation } from './questions.ts';
+import type { Conversation } from './prompt.ts';
+import { releaseName } from './release.ts';
 
 /** Accesses Vault with the user's own token. It is used only for settings, never for secrets. */
 export interface VaultSettings {

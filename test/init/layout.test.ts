@@ -3,8 +3,10 @@ import { parse } from 'yaml';
 import { buildFolder } from '../../playground/kubernetes/flux/build.ts';
 import type { Namespace } from '../../src/core/names.ts';
 import type { Checkout } from '../../src/init/checkout.ts';
-import { type AppLayout, readLayout } from '../../src/init/layout.ts';
-import { choosePlace, planFiles } from '../../src/init/plan.ts';
+import type { AppLayout } from '../../src/init/layout.ts';
+import { readLayout } from '../../src/init/layout.ts';
+import { planFiles } from '../../src/init/plan.ts';
+import { choosePlace } from '../../src/init/release.ts';
 import type { FluxStatus } from '../../src/ports/flux.ts';
 
 /* Repositories in miniature, in the shapes that homelabs have. The tree is built afterwards as Flux would. */

@@ -4,15 +4,14 @@ import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change, Committed, FileChange } from '../../ports/git-host.ts';
-import {
-  Account,
-  branchHasOtherCommits,
-  branchMoved,
-  type Dialect,
-  nothingToCommit,
-  Sha,
-} from './dialect.ts';
-import { type Host, inUrl, listPages, type PageSize, type Request, unexpectedAnswer } from './request.ts';
+import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
+import type { Dialect } from './dialect.ts';
+import { unexpectedAnswer } from './errors.ts';
+import type { PageSize } from './pagination.ts';
+import { listPages } from './pagination.ts';
+import type { Host, Request } from './request.ts';
+import { inUrl } from './request.ts';
+import { Account, Sha } from './schemas.ts';
 
 const Branch = z.object({ commit: z.object({ id: CommitId }) });
 

@@ -4,17 +4,14 @@ import type { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
 import { BranchName, CommitId, isSameLogin } from '../../core/names.ts';
-import type { GitHost, NewProposal, NewStatus, Proposal, Review, Tristate } from '../../ports/git-host.ts';
-import { Comment, type Dialect, nothingToPropose, Pull, Review as RawReview, Status } from './dialect.ts';
-import {
-  answerFault,
-  gitHostFault,
-  type Host,
-  listPages,
-  type PageSize,
-  type Request,
-  unexpectedAnswer,
-} from './request.ts';
+import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../ports/git-host.ts';
+import { nothingToPropose } from './conflicts.ts';
+import type { Dialect } from './dialect.ts';
+import { answerFault, gitHostFault, unexpectedAnswer } from './errors.ts';
+import type { PageSize } from './pagination.ts';
+import { listPages } from './pagination.ts';
+import type { Host, Request } from './request.ts';
+import { Comment, Pull, Review as RawReview } from './schemas.ts';
 
 export interface ProposalContext {
   readonly base: BranchName;
@@ -327,61 +324,4 @@ export function toReview(review: z.infer<typeof RawReview>): Review | undefined 
   if (verdict === undefined || review.user == null || review.submitted_at == null) return undefined;
   const { commit_id: commit } = review;
   return { by: review.user.login, verdict, at: review.submitted_at, ...(commit == null ? {} : { commit }) };
-}
-
-const states: Readonly<Record<string, NewStatus['state']>> = { pending: 'pending', success: 'success' };
-
-const right = 'Commit statuses: write';
-
-interface CommitStatus extends NewStatus {
-  readonly by: string;
-}
-
-/** Hosts keep every status ever set on a commit, by anyone. Only the latest status of each context counts. */
-export function createStatuses(
-  host: Host,
-  { pageSize }: Dialect,
-  isBot: (login: string, call: Call) => Promise<boolean>,
-): Pick<GitHost, 'setStatus'> {
-  const newest = async (commit: CommitId, context: string, call: Call): Promise<CommitStatus | undefined> => {
-    const request: Request = {
-      path: `/commits/${commit}/statuses`,
-      doing: `reading the status of ${commit.slice(0, 8)}`,
-      right: 'Commit statuses: read',
-    };
-    const all = await listPages(host, Status, { request, size: pageSize }, call);
-    const found = all.filter((each) => each.context === context).toSorted((a, b) => b.id - a.id)[0];
-    if (found === undefined) return undefined;
-    return {
-      context,
-      state: states[found.state ?? found.status ?? ''] ?? 'failure',
-      description: found.description ?? '',
-      by: found.creator?.login ?? 'ghost',
-      ...(found.target_url == null || found.target_url === '' ? {} : { url: found.target_url }),
-    };
-  };
-  return {
-    async setStatus(commit, requested, call) {
-      const status = { ...requested, description: cut(requested.description) };
-      const current = await newest(commit, status.context, call);
-      if (current !== undefined && isSameStatus(current, status) && (await isBot(current.by, call))) return;
-      const { context, state, description, url } = status;
-      const body = { context, state, description, target_url: url };
-      const doing = `setting ${context} on ${commit.slice(0, 8)}`;
-      await host.ask({ method: 'POST', path: `/statuses/${commit}`, body, doing, right }, call);
-    },
-  };
-}
-
-const maxDescriptionLength = 140;
-
-function cut(text: string): string {
-  const characters = Array.from(text);
-  return characters.length > maxDescriptionLength
-    ? `${characters.slice(0, maxDescriptionLength - 1).join('')}…`
-    : text;
-}
-
-function isSameStatus(current: CommitStatus, { state, description, url }: NewStatus): boolean {
-  return current.state === state && current.description === description && current.url === url;
 }

@@ -2,11 +2,14 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { type Call, untilAborted } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import { untilAborted } from '../../core/call.ts';
 import type { CommitId } from '../../core/names.ts';
 import type { FolderEntry, GitHost } from '../../ports/git-host.ts';
-import { Entries, File, Tree } from './dialect.ts';
-import { gitHostFault, type Host, inUrl, type Request, unexpectedAnswer } from './request.ts';
+import { gitHostFault, unexpectedAnswer } from './errors.ts';
+import type { Host, Request } from './request.ts';
+import { inUrl } from './request.ts';
+import { Entries, File, Tree } from './schemas.ts';
 
 const FileOrFolder = z.union([Entries, File]);
 

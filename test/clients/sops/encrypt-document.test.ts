@@ -1,14 +1,15 @@
 import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { encryptDocument } from '../../../src/clients/sops/write-secret.ts';
+import { encryptDocument } from '../../../src/clients/sops/encrypt-document.ts';
 import { systemClock } from '../../../src/core/call.ts';
 import { isFault } from '../../../src/core/errors.ts';
 import type { EncryptionRule } from '../../../src/ports/encrypter.ts';
 import { cases } from './arbitrary-document.ts';
 import { byValue } from './compare-documents.ts';
 import { makeKey, makeRule } from './make-rule.ts';
-import { type Read, type ReadFile, readSops } from './read-sops.ts';
+import type { Read, ReadFile } from './read-sops.ts';
+import { readSops } from './read-sops.ts';
 
 const key = await makeKey();
 

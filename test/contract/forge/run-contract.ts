@@ -1,14 +1,10 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { GitAdapter } from '../../../src/clients/git/connect.ts';
-import type { WebhookInspection } from '../../../src/clients/git/inspect.ts';
+import type { WebhookInspection } from '../../../src/clients/git/webhook-doctor.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { BranchName, CommitId, RepoPath } from '../../../src/core/names.ts';
-import {
-  approvalContext,
-  type FileChange,
-  type GitHost,
-  type Proposal,
-} from '../../../src/ports/git-host.ts';
+import type { FileChange, GitHost, Proposal } from '../../../src/ports/git-host.ts';
+import { approvalContext } from '../../../src/ports/git-host.ts';
 import { readApproval, showApproval } from '../../../src/proposals/approval.ts';
 import { until } from '../../servers/until.ts';
 import type { ContractForge, Token } from './contract-forge.ts';

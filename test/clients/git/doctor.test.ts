@@ -1,9 +1,12 @@
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { type GitHostStandIn, startGitHost } from '../../../playground/git-host/stand-in.ts';
+import type { GitHostStandIn } from '../../../playground/git-host/stand-in.ts';
+import { startGitHost } from '../../../playground/git-host/stand-in.ts';
 import type { Rule, Webhook } from '../../../playground/git-host/state.ts';
-import { connectGit, type GitOptions } from '../../../src/clients/git/connect.ts';
-import type { WebhookInspection } from '../../../src/clients/git/inspect.ts';
-import { type Call, systemClock } from '../../../src/core/call.ts';
+import type { GitOptions } from '../../../src/clients/git/connect.ts';
+import { connectGit } from '../../../src/clients/git/connect.ts';
+import type { WebhookInspection } from '../../../src/clients/git/webhook-doctor.ts';
+import type { Call } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/call.ts';
 import { BranchName, RepositoryName } from '../../../src/core/names.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };

@@ -3,9 +3,11 @@ import { createRequire } from 'node:module';
 import type { components } from '@octokit/openapi-types';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
-import * as dialect from '../../../src/clients/git/dialect.ts';
+import * as schemas from '../../../src/clients/git/schemas.ts';
 import type * as github from '../../../src/clients/git/github.ts';
-import type { Hook } from '../../../src/clients/git/inspect.ts';
+import type * as githubApp from '../../../src/clients/git/github-app.ts';
+import type * as githubToken from '../../../src/clients/git/github-token.ts';
+import type { Hook } from '../../../src/clients/git/webhook-doctor.ts';
 import { createWebhookReceiver } from '../../../src/clients/git/webhooks.ts';
 import { systemClock } from '../../../src/core/call.ts';
 import { silentLog } from '../../../src/core/log.ts';
@@ -20,27 +22,27 @@ type Answers = components['schemas'];
 type Takes<Parser extends z.ZodType, Answer extends z.input<Parser>> = readonly [Parser, Answer];
 
 export type Taken = [
-  Takes<typeof dialect.Account, Answers['private-user'] | Answers['public-user']>,
-  Takes<typeof dialect.Comment, Answers['issue-comment']>,
-  Takes<typeof dialect.Entries, Answers['content-directory']>,
-  Takes<typeof dialect.File, Answers['content-file']>,
+  Takes<typeof schemas.Account, Answers['private-user'] | Answers['public-user']>,
+  Takes<typeof schemas.Comment, Answers['issue-comment']>,
+  Takes<typeof schemas.Entries, Answers['content-directory']>,
+  Takes<typeof schemas.File, Answers['content-file']>,
   Takes<
-    typeof dialect.Pull,
+    typeof schemas.Pull,
     Answers['pull-request'] | (Answers['pull-request-simple'] & { state: 'open' | 'closed' })
   >,
-  Takes<typeof dialect.Repository, Answers['full-repository']>,
-  Takes<typeof dialect.Review, Answers['pull-request-review'] & { id: number }>,
-  Takes<typeof dialect.Sha, Answers['git-commit']>,
-  Takes<typeof dialect.Status, Answers['status']>,
-  Takes<typeof dialect.Tree, Answers['git-tree']>,
-  Takes<typeof github.App, NonNullable<Answers['integration']> & { slug: string }>,
+  Takes<typeof schemas.Repository, Answers['full-repository']>,
+  Takes<typeof schemas.Review, Answers['pull-request-review'] & { id: number }>,
+  Takes<typeof schemas.Sha, Answers['git-commit']>,
+  Takes<typeof schemas.Status, Answers['status']>,
+  Takes<typeof schemas.Tree, Answers['git-tree']>,
+  Takes<typeof githubApp.App, NonNullable<Answers['integration']> & { slug: string }>,
   Takes<typeof github.Branch, Answers['branch-with-protection']>,
   Takes<typeof github.Commit, Answers['git-commit']>,
   Takes<typeof github.Comparison, Answers['commit-comparison']>,
-  Takes<typeof github.Owner, Answers['public-user']>,
+  Takes<typeof githubToken.Owner, Answers['public-user']>,
   Takes<typeof github.Ref, Answers['git-ref']>,
   Takes<typeof github.Rule, Extract<Answers['repository-rule-detailed'], { type: 'required_status_checks' }>>,
-  Takes<typeof github.Token, Answers['installation-token']>,
+  Takes<typeof githubApp.Token, Answers['installation-token']>,
   Takes<typeof github.Tree, Answers['git-tree']>,
   Takes<typeof Hook, Answers['hook']>,
 ];
@@ -64,10 +66,10 @@ describe('examples that GitHub gives', () => {
   const examplesOf = (event: string) => events.find(({ name }) => name === event)?.examples ?? [];
 
   test.each<readonly [string, z.ZodType, readonly unknown[]]>([
-    ['a pull request', dialect.Pull, examplesOf('pull_request').map((each) => each.pull_request)],
-    ['a review', dialect.Review, examplesOf('pull_request_review').map((each) => each.review)],
-    ['a comment', dialect.Comment, examplesOf('issue_comment').map((each) => each.comment)],
-    ['a repository', dialect.Repository, examplesOf('pull_request').map((each) => each.repository)],
+    ['a pull request', schemas.Pull, examplesOf('pull_request').map((each) => each.pull_request)],
+    ['a review', schemas.Review, examplesOf('pull_request_review').map((each) => each.review)],
+    ['a comment', schemas.Comment, examplesOf('issue_comment').map((each) => each.comment)],
+    ['a repository', schemas.Repository, examplesOf('pull_request').map((each) => each.repository)],
   ])('of %s are read', (_what, parser, answers) => {
     expect(answers.length).toBeGreaterThan(3);
     for (const answer of answers) expect(parser.safeParse(answer).error).toBeUndefined();

@@ -1,0 +1,67 @@
+/** Errors for changes that conflict with the state of a branch. */
+
+import type { ChatelaineError } from '../../core/errors.ts';
+import type { BranchName } from '../../core/names.ts';
+import { CommitId } from '../../core/names.ts';
+import type { Change } from '../../ports/git-host.ts';
+import { ownBranchPrefix } from '../../ports/git-host.ts';
+import { gitHostFault } from './errors.ts';
+import { Host } from './request.ts';
+
+export function branchHasOtherCommits(host: Host, { branch }: Change, head: CommitId): ChatelaineError {
+  return conflict(
+    host,
+    `committing to ${branch}`,
+    `the branch ${branch} already has something else on it (${head.slice(0, 8)})`,
+    'Check that branch and its proposal. If nobody needs them, delete the branch and ask again.',
+  );
+}
+
+const right = 'Contents: write';
+
+function conflict(host: Host, doing: string, wrong: string, next: string): ChatelaineError {
+  const attempt = host.describe({ path: '', method: 'POST', doing, right });
+  return gitHostFault(attempt, { code: 'forge-conflict', wrong, next });
+}
+
+/** The branch changed between our check and our write. */
+export function branchMoved(host: Host, { branch }: Change): ChatelaineError {
+  return conflict(
+    host,
+    `committing to ${branch}`,
+    `the branch ${branch} was changed by somebody else in the meantime`,
+    'Ask again: the plan is made anew.',
+  );
+}
+
+export function nothingToCommit(host: Host, { branch, parent }: Change): ChatelaineError {
+  return conflict(
+    host,
+    `committing to ${branch}`,
+    `commit ${parent.slice(0, 8)} already has this whole change`,
+    'There is nothing to propose.',
+  );
+}
+
+export function nothingToPropose(host: Host, branch: BranchName, base: BranchName): ChatelaineError {
+  return conflict(
+    host,
+    `opening a proposal from ${branch}`,
+    `${base} holds everything that is on ${branch}`,
+    'It was merged already, or nothing was committed.',
+  );
+}
+
+/**
+ * Throws forge-conflict unless the branch is one of the bot's own. Threat: a forged operation or a bug in the bot
+ * could otherwise change the base branch without approval.
+ */
+export function assertOwnBranch(host: Host, branch: BranchName, base: BranchName): void {
+  if (branch.startsWith(ownBranchPrefix) && branch !== base) return;
+  throw conflict(
+    host,
+    `changing the branch ${branch}`,
+    `it doesn’t begin with ${ownBranchPrefix}, or the cluster runs from it`,
+    'Nothing to do: the bot changes no branch but its own.',
+  );
+}

@@ -1,0 +1,157 @@
+/** Converts failed Git host requests to user-facing errors. */
+
+import type { ErrorCode } from '../../core/errors.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import type { Answer, NoAnswer } from '../http.ts';
+import { isServerFault, retryAfterMs } from '../http.ts';
+
+/** Describes a request in error messages. */
+export interface Attempt {
+  /** The action as a gerund: "opening a proposal in owner/cluster". */
+  readonly doing: string;
+  /** The required permission, as GitHub names it: "Contents: write". */
+  readonly right: string;
+  /** Whether the request is a write, which may have been applied even if no response arrived. */
+  readonly writes: boolean;
+}
+
+const open = 'The change may have been made or not. It is safe to ask again.';
+
+const unchanged = 'Nothing changed.';
+
+/** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
+export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'status'>): ChatelaineError {
+  return gitHostFault(asked, {
+    code: 'forge-unexpected',
+    wrong: `the answer (HTTP ${status}) makes no sense for this Git host`,
+    state: asked.writes ? open : unchanged,
+    next: 'Check `git.host` and `git.address`, and whether a proxy stands in between.',
+    status,
+  });
+}
+
+interface Words {
+  readonly code: ErrorCode;
+  readonly wrong: string;
+  readonly next: string;
+  readonly state?: string;
+  readonly status?: number;
+  readonly retryAt?: number;
+}
+
+/** Creates a user-facing Git host error. Never pass it any part of a response body or a token. */
+export function gitHostFault(
+  { doing }: Pick<Attempt, 'doing'>,
+  { state = unchanged, ...words }: Words,
+): ChatelaineError {
+  return new ChatelaineError({ doing, state, ...words });
+}
+
+/** The error for a write to an archived repository. */
+export function archivedFault(asked: Attempt, repository: string): ChatelaineError {
+  return gitHostFault(asked, {
+    code: 'forge-archived',
+    wrong: `the repository ${repository} is archived`,
+    next: 'Its owner can unarchive it; or set `git.repository` to the one in use.',
+  });
+}
+
+/** The error for a failure status that the caller doesn't handle itself. */
+export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
+  const { status } = answer;
+  const known: Readonly<Record<number, (asked: Attempt) => Words>> = {
+    401: unknownToken,
+    403: denied,
+    404: missing,
+  };
+  const words = known[status]?.(asked) ?? (isServerFault(answer) ? failed(asked, status) : refused(status));
+  return gitHostFault(asked, { ...words, status });
+}
+
+/**
+ * Returns the time when a rate-limited request can be retried, or undefined if the response is not a rate limit.
+ * GitHub uses both 403 and 429, with either `retry-after` or an exhausted quota and `x-ratelimit-reset`. A secondary
+ * rate limit may give no time at all.
+ */
+export function retryAtOf(answer: Answer, now: number): number | undefined {
+  const { status } = answer;
+  if (status !== 429 && status !== 403) return undefined;
+  const pause = retryAfterMs(answer);
+  if (pause !== undefined) return now + pause;
+  const reset = Number(answer.header('x-ratelimit-reset') ?? 'none') * 1000;
+  if (answer.header('x-ratelimit-remaining') === '0' && Number.isFinite(reset)) {
+    return Math.min(Math.max(reset, now), now + 86_400_000);
+  }
+  return status === 429 || isLesserLimit(answer) ? now + 60_000 : undefined;
+}
+
+/**
+ * GitHub's secondary rate limit can be a 403 that is recognisable only by its message (hub4j/github-api#1805). It
+ * doesn't mean that a permission is missing.
+ */
+function isLesserLimit({ body }: Answer): boolean {
+  const { message } = (body ?? {}) as { readonly message?: unknown };
+  return typeof message === 'string' && /rate limit|abuse detection/i.test(message.slice(0, 500));
+}
+
+export function limitedFault(asked: Attempt, status: number, retryAt: number): ChatelaineError {
+  return gitHostFault(asked, {
+    code: 'forge-rate-limited',
+    wrong: `the Git host is rate limiting the bot until ${new Date(retryAt).toISOString()}`,
+    next: 'Ask again then. Open proposals carry on by themselves.',
+    status,
+    retryAt,
+  });
+}
+
+function unknownToken(): Words {
+  return {
+    code: 'forge-denied',
+    wrong: 'the Git host rejects the bot’s token, or it has expired',
+    next: 'Put a new one where `git.auth` points.',
+  };
+}
+
+const doctor = 'Run /vault doctor: it looks at the Git host, the token and the repository.';
+
+function denied({ right }: Attempt): Words {
+  return { code: 'forge-denied', wrong: `the bot’s token lacks a right: ${right}`, next: doctor };
+}
+
+function missing(): Words {
+  return {
+    code: 'forge-missing',
+    wrong: 'the Git host has no such thing, or the bot’s token can’t see it',
+    next: doctor,
+  };
+}
+
+function failed({ writes }: Attempt, status: number): Words {
+  return {
+    code: 'forge-unreachable',
+    wrong: `the Git host or something in front of it failed (HTTP ${status})`,
+    state: writes ? open : unchanged,
+    next: doctor,
+  };
+}
+
+function refused(status: number): Words {
+  const moved = status >= 300 && status < 400;
+  return {
+    code: 'forge-unexpected',
+    wrong: moved
+      ? `the Git host sends us elsewhere (HTTP ${status}); the token is not taken there`
+      : `the Git host refused it (HTTP ${status}) without a reason that the bot knows`,
+    next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : doctor,
+  };
+}
+
+/** The error for a request that got no response. */
+export function noAnswerFault(asked: Attempt, { isSent, why }: NoAnswer): ChatelaineError {
+  return gitHostFault(asked, {
+    code: 'forge-unreachable',
+    wrong: `the Git host ${why}`,
+    state: asked.writes && isSent ? open : unchanged,
+    next: doctor,
+  });
+}

@@ -1,0 +1,106 @@
+/** Implements the `GitHost` port on top of a host's dialect. */
+
+import type { Call } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import type { BranchName } from '../../core/names.ts';
+import { isSameLogin } from '../../core/names.ts';
+import type { GitHost, RepositoryInfo, Tristate } from '../../ports/git-host.ts';
+import { createStatuses } from './commit-statuses.ts';
+import { assertOwnBranch } from './conflicts.ts';
+import type { Dialect } from './dialect.ts';
+import { createProposals } from './pull-requests.ts';
+import { Host } from './request.ts';
+import { Repository } from './schemas.ts';
+import { readTree } from './trees.ts';
+
+export interface GitHostOptions {
+  readonly base: BranchName;
+  /** The label added to the bot's pull requests. */
+  readonly label: string;
+  /** The API URL. It is part of the identity, because two hosts can have repositories with the same name. */
+  readonly api: string;
+}
+
+/** Implements the port with the logic that GitHub and Gitea share. The dialect supplies their differences. */
+export function createGitHost(host: Host, dialect: Dialect, { base, label, api }: GitHostOptions): GitHost {
+  const facts = cacheFacts(host, dialect, base);
+  const bot = async (call: Call): Promise<string> => (await facts(call)).bot;
+  /**
+   * The host returns 404 for both a missing branch and a missing repository. `info` throws if the repository is
+   * missing.
+   */
+  const head = async (branch: BranchName, call: Call) => {
+    const found = await dialect.head(branch, call);
+    if (found === undefined) await facts(call);
+    return found;
+  };
+  return {
+    repository: host.repository,
+    base,
+    identity: `${api}/${host.repository}`.toLowerCase(),
+    info: facts,
+    head,
+    ...readTree(host),
+    isDescendant: dialect.isDescendant,
+    async commit(change, call) {
+      assertOwnBranch(host, change.branch, base);
+      const commit = async () => dialect.commit(change, await head(change.branch, call), call);
+      // An earlier request from a bot pod that gave up may have won the race. The second attempt then finds this
+      // change already on the branch.
+      return commit().catch((error: unknown) => {
+        if (!isFault(error, 'forge-conflict')) throw error;
+        return commit();
+      });
+    },
+    async deleteBranch(branch, call) {
+      assertOwnBranch(host, branch, base);
+      if ((await head(branch, call)) !== undefined) await dialect.deleteBranch(branch, call);
+    },
+    ...createProposals(host, dialect, { base, label, bot, head }),
+    ...createStatuses(host, dialect, async (login, call) => isSameLogin(login, await bot(call))),
+  };
+}
+
+const factsCacheMs = 60_000;
+
+function cacheFacts(host: Host, dialect: Dialect, base: BranchName): GitHost['info'] {
+  let cached: { readonly facts: RepositoryInfo; readonly at: number } | undefined;
+  return async (call) => {
+    const now = host.clock.monotonic();
+    if (cached !== undefined && now - cached.at < factsCacheMs) return cached.facts;
+    const facts = await readFacts(host, dialect, base, call);
+    cached = { facts, at: now };
+    return facts;
+  };
+}
+
+async function readFacts(
+  host: Host,
+  dialect: Dialect,
+  base: BranchName,
+  call: Call,
+): Promise<RepositoryInfo> {
+  const request = { path: '', doing: 'looking at the repository' };
+  const repository = await host.read(Repository, request, call);
+  const bot = await dialect.bot(call);
+  // The account's role is only an upper bound: its token may have fewer permissions.
+  const role = (has: boolean | undefined): Tristate => (has === false ? 'no' : 'unknown');
+  const push = role(repository.permissions?.push);
+  return {
+    host: dialect.host,
+    repository: host.repository,
+    url: repository.html_url,
+    base,
+    archived: repository.archived,
+    isPrivate: repository.private,
+    isMergerGuessed: repository.autodetect_manual_merge === true,
+    bot,
+    may: {
+      write: push,
+      propose: push,
+      setStatus: push,
+      administer: role(repository.permissions?.admin),
+      ...(await dialect.rights(call)),
+    },
+  };
+}

@@ -1,0 +1,38 @@
+/** Authenticates to the Git host with a personal access token. */
+
+import { ChatelaineError } from '../../core/errors.ts';
+import type { Credential } from './request.ts';
+
+/**
+ * A token from a file or environment variable. It is read for every request, so it can be replaced without restarting
+ * the bot.
+ */
+export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Credential {
+  return {
+    async authorization() {
+      const token = readToken(read);
+      // Threat: header injection through a line break in the token.
+      if (/^[\x21-\x7e]{1,500}$/.test(token)) return `${scheme} ${token}`;
+      throw unreadable('it is empty, or holds something that no token does');
+    },
+    forget: () => false,
+  };
+}
+
+function readToken(read: () => string): string {
+  try {
+    return read().trim();
+  } catch {
+    throw unreadable('the file or variable that git.auth names can’t be read');
+  }
+}
+
+function unreadable(wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'forge-denied',
+    doing: 'reading the bot’s token for the Git host',
+    wrong,
+    state: 'Nothing was sent.',
+    next: 'Put the token where `git.auth` points.',
+  });
+}

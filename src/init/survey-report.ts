@@ -1,0 +1,93 @@
+/** Describes to the user what `init` found in the cluster. */
+
+import { count, plural } from '../core/text.ts';
+import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts';
+import type { AppLayout, Source } from './layout.ts';
+import type { Conversation } from './prompt.ts';
+
+/** The survey used when the cluster is unreachable. */
+export const nothingSeen: ClusterSurvey = {
+  server: '',
+  namespaces: [],
+  stores: [],
+  flux: { state: 'not-installed' },
+  issuers: [],
+  hasAdmissionPolicies: true,
+  unseen: [],
+};
+
+export function isSeen({ server }: ClusterSurvey): boolean {
+  return server !== '';
+}
+
+export function tellRepository(
+  conversation: Conversation,
+  { root, covering }: AppLayout,
+  seen: {
+    readonly survey: ClusterSurvey;
+    readonly source: Source | undefined;
+    readonly remote: string | undefined;
+  },
+): void {
+  const { survey, source, remote } = seen;
+  const { say } = conversation;
+  if (remote === undefined)
+    say('  ▲ this clone has no remote: nothing can be proposed until `git` is in the configuration');
+  if (!isSeen(survey)) return;
+  if (survey.flux.state === 'not-installed') {
+    say('  ✗ Flux was not seen in the cluster. The files are for Flux: https://fluxcd.io/flux/installation');
+  } else if (covering === undefined) {
+    say(`  ▲ no Kustomization of Flux applies ${root} of ${remote ?? 'this repository'}: see that one does`);
+  } else {
+    say(`  ✓ Flux applies ${root} from the branch ${source?.branch}`);
+  }
+}
+
+export function describeStore({
+  kind,
+  name,
+  paths,
+  server,
+  mount = 'kv',
+  version,
+  hasOwnAuthority,
+}: VaultStore): readonly string[] {
+  return [
+    `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} of ${server}, mount ${mount}`,
+    ...(version === 'v1'
+      ? ['  ✗ that mount is KV v1: the bot needs versions. Enable versioning on it, or give it another mount']
+      : []),
+    ...(hasOwnAuthority
+      ? [
+          '  ▲ Vault’s certificate has an authority of its own: mount that as a file, and name it in vault.caFile',
+        ]
+      : []),
+  ];
+}
+
+export function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
+  if (replicas.length === 0)
+    return [`  ▲ no pod of Vault was found behind ${address}: what to write for it comes at the end`];
+  const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
+  return [
+    `  ${replicas.some(({ state }) => state === 'active') ? '✓' : '▲'} Vault runs as ${describeReplicas(replicas)}`,
+    ...(sealed.length > 0
+      ? [
+          `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. The files can be written all the same.`,
+        ]
+      : []),
+  ];
+}
+
+function describeReplicas(replicas: readonly VaultPod[]): string {
+  return replicas
+    .map(({ name, state, node, unsealKey }) => {
+      const where = node === undefined ? '' : ` on ${node}`;
+      const how =
+        state === 'unreachable'
+          ? ''
+          : `, unsealed by ${unsealKey === undefined ? 'shares' : `a ${unsealKey}`}`;
+      return `${name}${where} (${state}${how})`;
+    })
+    .join('; ');
+}

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
 import type { GitAdapter } from './clients/git/connect.ts';
-import type { WebhookInspection } from './clients/git/webhook-doctor.ts';
+import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
 import type { KubernetesAdapter } from './clients/kubernetes/connect.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { configurationFaults, createConfigurationInspector } from './config/inspect.ts';
@@ -240,7 +240,7 @@ function configuredPeople({
 function webhookInspection(
   { configuration, secret }: LoadedConfiguration,
   isServed: boolean,
-): WebhookInspection | undefined {
+): WebhookDoctorOptions | undefined {
   const webhook = configuration.git?.webhook;
   if (webhook === undefined) return undefined;
   const { port } = webhook;

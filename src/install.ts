@@ -19,12 +19,12 @@ import type { BranchName } from './core/names.ts';
 import { SecretValue } from './core/secret-value.ts';
 import type { Checkout } from './init/checkout.ts';
 import { readCheckout, readRemote } from './init/checkout.ts';
-import { readGitPlace } from './init/configuration.ts';
+import { parseGitRemote } from './init/configuration.ts';
 import type { InitPorts } from './init/init.ts';
 import { initialise } from './init/init.ts';
-import type { Conversation, ConversationOptions } from './init/prompt.ts';
-import { Answers, openConversation } from './init/prompt.ts';
-import type { Checks } from './init/questions.ts';
+import type { Prompt, PromptOptions } from './init/prompt.ts';
+import { Answers, openPrompt } from './init/prompt.ts';
+import type { CredentialChecks } from './init/questions.ts';
 import { readRelease } from './init/release.ts';
 import { setUpVault } from './init/vault.ts';
 import type { Finding } from './ports/inspector.ts';
@@ -36,7 +36,7 @@ export interface InstallOptions {
   readonly log: Log;
   readonly version: string;
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly input: ConversationOptions['input'];
+  readonly input: PromptOptions['input'];
   readonly write: (text: string) => void;
   readonly signal: AbortSignal;
   /** Where the command was typed. */
@@ -70,9 +70,9 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
   const answers = readAnswers(read.answers && fileAt(options, read.answers));
   const readSecret = (source: SecretSource): string => readSecretSource(source, options);
-  const conversation = openConversation({ ...options, answers, yes: read.yes === true, readSecret });
+  const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
-  if (read.isVault) return runVaultSetup(options, { checkout, conversation, call });
+  if (read.isVault) return runVaultSetup(options, { checkout, prompt, call });
   const cluster = openCluster(options, read);
   const ports: InitPorts = {
     survey: async (call) => (await cluster()).survey(call),
@@ -85,10 +85,10 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   try {
     const chart = { url: publishedChart(), version };
     const command = commandLine(options, read);
-    const isDone = await initialise({ checkout, conversation, ports, chart, command, call });
+    const isDone = await initialise({ checkout, prompt, ports, chart, command, call });
     return isDone ? exitCodes.done : exitCodes.failed;
   } finally {
-    conversation.close();
+    prompt.close();
     await cluster.close();
   }
 }
@@ -112,22 +112,22 @@ export function commandLine(
 
 interface Session {
   readonly checkout: Checkout;
-  readonly conversation: Conversation;
+  readonly prompt: Prompt;
   readonly call: Call;
 }
 
 async function runVaultSetup(options: InstallOptions, session: Session): Promise<number> {
-  const { checkout, conversation, call } = session;
+  const { checkout, prompt, call } = session;
   const { namespace, configuration } = readRelease(checkout);
   const { vault } = configuration;
   const settings = openVaultSettings(options, vault.namespace);
   const login = 'kubernetes' in vault.auth ? vault.auth.kubernetes.mount : 'kubernetes';
-  const needs = { mount: vault.mount, login, namespace };
+  const target = { mount: vault.mount, login, namespace };
   try {
-    const isDone = await setUpVault({ conversation, settings, needs, call });
+    const isDone = await setUpVault({ prompt, settings, target, call });
     return isDone ? exitCodes.done : exitCodes.failed;
   } finally {
-    conversation.close();
+    prompt.close();
     await settings?.close();
   }
 }
@@ -237,7 +237,7 @@ function firstError(findings: readonly Finding[]): string | undefined {
   return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;
 }
 
-function createChecks(options: InstallOptions): Checks {
+function createChecks(options: InstallOptions): CredentialChecks {
   const { log, slackApiUrl, clock, version, gitAddress } = options;
   const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
     const mode = tokens.app === undefined ? 'http' : 'socket';
@@ -300,7 +300,7 @@ function createChecks(options: InstallOptions): Checks {
 
 /** Releases are published by the owner of the repository that this program's own clone came from. An image has none. */
 function publishedChart(): string | undefined {
-  const place = readGitPlace(readRemote(join(import.meta.dirname, '..')) ?? '');
+  const place = parseGitRemote(readRemote(join(import.meta.dirname, '..')) ?? '');
   const owner = place?.address === 'https://github.com' ? place.repository.split('/')[0] : undefined;
   return owner && `oci://ghcr.io/${owner.toLowerCase()}/charts/chatelaine`;
 }

@@ -51,7 +51,7 @@ function findClone(start: string): string | undefined {
 /** Returns the remote URL of a clone, or undefined if the directory isn't a clone. */
 export function readRemote(folder: string): string | undefined {
   return existsSync(join(folder, '.git'))
-    ? remoteIn(readText(join(commonFolder(gitFolder(folder)), 'config')))
+    ? parseRemoteUrl(readText(join(commonFolder(gitFolder(folder)), 'config')))
     : undefined;
 }
 
@@ -86,7 +86,7 @@ function readText(path: string): string {
 }
 
 /** Returns the URL of `origin`, or else of the first remote. */
-function remoteIn(config: string): string | undefined {
+function parseRemoteUrl(config: string): string | undefined {
   const remotes = new Map<string, string>();
   let section = '';
   for (const line of config.split('\n')) {
@@ -132,30 +132,31 @@ export function writeFiles({ folder, files }: Checkout, changes: readonly NewFil
     (one, other) => Number(files.has(one.path)) - Number(files.has(other.path)),
   );
   const written: string[] = [];
-  const made: string[] = [];
-  const beside = (path: string): string => join(folder, dirname(path), `.${basename(path)}.chatelaine`);
+  const createdFolders: string[] = [];
+  const temporaryPath = (path: string): string =>
+    join(folder, dirname(path), `.${basename(path)}.chatelaine`);
   try {
     for (const { path, text } of ordered) {
-      const first = mkdirSync(dirname(beside(path)), { recursive: true });
-      if (first !== undefined) made.push(first);
-      written.push(beside(path));
-      writeFileSync(beside(path), text);
+      const first = mkdirSync(dirname(temporaryPath(path)), { recursive: true });
+      if (first !== undefined) createdFolders.push(first);
+      written.push(temporaryPath(path));
+      writeFileSync(temporaryPath(path), text);
     }
   } catch (error) {
     for (const path of written) rmSync(path, { force: true });
-    for (const path of made) rmSync(path, { recursive: true, force: true });
+    for (const path of createdFolders) rmSync(path, { recursive: true, force: true });
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `writing to ${folder}`,
-      wrong: `the file system refused it (${systemCode(error)})`,
+      wrong: `the file system refused it (${errnoCode(error)})`,
       state: 'Nothing was written.',
       next: 'See that you may write there, and run it again.',
     });
   }
-  for (const { path } of ordered) renameSync(beside(path), join(folder, path));
+  for (const { path } of ordered) renameSync(temporaryPath(path), join(folder, path));
 }
 
-function systemCode(error: unknown): string {
+function errnoCode(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return typeof code === 'string' && /^\w{1,40}$/.test(code) ? code : 'no code';
 }

@@ -10,14 +10,14 @@ import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts'
 import { type AppLayout, mostCommon } from './layout.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
-export interface GitPlace {
+export interface GitRemote {
   readonly host: 'github' | 'gitea';
   readonly address: string;
   readonly repository: RepositoryName;
 }
 
 /** Returns undefined if the URL's path isn't `owner/name`, or if the bot can't open pull requests on that host. */
-export function readGitPlace(remote: string): GitPlace | undefined {
+export function parseGitRemote(remote: string): GitRemote | undefined {
   const short = /^(?:[^@/\s]+@)?([^:/\s]+):(?!\/\/)(\S+)$/.exec(remote);
   const url = short === null ? remote : `ssh://${short[1]}/${short[2]}`;
   if (!URL.canParse(url)) return undefined;
@@ -45,14 +45,14 @@ export interface Facts {
   readonly administrators: readonly { readonly id: string; readonly logins: readonly string[] }[];
   readonly alerts?: string | undefined;
   readonly git?:
-    | (GitPlace & {
+    | (GitRemote & {
         readonly base: string;
         readonly app?: { readonly id: string; readonly installation: string } | undefined;
       })
     | undefined;
 }
 
-const group = 'platform-admins';
+const adminGroup = 'platform-admins';
 
 /** Returns only the settings that differ from the chart's defaults. */
 export function buildConfiguration(facts: Facts): Readonly<Record<string, unknown>> {
@@ -63,18 +63,19 @@ export function buildConfiguration(facts: Facts): Readonly<Record<string, unknow
   );
   return withoutEmpty({
     vault: vaultSection(facts),
-    groups: hasPeople ? { [group]: administrators.map(({ id }) => id) } : undefined,
+    groups: hasPeople ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
     // A grant without `paths` covers every path, including those of future namespaces.
-    grants: hasPeople ? [{ to: [group], may: [...rights], namespaces: ['*'] }] : undefined,
+    grants: hasPeople ? [{ to: [adminGroup], may: [...rights], namespaces: ['*'] }] : undefined,
     git: gitSection(facts),
     gitops: gitopsSection(facts),
-    alerts: alerts === undefined ? undefined : { channel: alerts, ...(hasPeople && { mention: [group] }) },
+    alerts:
+      alerts === undefined ? undefined : { channel: alerts, ...(hasPeople && { mention: [adminGroup] }) },
     recovery:
       survey.snapshots === undefined
         ? undefined
         : {
             snapshots: { namespace: survey.snapshots.namespace, cronJob: survey.snapshots.name },
-            ...(hasPeople && isShamir && { shareHolders: [group] }),
+            ...(hasPeople && isShamir && { shareHolders: [adminGroup] }),
           },
   });
 }
@@ -90,7 +91,7 @@ function withoutEmpty(sections: Readonly<Record<string, unknown>>): Readonly<Rec
 }
 
 /** The defaults in the shipped manifests. Settings that match them are omitted from the configuration. */
-const usualStore = {
+const defaultStore = {
   kind: 'ClusterSecretStore',
   name: 'vault',
   mount: 'kv',
@@ -100,8 +101,8 @@ const usualStore = {
 } as const;
 
 function storeOf({ store }: Facts) {
-  if (store === undefined) return usualStore;
-  return { ...store, mount: store.mount ?? usualStore.mount, login: store.login ?? usualStore.login };
+  if (store === undefined) return defaultStore;
+  return { ...store, mount: store.mount ?? defaultStore.mount, login: store.login ?? defaultStore.login };
 }
 
 function vaultSection(facts: Facts) {
@@ -110,38 +111,41 @@ function vaultSection(facts: Facts) {
   const login = trimSlashes(store.login.mountPath);
   const knownAs = survey.stores
     .map(({ server }) => trimEndSlashes(server))
-    .filter((server) => server !== vaultAddress && serviceOf(server) === serviceOf(vaultAddress));
+    .filter(
+      (server) =>
+        server !== vaultAddress && normaliseServiceUrl(server) === normaliseServiceUrl(vaultAddress),
+    );
   return withoutEmpty({
     address: vaultAddress,
     knownAs: [...new Set(knownAs)],
-    namespace: unlessUsual(store.vaultNamespace, ''),
-    mount: unlessUsual(trimSlashes(store.mount), usualStore.mount),
-    auth: login === usualStore.login.mountPath ? undefined : { kubernetes: { mount: login } },
+    namespace: unlessDefault(store.vaultNamespace, ''),
+    mount: unlessDefault(trimSlashes(store.mount), defaultStore.mount),
+    auth: login === defaultStore.login.mountPath ? undefined : { kubernetes: { mount: login } },
     replicas: replicas.map(({ name, address }) => ({ name, address })),
   });
 }
 
-function unlessUsual(value: string, usual: string): string | undefined {
+function unlessDefault(value: string, usual: string): string | undefined {
   return value === usual ? undefined : value;
 }
 
 /** Normalises a Service URL: `x.ns`, `x.ns.svc` and `x.ns.svc.cluster.local` are equivalent. */
-function serviceOf(address: string): string {
+function normaliseServiceUrl(address: string): string {
   const { protocol, hostname, port } = new URL(address);
   return `${protocol}//${hostname.replace(/^([^.]+\.[^.]+)(?:\.svc(?:\.cluster\.local)?)?$/, '$1')}:${port}`;
 }
 
-const usualPath = '{namespace}/{app}';
+const defaultSecretPath = '{namespace}/{app}';
 
 /** Returns the Vault path template for new secrets, following the most common pattern among existing paths. */
-function secretPathOf(paths: readonly string[], namespaces: readonly string[]): string {
-  const forms = paths.map((path) => {
+function inferSecretPath(paths: readonly string[], namespaces: readonly string[]): string {
+  const templates = paths.map((path) => {
     const [first = '', second, ...rest] = path.split('/');
     if (second === undefined) return '{app}';
-    if (namespaces.includes(first) && rest.length === 0) return usualPath;
-    return namespaces.includes(second) && rest.length === 1 ? `${first}/${usualPath}` : '';
+    if (namespaces.includes(first) && rest.length === 0) return defaultSecretPath;
+    return namespaces.includes(second) && rest.length === 1 ? `${first}/${defaultSecretPath}` : '';
   });
-  return mostCommon(forms.filter((form) => form !== '')) ?? usualPath;
+  return mostCommon(templates.filter((template) => template !== '')) ?? defaultSecretPath;
 }
 
 function gitSection({ git, administrators }: Facts) {
@@ -169,40 +173,40 @@ function gitopsSection(facts: Facts) {
   const { layout, survey } = facts;
   const store = storeOf(facts);
   const paths = newFilePaths(layout);
-  const issuer = issuerOf(survey.issuers);
+  const issuer = productionIssuer(survey.issuers);
   return withoutEmpty({
-    paths: paths.application === usualFiles.application ? undefined : paths,
-    secretPath: unlessUsual(secretPathOf(store.paths, survey.namespaces), usualPath),
+    paths: paths.application === defaultFiles.application ? undefined : paths,
+    secretPath: unlessDefault(inferSecretPath(store.paths, survey.namespaces), defaultSecretPath),
     store:
-      store.name === usualStore.name && store.kind === usualStore.kind
+      store.name === defaultStore.name && store.kind === defaultStore.kind
         ? undefined
         : { kind: store.kind, name: store.name },
     issuer: issuer && { name: issuer },
   });
 }
 
-const usualFiles = { application: 'kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml' };
+const defaultFiles = { application: 'kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml' };
 
 /** Returns the path templates for new ExternalSecrets, encrypted Secrets and Certificates. */
 function newFilePaths({ root, each, hasAppFolders, files }: AppLayout) {
   const folder = join(root, '{namespace}', hasAppFolders ? '{app}' : '', each?.folder ?? '');
   const names = files.filter(({ kind }) => kind === 'ExternalSecret').map(({ path }) => basename(path));
   const usual = mostCommon(names) ?? 'externalsecret.yaml';
-  const place = (name: string): string =>
+  const pathFor = (name: string): string =>
     hasAppFolders ? join(folder, name) : join(folder, `{app}-${name}`);
-  const externalSecret = place(hasAppFolders ? usual : 'externalsecret.yaml');
+  const externalSecret = pathFor(hasAppFolders ? usual : 'externalsecret.yaml');
   return {
-    bootstrap: place('secret.sops.yaml'),
+    bootstrap: pathFor('secret.sops.yaml'),
     infrastructure: externalSecret,
     application: externalSecret,
-    certificate: place('certificate.yaml'),
+    certificate: pathFor('certificate.yaml'),
   };
 }
 
 /** Picks the production issuer. Clusters often have a second issuer for testing, such as Let's Encrypt staging. */
-function issuerOf(issuers: readonly string[]): string | undefined {
-  const earnest = issuers.filter((name) => !/staging|test|selfsigned|self-signed/.test(name));
-  return earnest.length === 1 ? earnest[0] : earnest.find((name) => /prod/.test(name));
+function productionIssuer(issuers: readonly string[]): string | undefined {
+  const candidates = issuers.filter((name) => !/staging|test|selfsigned|self-signed/.test(name));
+  return candidates.length === 1 ? candidates[0] : candidates.find((name) => /prod/.test(name));
 }
 
 /** The chart's defaults under `config`. The configuration is incomplete without them. */

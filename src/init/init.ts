@@ -13,13 +13,13 @@ import type { ClusterSurvey, VaultPod } from '../ports/inspector.ts';
 import type { Checkout, NewFile } from './checkout.ts';
 import { writeFiles } from './checkout.ts';
 import type { Facts } from './configuration.ts';
-import { buildConfiguration, completeConfiguration, readGitPlace } from './configuration.ts';
+import { buildConfiguration, completeConfiguration, parseGitRemote } from './configuration.ts';
 import type { AppLayout, Source } from './layout.ts';
 import { readLayout } from './layout.ts';
 import type { Chart, PlannedChange, PlanOptions } from './plan.ts';
 import { needsAgeKey, planFiles } from './plan.ts';
-import type { Conversation } from './prompt.ts';
-import type { Checks, GitBase, Person } from './questions.ts';
+import type { Prompt } from './prompt.ts';
+import type { CredentialChecks, GitBase, Person } from './questions.ts';
 import {
   askAdministrators,
   askAlerts,
@@ -34,9 +34,15 @@ import {
   askVaultAddress,
   noSlack,
 } from './questions.ts';
-import type { Place } from './release.ts';
-import { choosePlace, findRelease, namespaceOf, releaseName, tokensName } from './release.ts';
-import { describeStore, describeVault, isSeen, nothingSeen, tellRepository } from './survey-report.ts';
+import type { ReleaseLocation } from './release.ts';
+import { chooseLocation, findRelease, namespaceOf, releaseName, tokensSecretName } from './release.ts';
+import {
+  describeStore,
+  describeVault,
+  emptySurvey,
+  isClusterReachable,
+  reportRepository,
+} from './survey-report.ts';
 import type { TokensFile } from './tokens-file.ts';
 import { chooseTokensFile, encryptTokens, findSopsRules } from './tokens-file.ts';
 
@@ -47,7 +53,7 @@ export interface InitPorts {
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
   /** Whether a Deployment has a running pod. False if that can't be determined. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
-  readonly checks: Checks;
+  readonly checks: CredentialChecks;
   readonly encrypter: Encrypter;
   /** Generates a key like `openssl rand -hex 32`. */
   signingKey(): SecretValue;
@@ -55,7 +61,7 @@ export interface InitPorts {
 
 export interface InitOptions {
   readonly checkout: Checkout;
-  readonly conversation: Conversation;
+  readonly prompt: Prompt;
   readonly ports: InitPorts;
   /** The Helm chart that matches this CLI. `url` is absent if its publisher is unknown. */
   readonly chart: { readonly url?: string | undefined; readonly version: string };
@@ -70,72 +76,70 @@ export interface InitOptions {
  * whether the manifests are in place.
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
-  const { conversation, checkout, ports, call } = options;
-  conversation.say(
-    `Looking at your cluster, and at ${checkout.folder}. Nothing is changed before you say so.`,
-    '',
-  );
-  const survey = await look(options);
+  const { prompt, checkout, ports, call } = options;
+  prompt.say(`Looking at your cluster, and at ${checkout.folder}. Nothing is changed before you say so.`, '');
+  const survey = await surveyCluster(options);
   const source = sourceOf(survey.flux, checkout);
   const layout = readLayout(checkout, survey.flux, source);
-  tellRepository(conversation, layout, { survey, source, remote: checkout.remote });
-  const store = await askStore(conversation, survey.stores);
-  const vaultAddress = trimEndSlashes(store?.server ?? (await askVaultAddress(conversation)));
-  const replicas = isSeen(survey) ? await ports.vaultPods(vaultAddress, call) : [];
-  conversation.say(...(store === undefined ? [] : describeStore(store)));
-  if (isSeen(survey)) conversation.say(...describeVault(replicas, vaultAddress));
-  const place = await findPlace(options, layout);
-  const { secret, ...answers } = await askAll(options, { place, source, layout });
+  reportRepository(prompt, layout, { survey, source, remote: checkout.remote });
+  const store = await askStore(prompt, survey.stores);
+  const vaultAddress = trimEndSlashes(store?.server ?? (await askVaultAddress(prompt)));
+  const replicas = isClusterReachable(survey) ? await ports.vaultPods(vaultAddress, call) : [];
+  prompt.say(...(store === undefined ? [] : describeStore(store)));
+  if (isClusterReachable(survey)) prompt.say(...describeVault(replicas, vaultAddress));
+  const location = await findLocation(options, layout);
+  const { secret, ...answers } = await askUser(options, { location, source, layout });
   const configuration = buildConfiguration({ survey, store, vaultAddress, replicas, layout, ...answers });
-  const { vault } = completeConfiguration({ ...configuration, ...place.release?.configuration });
-  const chart = await chooseChart(options, place);
-  const plan = { checkout, layout, place, configuration, chart, secret };
+  const { vault } = completeConfiguration({ ...configuration, ...location.release?.configuration });
+  const chart = await chooseChart(options, location);
+  const plan = { checkout, layout, location, configuration, chart, secret };
   const changes = planFiles(plan);
-  if (!(await write(options, changes))) return false;
-  const { namespace } = place;
-  const isRunning = isSeen(survey) && (await ports.isRunning({ namespace, name: releaseName }, call));
-  tellNext(options, place, [
+  if (!(await confirmAndWrite(options, changes))) return false;
+  const { namespace } = location;
+  const isRunning =
+    isClusterReachable(survey) && (await ports.isRunning({ namespace, name: releaseName }, call));
+  printNextSteps(options, location, [
     ...missingTokens(plan),
-    ...missingReplicas(place, vault),
-    ...openSteps(options, { isRunning, isWritten: changes.length > 0 }),
+    ...missingReplicas(location, vault),
+    ...remainingSteps(options, { isRunning, isWritten: changes.length > 0 }),
     `In Slack, /invite @chatelaine to the channel${answers.alerts === undefined ? '' : ' of alerts'}, then /vault doctor.`,
   ]);
   return true;
 }
 
-async function findPlace({ conversation, checkout }: InitOptions, layout: AppLayout): Promise<Place> {
+async function findLocation({ prompt, checkout }: InitOptions, layout: AppLayout): Promise<ReleaseLocation> {
   const known = findRelease(layout);
-  if (known === undefined) return choosePlace(checkout, layout, await askNamespace(conversation));
-  const place = choosePlace(checkout, layout, namespaceOf(known));
-  conversation.say('', `Chatelaine is in ${place.folder} already. What is there stays as it is.`);
-  return place;
+  if (known === undefined) return chooseLocation(checkout, layout, await askNamespace(prompt));
+  const location = chooseLocation(checkout, layout, namespaceOf(known));
+  prompt.say('', `Chatelaine is in ${location.folder} already. What is there stays as it is.`);
+  return location;
 }
 
 /** Doesn't ask if the repository already has the HelmRelease. */
-async function chooseChart({ conversation, chart }: InitOptions, { release }: Place): Promise<Chart> {
+async function chooseChart({ prompt, chart }: InitOptions, { release }: ReleaseLocation): Promise<Chart> {
   const { version } = chart;
   if (release !== undefined) return { version, url: '' };
-  const url = await askChart(conversation, chart.url);
-  return url.startsWith('oci://') ? { url, version } : { url, version, image: await askImage(conversation) };
+  const url = await askChart(prompt, chart.url);
+  return url.startsWith('oci://') ? { url, version } : { url, version, image: await askImage(prompt) };
 }
 
 /** If the cluster is unreachable, `init` continues, and asks for the missing facts or omits them. */
-async function look({ conversation, ports, call }: InitOptions): Promise<ClusterSurvey> {
+async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<ClusterSurvey> {
   try {
     const survey = await ports.survey(call);
-    conversation.say(`  ✓ the cluster at ${survey.server}: ${count(survey.namespaces.length, 'namespace')}`);
-    for (const each of survey.unseen) conversation.say(`  ▲ ${each}`);
+    prompt.say(`  ✓ the cluster at ${survey.server}: ${count(survey.namespaces.length, 'namespace')}`);
+    for (const each of survey.unseen) prompt.say(`  ▲ ${each}`);
     if (!survey.hasAdmissionPolicies) {
-      conversation.say(
+      prompt.say(
         '  ✗ this Kubernetes has no ValidatingAdmissionPolicy (it has from 1.30 on): without it the bot restarts nothing, and syncs nothing',
       );
     }
     return survey;
   } catch (error) {
     if (!isFault(error) || call.signal.aborted) throw error;
-    conversation.say(`  ✗ the cluster can’t be seen: ${error.wrong}. ${error.next}`);
-    conversation.say('    It goes on without; what the cluster would have said is asked.');
-    return nothingSeen;
+    prompt.say(`  ✗ the cluster can’t be seen: ${error.wrong}. ${error.next}`);
+    prompt.say('    It goes on without; what the cluster would have said is asked.');
+    return emptySurvey;
   }
 }
 
@@ -148,28 +152,28 @@ function sourceOf(flux: FluxStatus, { remote, branch }: Checkout): Source | unde
   return { url: remote, branch: branch ?? 'main' };
 }
 
-interface PersonalAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
+interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
   readonly secret?: NewFile | undefined;
 }
 
-interface Found {
-  readonly place: Place;
+interface Discovered {
+  readonly location: ReleaseLocation;
   readonly source: Source | undefined;
   readonly layout: AppLayout;
 }
 
 /** Asks for the settings that can't be discovered, skipping those that an earlier run has written. */
-async function askAll(options: InitOptions, found: Found): Promise<PersonalAnswers> {
-  const { conversation, ports } = options;
+async function askUser(options: InitOptions, found: Discovered): Promise<UserAnswers> {
+  const { prompt, ports } = options;
   const unlessKnown = async <Answer>(
     section: string,
     ask: () => Promise<Answer>,
     otherwise: Answer,
-  ): Promise<Answer> => (hasSection(found.place, section) ? otherwise : ask());
+  ): Promise<Answer> => (hasSection(found.location, section) ? otherwise : ask());
   const file = findTokensFile(options, found);
-  const slack = file === undefined ? noSlack : await askSlack(conversation, ports.checks);
-  const people = await unlessKnown('groups', () => askAdministrators(conversation, slack.people), []);
-  const alerts = await unlessKnown('alerts', () => askAlerts(conversation), undefined);
+  const slack = file === undefined ? noSlack : await askSlack(prompt, ports.checks);
+  const people = await unlessKnown('groups', () => askAdministrators(prompt, slack.people), []);
+  const alerts = await unlessKnown('alerts', () => askAlerts(prompt), undefined);
   // The Git token is stored in the same encrypted file as the Slack tokens. Without those, the file isn't written
   // yet, so skip the Git questions.
   if (file === undefined || slack.values.size === 0) return { ...withoutProposals(people), alerts };
@@ -178,11 +182,14 @@ async function askAll(options: InitOptions, found: Found): Promise<PersonalAnswe
     () => askProposals(options, people, found.source),
     withoutProposals(people),
   );
-  const secret = await encrypt(options, { file, place: found.place }, [...slack.values, ...git.values]);
+  const secret = await encryptWithSigningKeys(options, { file, location: found.location }, [
+    ...slack.values,
+    ...git.values,
+  ]);
   return { administrators: git.administrators, git: git.git, alerts, secret };
 }
 
-function hasSection({ release }: Place, section: string): boolean {
+function hasSection({ release }: ReleaseLocation, section: string): boolean {
   return release !== undefined && section in release.configuration;
 }
 
@@ -196,9 +203,9 @@ function withoutProposals(people: readonly Person[]): Proposals {
 
 type Values = readonly (readonly [PropertyName, SecretValue])[];
 
-function encrypt(
+function encryptWithSigningKeys(
   { ports }: InitOptions,
-  { file, place: { namespace } }: { readonly file: TokensFile; readonly place: Place },
+  { file, location: { namespace } }: { readonly file: TokensFile; readonly location: ReleaseLocation },
   tokens: Values,
 ): Promise<NewFile> {
   const keys = ['signing-keys', 'terminal-keys'].map(
@@ -209,47 +216,44 @@ function encrypt(
 
 /** Asks which Git host receives pull requests, and how the bot authenticates to it. */
 async function askProposals(
-  { conversation, ports, call }: InitOptions,
+  { prompt, ports, call }: InitOptions,
   people: readonly Person[],
   source: Source | undefined,
 ): Promise<Proposals> {
-  const found = source && readGitPlace(source.url);
+  const found = source && parseGitRemote(source.url);
   if (found === undefined) {
-    conversation.say(
-      '',
-      '▲ Nothing can be proposed here: that takes a repository on GitHub, Gitea or Forgejo.',
-    );
+    prompt.say('', '▲ Nothing can be proposed here: that takes a repository on GitHub, Gitea or Forgejo.');
     return withoutProposals(people);
   }
-  const place: GitBase = { ...(await askGitHost(conversation, found)), base: source?.branch ?? 'main' };
-  const git = await askGit(conversation, ports.checks, { place, call });
+  const remote: GitBase = { ...(await askGitHost(prompt, found)), base: source?.branch ?? 'main' };
+  const git = await askGit(prompt, ports.checks, { remote, call });
   if (git === undefined) return withoutProposals(people);
   // A sole admin approves by merging, so branch protection only matters with several admins.
   if (people.length > 1 && !git.plan.canProtect) {
-    conversation.say(
-      `  ▲ ${place.base} can’t be protected on this plan: whoever may write there can skip the approval. The bot writes no value then.`,
+    prompt.say(
+      `  ▲ ${remote.base} can’t be protected on this plan: whoever may write there can skip the approval. The bot writes no value then.`,
     );
   }
-  const logins = people.length > 1 ? await askLogins(conversation, people, place) : [];
+  const logins = people.length > 1 ? await askLogins(prompt, people, remote) : [];
   return {
     administrators: people.map(({ id }, index) => ({ id, logins: logins.slice(index, index + 1) })),
-    git: { ...place, app: git.app },
+    git: { ...remote, app: git.app },
     values: [...git.values],
   };
 }
 
 /** Returns undefined, after printing the reason, if encrypted tokens can't be stored in this repository. */
 function findTokensFile(
-  { conversation, checkout, ports }: InitOptions,
-  { place, layout }: Found,
+  { prompt, checkout, ports }: InitOptions,
+  { location, layout }: Discovered,
 ): TokensFile | undefined {
-  if (place.hasSecret) return undefined;
+  if (location.hasSecret) return undefined;
   const refuse = (why: string, next: string): undefined => {
-    conversation.say('', `✗ Tokens can’t be kept in this repository: ${why}. ${next}`);
-    conversation.say('  All but the Secret is written now.');
+    prompt.say('', `✗ Tokens can’t be kept in this repository: ${why}. ${next}`);
+    prompt.say('  All but the Secret is written now.');
     return undefined;
   };
-  const rules = findSopsRules(checkout, place.folder);
+  const rules = findSopsRules(checkout, location.folder);
   if (rules === undefined) {
     return refuse(
       'it has no .sops.yaml',
@@ -263,7 +267,7 @@ function findTokensFile(
     );
   }
   try {
-    return chooseTokensFile(ports.encrypter, checkout, { folder: place.folder, rules });
+    return chooseTokensFile(ports.encrypter, checkout, { folder: location.folder, rules });
   } catch (error) {
     if (!isFault(error)) throw error;
     return refuse(error.wrong, error.next);
@@ -273,33 +277,32 @@ function findTokensFile(
 /**
  * Shows the planned changes, and writes them if the user confirms. Returns whether the repository is now up to date.
  */
-async function write(
-  { conversation, checkout }: InitOptions,
+async function confirmAndWrite(
+  { prompt, checkout }: InitOptions,
   changes: readonly PlannedChange[],
 ): Promise<boolean> {
   if (changes.length === 0) {
-    conversation.say('', '✓ Nothing is missing: no file has to change.');
+    prompt.say('', '✓ Nothing is missing: no file has to change.');
     return true;
   }
-  conversation.say('', `To write in ${checkout.folder}:`);
+  prompt.say('', `To write in ${checkout.folder}:`);
   for (const { path, text, why } of changes) {
     const before = checkout.files.get(path);
-    conversation.say(`  ${before === undefined ? 'new' : 'changed'}  ${path}: ${why}`);
-    if (before !== undefined)
-      conversation.say(...describeDifference(before, text).map((line) => `      ${line}`));
+    prompt.say(`  ${before === undefined ? 'new' : 'changed'}  ${path}: ${why}`);
+    if (before !== undefined) prompt.say(...describeDifference(before, text).map((line) => `      ${line}`));
   }
-  const isWanted = await conversation.confirm({
+  const isWanted = await prompt.confirm({
     key: 'write',
     ask: 'Write it?',
     hint: 'Nothing is committed or pushed: Git shows you first what is new.',
     default: true,
   });
   if (!isWanted) {
-    conversation.say('', 'Nothing was written.');
+    prompt.say('', 'Nothing was written.');
     return false;
   }
   writeFiles(checkout, changes);
-  conversation.say('', `✓ Wrote ${count(changes.length, 'file')}.`);
+  prompt.say('', `✓ Wrote ${count(changes.length, 'file')}.`);
   return true;
 }
 
@@ -320,12 +323,12 @@ export function describeDifference(before: string, after: string): readonly stri
 }
 
 function missingTokens(plan: PlanOptions): readonly string[] {
-  const { namespace, hasSecret } = plan.place;
+  const { namespace, hasSecret } = plan.location;
   return [
     ...(hasSecret || plan.secret !== undefined
       ? []
       : [
-          `Run this again once you have what the Secret ${tokensName} takes: it asks for that alone. Until then no pod starts.`,
+          `Run this again once you have what the Secret ${tokensSecretName} takes: it asks for that alone. Until then no pod starts.`,
         ]),
     ...(needsAgeKey(plan)
       ? [
@@ -336,11 +339,11 @@ function missingTokens(plan: PlanOptions): readonly string[] {
 }
 
 /** The Vault Service hides sealed nodes, so the bot needs each node's own URL. */
-function missingReplicas(place: Place, vault: Configuration['vault']): readonly string[] {
+function missingReplicas(location: ReleaseLocation, vault: Configuration['vault']): readonly string[] {
   if (vault.replicas.length > 0) return [];
   return [
     [
-      `Say where Vault’s replicas are, so that a sealed one is noticed. In ${releaseFile(place)}, below spec.values.config.vault:`,
+      `Say where Vault’s replicas are, so that a sealed one is noticed. In ${releaseFile(location)}, below spec.values.config.vault:`,
       'replicas:',
       `  - { name: vault, address: ${vault.address} }`,
       'This is right for a single Vault. Of several, name each by its own address, such as http://vault-0.vault-internal.security.svc:8200.',
@@ -352,7 +355,7 @@ function missingReplicas(place: Place, vault: Configuration['vault']): readonly 
  * Lists the remaining installation steps. If the bot is already running, `doctor` reports any missing Vault setup
  * instead.
  */
-function openSteps(
+function remainingSteps(
   { command }: InitOptions,
   { isRunning, isWritten }: { readonly isRunning: boolean; readonly isWritten: boolean },
 ): readonly string[] {
@@ -366,15 +369,15 @@ function openSteps(
   ];
 }
 
-function releaseFile({ folder, release }: Place): string {
+function releaseFile({ folder, release }: ReleaseLocation): string {
   return release?.path ?? `${folder}/helmrelease.yaml`;
 }
 
-function tellNext({ conversation }: InitOptions, place: Place, steps: readonly string[]): void {
+function printNextSteps({ prompt }: InitOptions, location: ReleaseLocation, steps: readonly string[]): void {
   const numbered = steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`);
-  conversation.say('', 'What is left to you:', ...numbered);
-  conversation.say(
+  prompt.say('', 'What is left to you:', ...numbered);
+  prompt.say(
     '',
-    `Its configuration is below \`config\` in ${releaseFile(place)}; docs/configuration.md has every key.`,
+    `Its configuration is below \`config\` in ${releaseFile(location)}; docs/configuration.md has every key.`,
   );
 }

@@ -43,7 +43,7 @@ export interface AppFile extends TextFile {
   readonly namespace?: string;
 }
 
-const usualRoot = 'kubernetes/apps';
+const defaultRoot = 'kubernetes/apps';
 
 export interface Source {
   readonly url: string;
@@ -59,23 +59,25 @@ export function readLayout(
   const isInstalled = flux.state === 'installed' && source !== undefined;
   const applied = isInstalled ? flux.kustomizations.filter((each) => isBuiltFrom(flux, each, source)) : [];
   const isOwn = (path: string): boolean =>
-    applied.length === 0 || applied.some((each) => isIn(path, each.path));
+    applied.length === 0 || applied.some((each) => isUnder(path, each.path));
   const bases = findBases(files, isOwn);
   const manifests = [...files].flatMap(([path, text]) => {
-    const base = isOwn(path) ? { folder: '', standsFor: '' } : bases.find(({ folder }) => isIn(path, folder));
+    const base = isOwn(path)
+      ? { folder: '', equivalentFolder: '' }
+      : bases.find(({ folder }) => isUnder(path, folder));
     if (base === undefined) return [];
-    return readManifests({ path, text }, join(base.standsFor, relative(base.folder, path)));
+    return readManifests({ path, text }, join(base.equivalentFolder, relative(base.folder, path)));
   });
-  const each = mostCommon(manifests.flatMap(placeOfOwn));
+  const each = mostCommon(manifests.flatMap(perAppPattern));
   const layout =
-    each === undefined ? layoutOfAll(manifests, applied) : layoutOfEach(manifests, applied, each);
-  return { ...layout, files: manifests.map((file) => nameByFolder(file, layout.root)) };
+    each === undefined ? sharedLayout(manifests, applied) : perAppLayout(manifests, applied, each);
+  return { ...layout, files: manifests.map((file) => withNamesFromPath(file, layout.root)) };
 }
 
 interface Base {
   readonly folder: string;
   /** The equivalent directory of this cluster: `apps/home/media` for `apps/base/media`. */
-  readonly standsFor: string;
+  readonly equivalentFolder: string;
 }
 
 /**
@@ -91,61 +93,62 @@ function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): 
       .map((folder) => {
         // A base with manifests besides its kustomization file is one namespace or app. Otherwise its subdirectories
         // are.
-        const isOne = [...files.keys()].some(
+        const isSingleUnit = [...files.keys()].some(
           (each) => dirname(each) === folder && !kustomizationNames.includes(basename(each)),
         );
-        return { folder, standsFor: join(dirname(path), isOne ? basename(folder) : '') };
+        return { folder, equivalentFolder: join(dirname(path), isSingleUnit ? basename(folder) : '') };
       }),
   );
 }
 
-function coveringOf(applied: readonly Kustomization[], folder: string): Kustomization | undefined {
+function kustomizationApplying(applied: readonly Kustomization[], folder: string): Kustomization | undefined {
   return applied
-    .filter(({ path }) => isIn(folder, path))
+    .filter(({ path }) => isUnder(folder, path))
     .toSorted((a, b) => b.path.length - a.path.length)[0];
 }
 
-function layoutOfEach(
+function perAppLayout(
   manifests: readonly AppFile[],
   applied: readonly Kustomization[],
   place: string,
 ): Omit<AppLayout, 'files'> {
   const [root = '', file = '', folder = ''] = place.split('|');
   const siblings = applied.filter(({ path }) => path.endsWith(`/${folder}`));
-  const opening = siblings.filter(({ decryption }) => decryption?.provider === 'sops');
+  const decrypting = siblings.filter(({ decryption }) => decryption?.provider === 'sops');
   return {
     root,
     each: { file, folder },
     hasAppFolders: true,
-    covering: coveringOf(applied, root),
-    decryption: opening.length > siblings.length / 2 ? 'as all' : manifests.flatMap(decryptionIn)[0],
+    covering: kustomizationApplying(applied, root),
+    decryption: decrypting.length > siblings.length / 2 ? 'as all' : manifests.flatMap(decryptionIn)[0],
   };
 }
 
-function layoutOfAll(
+function sharedLayout(
   manifests: readonly AppFile[],
   applied: readonly Kustomization[],
 ): Omit<AppLayout, 'files'> {
   const apps = manifests.filter(({ kind }) => appKinds.has(kind)).map(({ place }) => dirname(place));
   const root =
-    mostCommon(apps.flatMap((folder) => coveringOf(applied, folder)?.path ?? [])) ?? emptyRoot(applied);
+    mostCommon(apps.flatMap((folder) => kustomizationApplying(applied, folder)?.path ?? [])) ??
+    rootWithoutApps(applied);
   const depths = apps
-    .filter((folder) => isIn(folder, root))
+    .filter((folder) => isUnder(folder, root))
     .map((folder) => String(depthBelow(folder, root)));
-  const covering = coveringOf(applied, root);
-  const isOpened = covering === undefined || covering.decryption?.provider === 'sops';
+  const covering = kustomizationApplying(applied, root);
+  const isDecrypted = covering === undefined || covering.decryption?.provider === 'sops';
   return {
     root,
     covering,
     hasAppFolders: Number(mostCommon(depths) ?? 2) >= 2,
-    decryption: isOpened ? 'as all' : undefined,
+    decryption: isDecrypted ? 'as all' : undefined,
   };
 }
 
 /** Chooses the root for a repository that has no apps yet. */
-function emptyRoot(applied: readonly Kustomization[]): string {
-  const isUsual = applied.length === 0 || applied.some(({ path }) => isIn(usualRoot, path));
-  return isUsual ? usualRoot : (applied[0]?.path ?? usualRoot);
+function rootWithoutApps(applied: readonly Kustomization[]): string {
+  const isUsual = applied.length === 0 || applied.some(({ path }) => isUnder(defaultRoot, path));
+  return isUsual ? defaultRoot : (applied[0]?.path ?? defaultRoot);
 }
 
 function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
@@ -155,7 +158,7 @@ function decryptionIn({ manifest }: AppFile): readonly PlainMap[] {
 
 const appKinds = new Set(['HelmRelease', 'ExternalSecret', 'Deployment', 'StatefulSet']);
 
-export function isIn(path: string, folder: string): boolean {
+export function isUnder(path: string, folder: string): boolean {
   return folder === '' || path === folder || path.startsWith(`${folder}/`);
 }
 
@@ -166,20 +169,20 @@ function depthBelow(path: string, folder: string): number {
 /** Reads only the first document of a file. Skips invalid YAML and files that aren't Kubernetes objects. */
 function readManifests(file: TextFile, place: string): readonly AppFile[] {
   const kind = /^kind:[ \t]*["']?([A-Za-z]{1,63})/m.exec(file.text)?.[1];
-  if (kind === undefined || !readKinds.has(kind)) return [];
+  if (kind === undefined || !parsedKinds.has(kind)) return [];
   const manifest = plainDocuments(file.text)?.[0];
   if (typeof manifest !== 'object' || manifest === null) return [];
   return [{ ...file, place, kind: textOf((manifest as PlainMap)['kind']), manifest: manifest as PlainMap }];
 }
 
 /** Only these kinds are parsed, because a repository can have thousands of other files. */
-const readKinds = new Set([...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component']);
+const parsedKinds = new Set([...appKinds, 'Kustomization', 'Namespace', 'OCIRepository', 'Component']);
 
 /**
  * For a Flux Kustomization that builds a directory next to its own file, returns the pattern as root, file name and
  * directory: `kubernetes/apps|ks.yaml|app`.
  */
-function placeOfOwn({ path, place, manifest }: AppFile): readonly string[] {
+function perAppPattern({ path, place, manifest }: AppFile): readonly string[] {
   if (!textOf(manifest['apiVersion']).startsWith('kustomize.toolkit.fluxcd.io/')) return [];
   const { path: builds } = (manifest['spec'] ?? {}) as PlainMap;
   const built = trimSlashes(join('.', textOf(builds)));
@@ -189,8 +192,8 @@ function placeOfOwn({ path, place, manifest }: AppFile): readonly string[] {
   return [[root, basename(path), built.slice(folder.length + 1)].join('|')];
 }
 
-function nameByFolder(file: AppFile, root: string): AppFile {
-  if (!isIn(file.place, root)) return file;
+function withNamesFromPath(file: AppFile, root: string): AppFile {
+  if (!isUnder(file.place, root)) return file;
   const [namespace, app, ...rest] = file.place.slice(root.length + 1).split('/');
   return rest.length > 0
     ? { ...file, namespace, app }
@@ -215,16 +218,16 @@ interface Names {
  * This gives a new manifest the same interval, source, decryption and labels as its neighbours.
  */
 export function commonManifest(files: readonly AppFile[], names: Names): PlainMap {
-  const told = files.filter(({ namespace }) => namespace !== undefined);
+  const named = files.filter(({ namespace }) => namespace !== undefined);
   // Prefer apps whose name differs from their namespace: in `cert-manager/cert-manager` the two can't be told apart.
-  const distinct = told.filter(({ namespace, app }) => namespace !== app);
-  const forms = (distinct.length > 0 ? distinct : told).map(({ manifest, namespace = '', app = '' }) =>
+  const distinct = named.filter(({ namespace, app }) => namespace !== app);
+  const forms = (distinct.length > 0 ? distinct : named).map(({ manifest, namespace = '', app = '' }) =>
     replaceNames(manifest, [
       [namespace, '{namespace}'],
       [app, '{app}'],
     ]),
   );
-  const common = commonOf(forms);
+  const common = majorityValue(forms);
   const filled = replaceNames(common ?? {}, [
     ['{namespace}', names.namespace],
     ['{app}', names.app],
@@ -249,7 +252,7 @@ function replaceNames(value: unknown, replacements: readonly Replacement[]): unk
 }
 
 /** Returns the majority value. Maps are compared key by key, and other values as a whole. */
-function commonOf(values: readonly unknown[]): unknown {
+function majorityValue(values: readonly unknown[]): unknown {
   const maps = values.filter(
     (each): each is PlainMap => typeof each === 'object' && each !== null && !Array.isArray(each),
   );
@@ -262,7 +265,7 @@ function commonOf(values: readonly unknown[]): unknown {
   const entries = keys.flatMap((key) => {
     const found = maps.filter((each) => key in each).map((each) => each[key]);
     if (found.length <= values.length / 2) return [];
-    const common = commonOf(found);
+    const common = majorityValue(found);
     return common === undefined ? [] : [[key, common] as const];
   });
   return entries.length === 0 ? undefined : Object.fromEntries(entries);

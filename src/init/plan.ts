@@ -17,9 +17,9 @@ import {
 } from '../proposals/manifests/yaml.ts';
 import type { Checkout, NewFile } from './checkout.ts';
 import type { AppFile, AppLayout } from './layout.ts';
-import { commonManifest, isIn } from './layout.ts';
-import type { Place } from './release.ts';
-import { nodeAtPlain, releaseName } from './release.ts';
+import { commonManifest, isUnder } from './layout.ts';
+import type { ReleaseLocation } from './release.ts';
+import { releaseName, valueAt } from './release.ts';
 
 export interface Chart {
   /** `oci://ghcr.io/owner/charts/chatelaine`, or a Git repository URL if no chart has been published. */
@@ -32,7 +32,7 @@ export interface Chart {
 export interface PlanOptions {
   readonly checkout: Checkout;
   readonly layout: AppLayout;
-  readonly place: Place;
+  readonly location: ReleaseLocation;
   readonly chart: Chart;
   readonly configuration: PlainMap;
   /** The encrypted Secret, if one needs to be written. */
@@ -46,11 +46,11 @@ export interface PlannedChange extends NewFile {
 
 /** Returns every file that must be written. Existing files are only extended with their missing parts. */
 export function planFiles(options: PlanOptions): readonly PlannedChange[] {
-  const { place, checkout, secret } = options;
+  const { location, checkout, secret } = options;
   const inFolder = [...releaseFiles(options), ...(secret === undefined ? [] : [secretChange(secret)])];
   const names = inFolder.map(({ path }) => basename(path));
-  const planned = [...inFolder, ...kustomizationOf(options, names), ...appliedBy(options)];
-  const { release } = place;
+  const planned = [...inFolder, ...ownKustomization(options, names), ...fluxChanges(options)];
+  const { release } = location;
   if (release !== undefined) planned.push(...extendRelease(options, release));
   return planned.filter(({ path, text }) => checkout.files.get(path) !== text);
 }
@@ -68,18 +68,28 @@ function isFluxKustomization({ manifest }: AppFile): boolean {
   return textOf(manifest['apiVersion']).startsWith('kustomize.toolkit.fluxcd.io/');
 }
 
-function releaseFiles({ layout, place, chart, configuration }: PlanOptions): readonly PlannedChange[] {
-  if (place.release !== undefined) return [];
-  const names = { namespace: place.namespace, app: releaseName };
+function releaseFiles({ layout, location, chart, configuration }: PlanOptions): readonly PlannedChange[] {
+  if (location.release !== undefined) return [];
+  const names = { namespace: location.namespace, app: releaseName };
   const neighbours = (kind: string): PlainMap =>
     commonManifest(
       layout.files.filter((file) => file.kind === kind),
       names,
     );
-  const source = chartSource(chart, nodeAtPlain(neighbours('OCIRepository'), 'spec', 'interval') ?? '1h');
-  const usual = nodeAtPlain(neighbours('HelmRelease'), 'spec');
-  const kept = ['install', 'upgrade', 'rollback', 'uninstall', 'timeout', 'maxHistory', 'driftDetection'];
-  const habits = Object.entries(isRecord(usual) ? usual : {}).filter(([key]) => kept.includes(key));
+  const source = chartSource(chart, valueAt(neighbours('OCIRepository'), 'spec', 'interval') ?? '1h');
+  const usual = valueAt(neighbours('HelmRelease'), 'spec');
+  const inheritedFields = [
+    'install',
+    'upgrade',
+    'rollback',
+    'uninstall',
+    'timeout',
+    'maxHistory',
+    'driftDetection',
+  ];
+  const inherited = Object.entries(isRecord(usual) ? usual : {}).filter(([key]) =>
+    inheritedFields.includes(key),
+  );
   const release = writeManifest(
     {
       apiVersion: 'helm.toolkit.fluxcd.io/v2',
@@ -87,21 +97,21 @@ function releaseFiles({ layout, place, chart, configuration }: PlanOptions): rea
       metadata: { name: releaseName },
       spec: {
         ...source.reference,
-        interval: nodeAtPlain(usual, 'interval') ?? '1h',
-        ...Object.fromEntries(habits),
-        values: { config: inFewLines(configuration), ...imageValue(chart) },
+        interval: valueAt(usual, 'interval') ?? '1h',
+        ...Object.fromEntries(inherited),
+        values: { config: compactStyle(configuration), ...imageValue(chart) },
       },
     },
     styleOf(layout, 'HelmRelease'),
   );
   return [
     {
-      path: join(place.folder, 'helmrelease.yaml'),
+      path: join(location.folder, 'helmrelease.yaml'),
       text: release,
       why: 'the bot, and its configuration word for word',
     },
     {
-      path: join(place.folder, `${source.kind.toLowerCase()}.yaml`),
+      path: join(location.folder, `${source.kind.toLowerCase()}.yaml`),
       text: writeManifest(source.manifest, styleOf(layout, source.kind)),
       why: 'where its chart comes from',
     },
@@ -115,7 +125,12 @@ function chartSource(chart: Chart, interval: unknown) {
   const kind = isPublished ? 'OCIRepository' : 'GitRepository';
   const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
   const spec = isPublished
-    ? { layerSelector: { mediaType, operation: 'copy' }, ref: { tag: version }, url, ...verification(chart) }
+    ? {
+        layerSelector: { mediaType, operation: 'copy' },
+        ref: { tag: version },
+        url,
+        ...signatureVerification(chart),
+      }
     : { ignore: '/*\n!/manifests\n', ref: { branch: 'main' }, url };
   const fromFolder = {
     chart: './manifests/chart',
@@ -143,31 +158,31 @@ function imageValue({ image }: Chart): object {
 }
 
 /** Formats lists of names and flat list items in flow style, as people write them: `may: [read, rotate]`. */
-function inFewLines(value: unknown): unknown {
+function compactStyle(value: unknown): unknown {
   if (Array.isArray(value)) {
     return value.some(isRecord)
-      ? value.map((each) => (isFlat(each) ? inOneLine(each) : inFewLines(each)))
-      : inOneLine(value);
+      ? value.map((each) => (isFlat(each) ? flowStyle(each) : compactStyle(each)))
+      : flowStyle(value);
   }
   if (!isRecord(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, inFewLines(each)]));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, compactStyle(each)]));
 }
 
 function isFlat(value: unknown): boolean {
   return isRecord(value) && Object.values(value).every((each) => typeof each !== 'object');
 }
 
-function inOneLine(value: unknown): unknown {
+function flowStyle(value: unknown): unknown {
   const { contents } = new Document(value);
   if (isCollection(contents)) contents.flow = true;
-  return isSeq(contents) ? Object.assign(new TightList(), contents) : contents;
+  return isSeq(contents) ? Object.assign(new UnpaddedList(), contents) : contents;
 }
 
 /**
  * A flow list without padding. Linters expect `[read, rotate]` but `{ name: vault-0 }`, and the YAML library has one
  * padding setting for both.
  */
-class TightList extends YAMLSeq {
+class UnpaddedList extends YAMLSeq {
   override toString(...[context, ...rest]: Parameters<YAMLSeq['toString']>): string {
     return super.toString(context && { ...context, flowCollectionPadding: '' }, ...rest);
   }
@@ -177,7 +192,7 @@ class TightList extends YAMLSeq {
  * Makes Flux install only charts signed by that repository's release workflow. For other registries the signer is
  * unknown, so nothing is verified.
  */
-function verification({ url }: Chart): object {
+function signatureVerification({ url }: Chart): object {
   const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
   if (owner === undefined) return {};
   const subject = String.raw`^https://github\.com/${owner}/chatelaine/\.github/workflows/release\.yaml@refs/tags/v.+$`;
@@ -186,24 +201,24 @@ function verification({ url }: Chart): object {
 }
 
 /** Creates or updates the kustomization file in Chatelaine's own directory. */
-function kustomizationOf(options: PlanOptions, names: readonly string[]): readonly PlannedChange[] {
-  const { checkout, layout, place } = options;
-  const known = kustomizationIn(checkout, place.folder);
+function ownKustomization(options: PlanOptions, names: readonly string[]): readonly PlannedChange[] {
+  const { checkout, layout, location } = options;
+  const known = kustomizationIn(checkout, location.folder);
   if (known !== undefined) {
     const text = names.reduce((file, name) => ({ ...file, text: addResource(file, name) }), known).text;
     return [{ path: known.path, text, why: 'lists what is new beside it' }];
   }
   // If an existing directory has no kustomization file, Flux already builds every file in it.
-  if (place.release !== undefined) return [];
-  const isWhole = layout.each === undefined;
-  const resources = [...names, ...(isWhole && needsNamespace(options) ? ['namespace.yaml'] : [])];
+  if (location.release !== undefined) return [];
+  const isSharedLayout = layout.each === undefined;
+  const resources = [...names, ...(isSharedLayout && needsNamespace(options) ? ['namespace.yaml'] : [])];
   const manifest = {
     apiVersion: 'kustomize.config.k8s.io/v1beta1',
     kind: 'Kustomization',
-    ...(isWhole ? { namespace: place.namespace } : {}),
+    ...(isSharedLayout ? { namespace: location.namespace } : {}),
     resources: resources.map((name) => `./${name}`).toSorted(),
   };
-  const path = join(place.folder, 'kustomization.yaml');
+  const path = join(location.folder, 'kustomization.yaml');
   return [{ path, text: writeManifest(manifest, kustomizationStyle(layout)), why: 'lists them' }];
 }
 
@@ -220,34 +235,38 @@ function kustomizationIn({ files }: Checkout, folder: string): TextFile | undefi
  * Returns the changes that make Flux apply the directory: a Flux Kustomization if each app has its own, and an entry
  * in the parent kustomization file.
  */
-function appliedBy(options: PlanOptions): readonly PlannedChange[] {
-  const { checkout, layout, place } = options;
-  if (place.release !== undefined) return [];
-  const namespaceFolder = join(layout.root, place.namespace);
+function fluxChanges(options: PlanOptions): readonly PlannedChange[] {
+  const { checkout, layout, location } = options;
+  if (location.release !== undefined) return [];
+  const namespaceFolder = join(layout.root, location.namespace);
   const list = kustomizationIn(checkout, namespaceFolder);
   const { each } = layout;
   if (each === undefined) {
-    return list === undefined ? newNamespace(options, place.folder) : [listIn(list, place.folder)];
+    return list === undefined
+      ? newNamespace(options, location.folder)
+      : [addToKustomization(list, location.folder)];
   }
   const own = fluxKustomization(options, join(namespaceFolder, releaseName, each.file));
-  if (list !== undefined) return [own, listIn(list, own.path)];
+  if (list !== undefined) return [own, addToKustomization(list, own.path)];
   // Don't add a kustomization file to an existing directory. Flux builds every file there now, and would then build
   // only the listed ones.
-  const isThere = [...checkout.files.keys()].some((path) => isIn(path, namespaceFolder));
-  return isThere ? [own] : [own, namespaceList(options, own.path), ...newNamespace(options, namespaceFolder)];
+  const folderExists = [...checkout.files.keys()].some((path) => isUnder(path, namespaceFolder));
+  return folderExists
+    ? [own]
+    : [own, namespaceKustomization(options, own.path), ...newNamespace(options, namespaceFolder)];
 }
 
 /** Returns the Namespace manifest, and the entry for its directory in the parent kustomization file. */
 function newNamespace(options: PlanOptions, folder: string): readonly PlannedChange[] {
-  const { checkout, layout, place } = options;
+  const { checkout, layout, location } = options;
   const above = kustomizationAbove(checkout, layout, folder);
   return [
-    ...(needsNamespace(options) ? [namespaceManifest(layout, place, folder)] : []),
-    ...(above === undefined ? [] : [listIn(above, folder)]),
+    ...(needsNamespace(options) ? [namespaceManifest(layout, location, folder)] : []),
+    ...(above === undefined ? [] : [addToKustomization(above, folder)]),
   ];
 }
 
-function listIn(list: TextFile, entry: string): PlannedChange {
+function addToKustomization(list: TextFile, entry: string): PlannedChange {
   return {
     path: list.path,
     text: addResource(list, relative(dirname(list.path), entry)),
@@ -262,7 +281,7 @@ function kustomizationAbove(
   folder: string,
 ): TextFile | undefined {
   const top = covering?.path ?? root;
-  for (let at = dirname(folder); isIn(at, top) && at !== '.'; at = dirname(at)) {
+  for (let at = dirname(folder); isUnder(at, top) && at !== '.'; at = dirname(at)) {
     const found = kustomizationIn(checkout, at);
     if (found !== undefined) return found;
   }
@@ -270,15 +289,24 @@ function kustomizationAbove(
 }
 
 /** Kustomization fields that are specific to one app, and so are never copied from neighbours. */
-const particular = ['dependsOn', 'healthChecks', 'healthCheckExprs', 'components', 'patches', 'images'];
+const appSpecificFields = [
+  'dependsOn',
+  'healthChecks',
+  'healthCheckExprs',
+  'components',
+  'patches',
+  'images',
+];
 
-function fluxKustomization({ layout, place }: PlanOptions, path: string): PlannedChange {
+function fluxKustomization({ layout, location }: PlanOptions, path: string): PlannedChange {
   const neighbours = layout.files.filter(
     (file) => isFluxKustomization(file) && basename(file.path) === layout.each?.file,
   );
-  const common = commonManifest(neighbours, { namespace: place.namespace, app: releaseName });
-  const spec = nodeAtPlain(common, 'spec');
-  const habits = Object.entries(isRecord(spec) ? spec : {}).filter(([key]) => !particular.includes(key));
+  const common = commonManifest(neighbours, { namespace: location.namespace, app: releaseName });
+  const spec = valueAt(common, 'spec');
+  const inherited = Object.entries(isRecord(spec) ? spec : {}).filter(
+    ([key]) => !appSpecificFields.includes(key),
+  );
   const { metadata } = common;
   const { decryption } = layout;
   const manifest = {
@@ -289,9 +317,9 @@ function fluxKustomization({ layout, place }: PlanOptions, path: string): Planne
       interval: '1h',
       prune: true,
       ...(isRecord(decryption) && { decryption }),
-      ...Object.fromEntries(habits),
-      path: `./${place.folder}`,
-      targetNamespace: place.namespace,
+      ...Object.fromEntries(inherited),
+      path: `./${location.folder}`,
+      targetNamespace: location.namespace,
     },
   };
   return {
@@ -305,11 +333,14 @@ function fluxKustomization({ layout, place }: PlanOptions, path: string): Planne
  * Creates the kustomization file for a new namespace. It copies the components of other namespaces, because one of
  * them may supply the age key.
  */
-function namespaceList(options: PlanOptions, entry: string): PlannedChange {
-  const { layout, place } = options;
-  const folder = join(layout.root, place.namespace);
-  const lists = namespaceLists(layout);
-  const { resources: _, ...common } = commonManifest(lists, { namespace: place.namespace, app: releaseName });
+function namespaceKustomization(options: PlanOptions, entry: string): PlannedChange {
+  const { layout, location } = options;
+  const folder = join(layout.root, location.namespace);
+  const lists = namespaceKustomizations(layout);
+  const { resources: _, ...common } = commonManifest(lists, {
+    namespace: location.namespace,
+    app: releaseName,
+  });
   const resources = [relative(folder, entry), ...(needsNamespace(options) ? ['namespace.yaml'] : [])];
   const manifest = {
     apiVersion: 'kustomize.config.k8s.io/v1beta1',
@@ -324,7 +355,7 @@ function namespaceList(options: PlanOptions, entry: string): PlannedChange {
   };
 }
 
-function namespaceLists({ files, root }: AppLayout): readonly AppFile[] {
+function namespaceKustomizations({ files, root }: AppLayout): readonly AppFile[] {
   return files
     .filter(
       (file) => kustomizationNames.includes(basename(file.path)) && dirname(dirname(file.path)) === root,
@@ -336,32 +367,35 @@ function namespaceLists({ files, root }: AppLayout): readonly AppFile[] {
  * Whether a Namespace manifest must be written. Some repositories create every namespace with a component, and a base
  * may already define this one.
  */
-function needsNamespace({ checkout, layout, place: { namespace } }: PlanOptions): boolean {
+function needsNamespace({ checkout, layout, location: { namespace } }: PlanOptions): boolean {
   if (layout.files.some((file) => file.kind === 'Namespace' && file.namespace === namespace)) return false;
   const own = join(layout.root, namespace);
-  const made = [...checkout.files]
+  const namespaceFiles = [...checkout.files]
     .filter(([, text]) => /^kind: Namespace\s*$/m.test(text))
     .map(([path]) => path);
-  const common = commonManifest(namespaceLists(layout), { namespace, app: releaseName });
+  const common = commonManifest(namespaceKustomizations(layout), { namespace, app: releaseName });
   const components = Array.isArray(common['components']) ? common['components'].map(String) : [];
   const places = [own, ...components.map((each) => join(own, each))];
-  return !made.some((path) => places.some((place) => isIn(path, place)));
+  return !namespaceFiles.some((path) => places.some((location) => isUnder(path, location)));
 }
 
 /**
  * Whether the user must copy the age key: the Flux Kustomization goes into a new namespace, and no component supplies
  * the key there.
  */
-export function needsAgeKey({ checkout, layout, place }: PlanOptions): boolean {
-  const isNew = kustomizationIn(checkout, join(layout.root, place.namespace)) === undefined;
-  if (layout.each === undefined || place.release !== undefined || !isNew) return false;
-  const common = commonManifest(namespaceLists(layout), { namespace: place.namespace, app: releaseName });
+export function needsAgeKey({ checkout, layout, location }: PlanOptions): boolean {
+  const isNew = kustomizationIn(checkout, join(layout.root, location.namespace)) === undefined;
+  if (layout.each === undefined || location.release !== undefined || !isNew) return false;
+  const common = commonManifest(namespaceKustomizations(layout), {
+    namespace: location.namespace,
+    app: releaseName,
+  });
   return 'namespace' in common && !('components' in common);
 }
 
-function namespaceManifest(layout: AppLayout, { namespace }: Place, folder: string): PlannedChange {
+function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, folder: string): PlannedChange {
   const others = layout.files.filter(({ kind }) => kind === 'Namespace');
-  const metadata = nodeAtPlain(commonManifest(others, { namespace, app: releaseName }), 'metadata');
+  const metadata = valueAt(commonManifest(others, { namespace, app: releaseName }), 'metadata');
   const manifest = {
     apiVersion: 'v1',
     kind: 'Namespace',
@@ -381,13 +415,13 @@ function namespaceManifest(layout: AppLayout, { namespace }: Place, folder: stri
 /** Adds the missing configuration sections to an existing HelmRelease, leaving every other byte unchanged. */
 function extendRelease(
   { configuration }: PlanOptions,
-  { path, text, configuration: known }: NonNullable<Place['release']>,
+  { path, text, configuration: known }: NonNullable<ReleaseLocation['release']>,
 ): readonly PlannedChange[] {
   const missing = Object.entries(configuration).filter(([key]) => !(key in known));
   if (missing.length === 0) return [];
   const map = nodeAt(readDocuments(text)?.[0]?.contents, 'spec', 'values', 'config');
   if (!isMap(map) || map.flow === true || map.items.length === 0) return [];
-  const lines = writeYaml(inFewLines(Object.fromEntries(missing)), readStyle([{ path, text }]));
+  const lines = writeYaml(compactStyle(Object.fromEntries(missing)), readStyle([{ path, text }]));
   const extended = applyEdits(text, [insertPair(text, map, lines)]);
   return [
     {

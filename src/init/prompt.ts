@@ -35,7 +35,7 @@ export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'read' | 
 }
 
 /** Gets answers from the user at the terminal, or from an answers file. */
-export interface Conversation {
+export interface Prompt {
   readonly say: (...lines: readonly string[]) => void;
   ask<Answer>(question: Question<Answer>): Promise<Answer>;
   /** Returns undefined if the user skipped the question. */
@@ -56,7 +56,7 @@ export const Answers = z.record(
 
 export type Answers = z.infer<typeof Answers>;
 
-export interface ConversationOptions {
+export interface PromptOptions {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly write: (text: string) => void;
   readonly answers: Answers;
@@ -66,11 +66,11 @@ export interface ConversationOptions {
   readonly signal: AbortSignal;
 }
 
-export function openConversation(options: ConversationOptions): Conversation {
+export function openPrompt(options: PromptOptions): Prompt {
   const { answers, yes, readSecret, write } = options;
-  let lines: Lines | undefined;
+  let lines: LineReader | undefined;
   const typed = (how: 'shown' | 'hidden'): Promise<string> => {
-    lines ??= new Lines(options);
+    lines ??= new LineReader(options);
     return lines.next(how);
   };
   const say = (...texts: readonly string[]): void => {
@@ -79,9 +79,8 @@ export function openConversation(options: ConversationOptions): Conversation {
   };
   const present = (
     { ask, hint }: Pick<Question<unknown>, 'ask' | 'hint'>,
-    otherwise: string | undefined,
-  ): void =>
-    say('', otherwise === undefined || otherwise === '' ? ask : `${ask} [${otherwise}]`, `  ${hint}`);
+    fallback: string | undefined,
+  ): void => say('', fallback === undefined || fallback === '' ? ask : `${ask} [${fallback}]`, `  ${hint}`);
 
   /**
    * Returns the answer from the file, or the default if prompting is disabled. Returns undefined if the user must be
@@ -89,13 +88,13 @@ export function openConversation(options: ConversationOptions): Conversation {
    */
   const prepared = ({
     key,
-    default: otherwise,
+    default: fallback,
   }: Pick<Question<unknown>, 'key' | 'default'>): string | undefined => {
     const answer = Object.hasOwn(answers, key) ? answers[key] : undefined;
-    if (answer !== undefined) return typeof answer === 'object' ? listed(answer) : String(answer);
+    if (answer !== undefined) return typeof answer === 'object' ? joinList(answer) : String(answer);
     if (!yes) return undefined;
-    if (otherwise !== undefined) return otherwise;
-    throw unanswered(key, 'nothing answers it, and it has no default');
+    if (fallback !== undefined) return fallback;
+    throw invalidAnswer(key, 'nothing answers it, and it has no default');
   };
 
   const readFile = (file: string): string | undefined => {
@@ -113,7 +112,7 @@ export function openConversation(options: ConversationOptions): Conversation {
       if (given !== undefined) {
         const checked = await question.read(given);
         if ('answer' in checked) return checked.answer;
-        throw unanswered(question.key, checked.wrong);
+        throw invalidAnswer(question.key, checked.wrong);
       }
       present(question, question.default);
       for (;;) {
@@ -125,7 +124,7 @@ export function openConversation(options: ConversationOptions): Conversation {
     },
     async askSecret(question) {
       const source = Object.hasOwn(answers, question.key) ? answers[question.key] : undefined;
-      if (source !== undefined) return takeSecret(question, source, readSecret);
+      if (source !== undefined) return readSecretAnswer(question, source, readSecret);
       if (yes) return undefined;
       present(question, undefined);
       for (;;) {
@@ -138,10 +137,10 @@ export function openConversation(options: ConversationOptions): Conversation {
         say(`  ✗ ${checked.wrong}`);
       }
     },
-    async confirm({ default: otherwise, ...question }) {
+    async confirm({ default: fallback, ...question }) {
       return this.ask<boolean>({
         ...question,
-        default: otherwise ? 'yes' : 'no',
+        default: fallback ? 'yes' : 'no',
         read: (text) => {
           if (/^(?:y|yes|true)$/i.test(text)) return { answer: true };
           return /^(?:n|no|false)$/i.test(text) ? { answer: false } : { wrong: 'yes or no?' };
@@ -169,24 +168,27 @@ async function checkSecret<Answer>(
  * Reads the secret that the answers file refers to. Throws config-invalid if the file contains the secret itself, or
  * if the secret is invalid.
  */
-async function takeSecret<Answer>(
+async function readSecretAnswer<Answer>(
   question: SecretQuestion<Answer>,
   source: Answers[string],
-  readSecret: ConversationOptions['readSecret'],
+  readSecret: PromptOptions['readSecret'],
 ): Promise<CheckedSecret<Answer> | undefined> {
   if (source === '') return undefined;
   if (typeof source !== 'object' || !('env' in source || 'file' in source))
-    throw unanswered(question.key, 'it has to be `file: /path` or `env: NAME`, and never the secret itself');
+    throw invalidAnswer(
+      question.key,
+      'it has to be `file: /path` or `env: NAME`, and never the secret itself',
+    );
   const checked = await checkSecret(question, readSecret(source));
   if ('answer' in checked) return checked.answer;
-  throw unanswered(question.key, checked.wrong);
+  throw invalidAnswer(question.key, checked.wrong);
 }
 
-function listed(answer: object): string {
+function joinList(answer: object): string {
   return Array.isArray(answer) ? answer.join(', ') : '';
 }
 
-function unanswered(key: string, wrong: string): ChatelaineError {
+function invalidAnswer(key: string, wrong: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `taking the answer ${key}`,
@@ -200,15 +202,15 @@ function unanswered(key: string, wrong: string): ChatelaineError {
  * Reads lines from a terminal or a pipe. Terminal input typed before a question appears is discarded, so that an
  * early Enter can't accept a default that the user hasn't seen.
  */
-class Lines {
+class LineReader {
   readonly #reader: Interface;
   readonly #isTerminal: boolean;
-  readonly #waiting: string[] = [];
+  readonly #buffered: string[] = [];
   #isHidden = false;
   #ended: Error | undefined;
-  #take: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | undefined;
+  #pending: { readonly resolve: (line: string) => void; readonly reject: (error: Error) => void } | undefined;
 
-  constructor({ input, write, signal }: ConversationOptions) {
+  constructor({ input, write, signal }: PromptOptions) {
     this.#isTerminal = input.isTTY === true;
     const output = new Writable({
       write: (chunk: Buffer, _encoding, done) => {
@@ -228,10 +230,10 @@ class Lines {
   readonly #write: (text: string) => void;
 
   #receive(line: string): void {
-    const take = this.#take;
-    this.#take = undefined;
-    if (take !== undefined) take.resolve(line);
-    else if (!this.#isTerminal) this.#waiting.push(line);
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending !== undefined) pending.resolve(line);
+    else if (!this.#isTerminal) this.#buffered.push(line);
   }
 
   #end(): void {
@@ -242,8 +244,8 @@ class Lines {
       state: 'Nothing was written.',
       next: 'Run it again whenever you like.',
     });
-    this.#take?.reject(this.#ended);
-    this.#take = undefined;
+    this.#pending?.reject(this.#ended);
+    this.#pending = undefined;
   }
 
   async next(how: 'shown' | 'hidden'): Promise<string> {
@@ -259,11 +261,11 @@ class Lines {
   }
 
   async #line(): Promise<string> {
-    const waiting = this.#waiting.shift();
+    const waiting = this.#buffered.shift();
     if (waiting !== undefined) return waiting;
     if (this.#ended !== undefined) throw this.#ended;
     return new Promise((resolve, reject) => {
-      this.#take = { resolve, reject };
+      this.#pending = { resolve, reject };
     });
   }
 

@@ -6,8 +6,8 @@ import { GitLogin, Namespace } from '../core/names.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { closestMatch, quote, trimEndSlashes } from '../core/text.ts';
 import type { VaultStore } from '../ports/inspector.ts';
-import type { GitPlace } from './configuration.ts';
-import type { Checked, Conversation } from './prompt.ts';
+import type { GitRemote } from './configuration.ts';
+import type { Checked, Prompt } from './prompt.ts';
 
 /** A full member of the Slack workspace. */
 export interface Person {
@@ -17,20 +17,20 @@ export interface Person {
 }
 
 /** Validates credentials as soon as they are entered, without changing anything. */
-export interface Checks {
+export interface CredentialChecks {
   /** Authenticates to Slack with the bot token, and lists the workspace members. */
   slackMembers(token: () => string): Promise<Checked<readonly Person[]>>;
   appToken(token: () => string): Promise<Checked<true>>;
   /** Checks that the bot could open pull requests, and reports the features of the repository's pricing plan. */
-  git(place: GitBase, credentials: GitCredentials, call: Call): Promise<Checked<GitPlan>>;
+  git(remote: GitBase, credentials: GitCredentials, call: Call): Promise<Checked<GitPlanFeatures>>;
 }
 
-export interface GitPlan {
+export interface GitPlanFeatures {
   /** Whether the base branch can be protected. */
   readonly canProtect: boolean;
 }
 
-export type GitBase = GitPlace & { readonly base: string };
+export type GitBase = GitRemote & { readonly base: string };
 
 export type GitCredentials =
   | { readonly token: () => string }
@@ -43,17 +43,17 @@ export interface GitApp {
 
 type Values = ReadonlyMap<PropertyName, SecretValue>;
 
-const named = (name: string): PropertyName => name as PropertyName;
+const secretKey = (name: string): PropertyName => name as PropertyName;
 
 export async function askStore(
-  conversation: Conversation,
+  prompt: Prompt,
   stores: readonly VaultStore[],
 ): Promise<VaultStore | undefined> {
   const [first, ...others] = stores;
   if (first === undefined || others.length === 0) return first;
   const nameOf = ({ namespace, name }: VaultStore): string =>
     namespace === undefined ? name : `${namespace}/${name}`;
-  return conversation.ask({
+  return prompt.ask({
     key: 'store',
     ask: 'Which store reads the secrets that Chatelaine is to keep?',
     hint: `${stores.map((store) => `${nameOf(store)}: ${store.server}, ${store.paths.length} paths`).join('; ')}. One Chatelaine keeps one mount.`,
@@ -65,8 +65,8 @@ export async function askStore(
   });
 }
 
-export function askVaultAddress(conversation: Conversation): Promise<string> {
-  return conversation.ask<string>({
+export function askVaultAddress(prompt: Prompt): Promise<string> {
+  return prompt.ask<string>({
     key: 'vault',
     ask: 'Where is Vault or OpenBao, as pods reach it?',
     hint: 'The address of its service, with namespace and port. The ClusterSecretStore of External Secrets has it, too.',
@@ -78,8 +78,8 @@ export function askVaultAddress(conversation: Conversation): Promise<string> {
   });
 }
 
-export function askNamespace(conversation: Conversation): Promise<Namespace> {
-  return conversation.ask<Namespace>({
+export function askNamespace(prompt: Prompt): Promise<Namespace> {
+  return prompt.ask<Namespace>({
     key: 'namespace',
     ask: 'In which namespace shall it run?',
     hint: 'One of its own is best: whoever may write Leases beside it could disturb its work.',
@@ -93,7 +93,7 @@ export function askNamespace(conversation: Conversation): Promise<Namespace> {
   });
 }
 
-const apps = 'https://api.slack.com/apps';
+const slackAppsUrl = 'https://api.slack.com/apps';
 
 interface SlackAnswers {
   readonly people: readonly Person[];
@@ -104,24 +104,24 @@ interface SlackAnswers {
 export const noSlack: SlackAnswers = { people: [], values: new Map() };
 
 /** Asks for both Slack tokens. Also returns the workspace members, listed with the bot token. */
-export async function askSlack(conversation: Conversation, checks: Checks): Promise<SlackAnswers> {
-  const bot = await conversation.askSecret({
+export async function askSlack(prompt: Prompt, checks: CredentialChecks): Promise<SlackAnswers> {
+  const bot = await prompt.askSecret({
     key: 'botToken',
     ask: 'Slack’s bot token (not shown; Enter leaves Slack for later)',
-    hint: `${apps}: “Create New App”, “From a manifest”, paste manifests/slack/app-manifest.yaml, install it. Then “OAuth & Permissions”: xoxb-…`,
+    hint: `${slackAppsUrl}: “Create New App”, “From a manifest”, paste manifests/slack/app-manifest.yaml, install it. Then “OAuth & Permissions”: xoxb-…`,
     read: (typed) => checks.slackMembers(typed),
   });
   if (bot === undefined) return noSlack;
-  const app = await conversation.askSecret({
+  const app = await prompt.askSecret({
     key: 'appToken',
     ask: 'Slack’s app-level token (not shown)',
-    hint: `${apps}: “Basic Information”, “App-Level Tokens”, with the scope connections:write: xapp-…`,
+    hint: `${slackAppsUrl}: “Basic Information”, “App-Level Tokens”, with the scope connections:write: xapp-…`,
     read: (typed) => checks.appToken(typed),
   });
   if (app === undefined) return { ...noSlack, people: bot.answer };
   const values = new Map([
-    [named('bot-token'), bot.value],
-    [named('app-token'), app.value],
+    [secretKey('bot-token'), bot.value],
+    [secretKey('app-token'), app.value],
   ]);
   return { people: bot.answer, values };
 }
@@ -132,10 +132,7 @@ const maxListed = 30;
  * Asks for the admins, who get every permission. Accepts names if the member list is available, and otherwise only
  * IDs.
  */
-export function askAdministrators(
-  conversation: Conversation,
-  people: readonly Person[],
-): Promise<readonly Person[]> {
+export function askAdministrators(prompt: Prompt, people: readonly Person[]): Promise<readonly Person[]> {
   const [only, ...others] = people;
   const list = people
     .slice(0, maxListed)
@@ -145,7 +142,7 @@ export function askAdministrators(
     people.length === 0
       ? 'Their Slack ids, U…, with commas between them: in a person’s profile, ⋮, “Copy member ID”. Enter to say it later.'
       : `With commas between them. Members: ${list.join(', ')}${more}.`;
-  return conversation.ask({
+  return prompt.ask({
     key: 'administrators',
     ask: 'Who administrates the secrets?',
     hint,
@@ -180,8 +177,8 @@ function findPeople(typed: string, people: readonly Person[]): Checked<readonly 
   return found.length === 0 ? { wrong: 'somebody has to' } : { answer: found as readonly Person[] };
 }
 
-export function askAlerts(conversation: Conversation): Promise<string | undefined> {
-  return conversation.ask({
+export function askAlerts(prompt: Prompt): Promise<string | undefined> {
+  return prompt.ask({
     key: 'alerts',
     ask: 'Which channel shall hear of a sealed Vault, or of secrets that fail?',
     hint: 'Its link or its id, since the bot may not look up names. In Slack: right-click the channel, “Copy”, “Copy link”. Enter for none.',
@@ -200,88 +197,89 @@ export function askAlerts(conversation: Conversation): Promise<string | undefine
 }
 
 /** Asks for the kind of Git host, which the URL of a self-hosted server doesn't reveal. */
-export async function askGitHost(conversation: Conversation, place: GitPlace): Promise<GitPlace> {
-  const { hostname } = new URL(place.address);
-  if (hostname === 'github.com') return place;
-  const host = await conversation.ask<GitPlace['host']>({
+export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<GitRemote> {
+  const { hostname } = new URL(remote.address);
+  if (hostname === 'github.com') return remote;
+  const host = await prompt.ask<GitRemote['host']>({
     key: 'gitHost',
     ask: `What is ${hostname}? (gitea, github)`,
     hint: 'gitea: Gitea or Forgejo. github: an Enterprise Server of GitHub.',
-    default: place.host,
+    default: remote.host,
     read: (typed) =>
       typed === 'gitea' || typed === 'github' ? { answer: typed } : { wrong: 'gitea or github' },
   });
-  return { ...place, host };
+  return { ...remote, host };
 }
 
 interface GitAnswers {
   readonly app?: GitApp;
   readonly values: Values;
-  readonly plan: GitPlan;
+  readonly plan: GitPlanFeatures;
 }
 
 /** Asks how the bot authenticates to the Git host. Returns undefined if the user doesn't want pull requests. */
 export async function askGit(
-  conversation: Conversation,
-  checks: Checks,
-  { place, call }: { readonly place: GitBase; readonly call: Call },
+  prompt: Prompt,
+  checks: CredentialChecks,
+  { remote, call }: { readonly remote: GitBase; readonly call: Call },
 ): Promise<GitAnswers | undefined> {
-  const { hostname } = new URL(place.address);
-  const ways = place.host === 'github' ? ['token', 'app', 'none'] : ['token', 'none'];
-  const way = await conversation.ask({
+  const { hostname } = new URL(remote.address);
+  const methods = remote.host === 'github' ? ['token', 'app', 'none'] : ['token', 'none'];
+  const method = await prompt.ask({
     key: 'git',
-    ask: `How does it sign in to ${hostname}, to propose new secrets as pull requests? (${ways.join(', ')})`,
+    ask: `How does it sign in to ${hostname}, to propose new secrets as pull requests? (${methods.join(', ')})`,
     hint:
-      place.host === 'github'
+      remote.host === 'github'
         ? 'app: a GitHub App of yours. token: a token of an account that is the bot’s alone. docs/install.md has the rights of both.'
         : 'token: of an account that is the bot’s alone, which may write to the repository.',
     default: 'token',
-    read: (typed) => (ways.includes(typed) ? { answer: typed } : { wrong: `one of ${ways.join(', ')}` }),
+    read: (typed) =>
+      methods.includes(typed) ? { answer: typed } : { wrong: `one of ${methods.join(', ')}` },
   });
-  if (way === 'app') return askGitApp(conversation, checks, { place, call });
-  if (way === 'none') return undefined;
-  const token = await conversation.askSecret({
+  if (method === 'app') return askGitApp(prompt, checks, { remote, call });
+  if (method === 'none') return undefined;
+  const token = await prompt.askSecret({
     key: 'gitToken',
     ask: `The token of the bot’s account on ${hostname} (not shown; Enter leaves it out)`,
     hint:
-      place.host === 'github'
+      remote.host === 'github'
         ? 'https://github.com/settings/personal-access-tokens, as the bot: Contents and Pull requests, read and write'
-        : `${place.address}/user/settings/applications, as the bot: repository and issue, read and write`,
-    read: (typed) => checks.git(place, { token: typed }, call),
+        : `${remote.address}/user/settings/applications, as the bot: repository and issue, read and write`,
+    read: (typed) => checks.git(remote, { token: typed }, call),
   });
-  return token && { values: new Map([[named('git-token'), token.value]]), plan: token.answer };
+  return token && { values: new Map([[secretKey('git-token'), token.value]]), plan: token.answer };
 }
 
 async function askGitApp(
-  conversation: Conversation,
-  checks: Checks,
-  { place, call }: { readonly place: GitBase; readonly call: Call },
+  prompt: Prompt,
+  checks: CredentialChecks,
+  { remote, call }: { readonly remote: GitBase; readonly call: Call },
 ): Promise<GitAnswers | undefined> {
   const number = (typed: string): Checked<string> =>
     /^[0-9]{1,20}$/.test(typed) ? { answer: typed } : { wrong: 'this has to be a number' };
-  const id = await conversation.ask({
+  const id = await prompt.ask({
     key: 'gitAppId',
     ask: 'The app’s id',
-    hint: `${place.address}/settings/apps: your app, “About”, App ID`,
+    hint: `${remote.address}/settings/apps: your app, “About”, App ID`,
     read: number,
   });
-  const installation = await conversation.ask({
+  const installation = await prompt.ask({
     key: 'gitAppInstallation',
     ask: 'The id of its installation',
-    hint: `${place.address}/settings/installations: “Configure”; the number at the end of that page’s address`,
+    hint: `${remote.address}/settings/installations: “Configure”; the number at the end of that page’s address`,
     read: number,
   });
-  const key = await conversation.askSecret({
+  const key = await prompt.askSecret({
     key: 'gitAppKey',
     ask: 'The file with its private key (Enter leaves the Git host out)',
     hint: 'Your app, “Private keys”, “Generate a private key”: the .pem file that your browser has saved',
     isInFile: true,
-    read: (privateKey) => checks.git(place, { app: { id, installation }, privateKey }, call),
+    read: (privateKey) => checks.git(remote, { app: { id, installation }, privateKey }, call),
   });
   return (
     key && {
       app: { id, installation },
-      values: new Map([[named('git-app-key'), key.value]]),
+      values: new Map([[secretKey('git-app-key'), key.value]]),
       plan: key.answer,
     }
   );
@@ -289,11 +287,11 @@ async function askGitApp(
 
 /** Asks for the admins' Git accounts, which the bot uses to recognise a second person's approval. */
 export function askLogins(
-  conversation: Conversation,
+  prompt: Prompt,
   people: readonly Person[],
-  { address }: GitPlace,
+  { address }: GitRemote,
 ): Promise<readonly GitLogin[]> {
-  return conversation.ask<readonly GitLogin[]>({
+  return prompt.ask<readonly GitLogin[]>({
     key: 'gitAccounts',
     ask: `Which accounts on ${new URL(address).hostname} are theirs? In this order: ${people.map(({ name }) => name).join(', ')}`,
     hint: 'With commas between them. A change counts as approved if the account of somebody else has approved it. Enter to add them later.',
@@ -311,8 +309,8 @@ export function askLogins(
 }
 
 /** Asks where Flux should get the Helm chart. */
-export function askChart(conversation: Conversation, known: string | undefined): Promise<string> {
-  return conversation.ask<string>({
+export function askChart(prompt: Prompt, known: string | undefined): Promise<string> {
+  return prompt.ask<string>({
     key: 'chart',
     ask: 'Whose releases of Chatelaine do you use?',
     hint: 'The account on GitHub that you have Chatelaine from. If you don’t know it: `git remote -v`, in the folder of Chatelaine, shows github.com/ACCOUNT/chatelaine. If it has published none: the address of that repository, https://…',
@@ -328,8 +326,8 @@ export function askChart(conversation: Conversation, known: string | undefined):
 }
 
 /** Asks for the image that the user has built. Only needed if no release has been published. */
-export function askImage(conversation: Conversation): Promise<string> {
-  return conversation.ask<string>({
+export function askImage(prompt: Prompt): Promise<string> {
+  return prompt.ask<string>({
     key: 'image',
     ask: 'Which image of Chatelaine have you built?',
     hint: 'With `npm run image`, and pushed to where your nodes can pull it: registry.example.org/chatelaine:0.1.0',

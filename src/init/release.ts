@@ -10,16 +10,16 @@ import { isRecord } from '../proposals/manifests/yaml.ts';
 import type { Checkout } from './checkout.ts';
 import { completeConfiguration } from './configuration.ts';
 import type { AppFile, AppLayout } from './layout.ts';
-import { isIn, readLayout } from './layout.ts';
+import { isUnder, readLayout } from './layout.ts';
 
 /** The Helm release name, which is also the name of the objects that the chart creates. */
 export const releaseName = 'chatelaine' as ResourceName;
 
 /** The Secret whose keys the chart mounts as files. */
-export const tokensName = `${releaseName}-tokens` as ResourceName;
+export const tokensSecretName = `${releaseName}-tokens` as ResourceName;
 
 /** The existing or planned location of Chatelaine's manifests in the repository. */
-export interface Place {
+export interface ReleaseLocation {
   readonly namespace: Namespace;
   readonly folder: string;
   /** The existing HelmRelease, written by an earlier run or by hand. */
@@ -30,8 +30,7 @@ export interface Place {
 /** Finds Chatelaine's HelmRelease anywhere in the repository. */
 export function findRelease({ files }: AppLayout): AppFile | undefined {
   return files.find(
-    ({ kind, manifest }) =>
-      kind === 'HelmRelease' && nodeAtPlain(manifest, 'metadata', 'name') === releaseName,
+    ({ kind, manifest }) => kind === 'HelmRelease' && valueAt(manifest, 'metadata', 'name') === releaseName,
   );
 }
 
@@ -49,17 +48,17 @@ export function readRelease(checkout: Checkout): {
   readonly configuration: Configuration;
 } {
   const found = findRelease(readLayout(checkout, { state: 'not-installed' }, undefined));
-  const config = nodeAtPlain(found?.manifest, 'spec', 'values', 'config');
+  const config = valueAt(found?.manifest, 'spec', 'values', 'config');
   return {
     namespace: found === undefined ? (releaseName as string as Namespace) : namespaceOf(found),
     configuration: completeConfiguration(isRecord(config) ? config : {}),
   };
 }
 
-export function choosePlace(checkout: Checkout, layout: AppLayout, namespace: Namespace): Place {
+export function chooseLocation(checkout: Checkout, layout: AppLayout, namespace: Namespace): ReleaseLocation {
   const found = findRelease(layout);
   const folder = found === undefined ? newFolder(checkout, layout, namespace) : dirname(found.path);
-  const configuration = nodeAtPlain(found?.manifest, 'spec', 'values', 'config');
+  const configuration = valueAt(found?.manifest, 'spec', 'values', 'config');
   return {
     namespace,
     folder,
@@ -70,12 +69,12 @@ export function choosePlace(checkout: Checkout, layout: AppLayout, namespace: Na
     },
     hasSecret: [...checkout.files].some(
       ([path, text]) =>
-        dirname(path) === folder && new RegExp(`^ +name: ["']?${tokensName}["']?$`, 'm').test(text),
+        dirname(path) === folder && new RegExp(`^ +name: ["']?${tokensSecretName}["']?$`, 'm').test(text),
     ),
   };
 }
 
-export function nodeAtPlain(value: unknown, ...keys: readonly string[]): unknown {
+export function valueAt(value: unknown, ...keys: readonly string[]): unknown {
   return keys.reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), value);
 }
 
@@ -89,6 +88,6 @@ function newFolder(
   namespace: Namespace,
 ): string {
   const own = join(root, namespace);
-  const isShared = !hasAppFolders && ![...files.keys()].some((path) => isIn(path, own));
+  const isShared = !hasAppFolders && ![...files.keys()].some((path) => isUnder(path, own));
   return join(own, isShared ? '' : releaseName, each?.folder ?? '');
 }

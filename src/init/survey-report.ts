@@ -3,10 +3,10 @@
 import { count, plural } from '../core/text.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts';
 import type { AppLayout, Source } from './layout.ts';
-import type { Conversation } from './prompt.ts';
+import type { Prompt } from './prompt.ts';
 
 /** The survey used when the cluster is unreachable. */
-export const nothingSeen: ClusterSurvey = {
+export const emptySurvey: ClusterSurvey = {
   server: '',
   namespaces: [],
   stores: [],
@@ -16,12 +16,12 @@ export const nothingSeen: ClusterSurvey = {
   unseen: [],
 };
 
-export function isSeen({ server }: ClusterSurvey): boolean {
+export function isClusterReachable({ server }: ClusterSurvey): boolean {
   return server !== '';
 }
 
-export function tellRepository(
-  conversation: Conversation,
+export function reportRepository(
+  prompt: Prompt,
   { root, covering }: AppLayout,
   seen: {
     readonly survey: ClusterSurvey;
@@ -30,10 +30,10 @@ export function tellRepository(
   },
 ): void {
   const { survey, source, remote } = seen;
-  const { say } = conversation;
+  const { say } = prompt;
   if (remote === undefined)
     say('  ▲ this clone has no remote: nothing can be proposed until `git` is in the configuration');
-  if (!isSeen(survey)) return;
+  if (!isClusterReachable(survey)) return;
   if (survey.flux.state === 'not-installed') {
     say('  ✗ Flux was not seen in the cluster. The files are for Flux: https://fluxcd.io/flux/installation');
   } else if (covering === undefined) {

@@ -8,7 +8,7 @@ import type { SecretValue } from '../core/secret-value.ts';
 import type { Encrypter, EncryptionRule, SopsRules } from '../ports/encrypter.ts';
 import { encryptionProblem } from '../proposals/manifests/check.ts';
 import type { Checkout, NewFile } from './checkout.ts';
-import { tokensName } from './release.ts';
+import { tokensSecretName } from './release.ts';
 
 /** Finds the nearest `.sops.yaml` in or above a directory, as `sops` does. */
 export function findSopsRules({ files }: Checkout, folder: string): SopsRules | undefined {
@@ -58,8 +58,11 @@ export async function encryptTokens(
     values,
   }: { readonly namespace: Namespace; readonly values: ReadonlyMap<PropertyName, SecretValue> },
 ): Promise<NewFile> {
-  const text = await encrypter.encryptSecret({ name: tokensName, type: 'Opaque', labels: {}, values }, rule);
-  const wrong = encryptionProblem(text, { kind: 'Secret', target: { namespace, name: tokensName } });
+  const text = await encrypter.encryptSecret(
+    { name: tokensSecretName, type: 'Opaque', labels: {}, values },
+    rule,
+  );
+  const wrong = encryptionProblem(text, { kind: 'Secret', target: { namespace, name: tokensSecretName } });
   if (wrong === undefined) return { path, text };
   throw new ChatelaineError({
     code: 'sops-rule-unusable',

@@ -4,7 +4,7 @@ import type { Call } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
 import { textOf } from '../proposals/manifests/yaml.ts';
-import type { Conversation } from './prompt.ts';
+import type { Prompt } from './prompt.ts';
 import { releaseName } from './release.ts';
 
 /** Accesses Vault with the user's own token. It is used only for settings, never for secrets. */
@@ -17,7 +17,7 @@ export interface VaultSettings {
   write(path: string, body: Readonly<Record<string, unknown>>, call: Call): Promise<void>;
 }
 
-export interface VaultNeeds {
+export interface VaultSetupTarget {
   readonly mount: string;
   /** The mount path of the Kubernetes auth method. */
   readonly login: string;
@@ -25,7 +25,7 @@ export interface VaultNeeds {
 }
 
 /** One Vault setting that the bot needs, with both the CLI command and the API request that apply it. */
-interface Need {
+interface RequiredSetting {
   readonly what: string;
   readonly command: string;
   readonly path: string;
@@ -93,7 +93,7 @@ path "auth/token/revoke-self" {
 
 const headers = ['X-Chatelaine-Actor', 'X-Chatelaine-Request'];
 
-function needsOf({ mount, login, namespace }: VaultNeeds): readonly Need[] {
+function requiredSettings({ mount, login, namespace }: VaultSetupTarget): readonly RequiredSetting[] {
   const policy = policyFor(mount);
   const role = {
     bound_service_account_names: releaseName,
@@ -112,7 +112,7 @@ function needsOf({ mount, login, namespace }: VaultNeeds): readonly Need[] {
       path: 'sys/policies/acl/chatelaine',
       body: { policy },
       differences: (found) =>
-        rulesOf(textOf(found['policy'])) === rulesOf(policy)
+        normalisePolicy(textOf(found['policy'])) === normalisePolicy(policy)
           ? []
           : ['it has other rules now, and gets these'],
     },
@@ -123,10 +123,12 @@ function needsOf({ mount, login, namespace }: VaultNeeds): readonly Need[] {
       body: role,
       differences: (found) =>
         Object.entries(role).flatMap(([key, wanted]) => {
-          const [is, shall] = [settingOf(found[key]), settingOf(wanted)];
-          return is === shall
+          const [actual, expected] = [normaliseSetting(found[key]), normaliseSetting(wanted)];
+          return actual === expected
             ? []
-            : [`${key}: ${is === 'undefined' || is === '' ? 'nothing' : is} now, would be ${shall}`];
+            : [
+                `${key}: ${actual === 'undefined' || actual === '' ? 'nothing' : actual} now, would be ${expected}`,
+              ];
         }),
     },
     ...headers.map((name) => ({
@@ -144,24 +146,24 @@ function needsOf({ mount, login, namespace }: VaultNeeds): readonly Need[] {
 }
 
 /** Strips comments and whitespace, so that policies can be compared. */
-function rulesOf(policy: string): string {
+function normalisePolicy(policy: string): string {
   return policy.replace(/^\s*(?:#|\/\/).*$/gm, '').replace(/\s+/g, '');
 }
 
-const seconds: Readonly<Record<string, string>> = { '900': '15m', '28800': '8h' };
+const durationsBySeconds: Readonly<Record<string, string>> = { '900': '15m', '28800': '8h' };
 
 /**
  * Normalises a role field for comparison. Vault returns lists and seconds for fields that were written as names and
  * durations.
  */
-function settingOf(value: unknown): string {
+function normaliseSetting(value: unknown): string {
   const text = Array.isArray(value) ? value.join(',') : `${value as string | number | boolean | undefined}`;
-  return seconds[text] ?? text;
+  return durationsBySeconds[text] ?? text;
 }
 
 export interface VaultSetupOptions {
-  readonly conversation: Conversation;
-  readonly needs: VaultNeeds;
+  readonly prompt: Prompt;
+  readonly target: VaultSetupTarget;
   /** Undefined if the user has no token. The commands are then only printed. */
   readonly settings: VaultSettings | undefined;
   readonly call: Call;
@@ -172,9 +174,9 @@ export interface VaultSetupOptions {
  * user confirms. It never changes the mount, the auth method or other roles. Returns false if the user declines.
  */
 export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
-  const { conversation, settings, needs } = options;
-  const { say } = conversation;
-  const all = needsOf(needs);
+  const { prompt, settings, target } = options;
+  const { say } = prompt;
+  const all = requiredSettings(target);
   if (settings === undefined) {
     say(
       'Chatelaine needs this of Vault or OpenBao. Run it as somebody who may:',
@@ -187,19 +189,19 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     return true;
   }
-  const missing = await compare(all, settings, options);
+  const missing = await reportDifferences(all, settings, options);
   if (missing.length === 0) {
     say('', '✓ Vault has all that Chatelaine needs.');
     return true;
   }
   say('', 'These commands would do it:', '', ...missing.map(({ command }) => command));
-  const isWanted = await conversation.confirm({
+  const isConfirmed = await prompt.confirm({
     key: 'vaultWrite',
     ask: 'Do it now, with your own token?',
     hint: 'Nothing else is changed: no secret, no mount, no login, no role of others.',
     default: false,
   });
-  if (!isWanted) {
+  if (!isConfirmed) {
     say('', 'Nothing was changed in Vault.');
     return false;
   }
@@ -210,25 +212,25 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   return true;
 }
 
-async function compare(
-  all: readonly Need[],
+async function reportDifferences(
+  all: readonly RequiredSetting[],
   settings: VaultSettings,
-  { conversation, call }: VaultSetupOptions,
-): Promise<readonly Need[]> {
-  const missing: Need[] = [];
-  for (const need of all) {
-    const found = await settings.read(need.path, call).catch((error: unknown) => {
+  { prompt, call }: VaultSetupOptions,
+): Promise<readonly RequiredSetting[]> {
+  const missing: RequiredSetting[] = [];
+  for (const setting of all) {
+    const found = await settings.read(setting.path, call).catch((error: unknown) => {
       // Treat an unreadable setting as missing: the user may still have permission to write it.
       if (isFault(error, 'vault-denied')) return undefined;
       throw error;
     });
-    const differences = found === undefined ? [] : need.differences(found);
-    const isThere = found !== undefined && differences.length === 0;
-    conversation.say(
-      `  ${isThere ? '✓' : found === undefined ? '+' : '~'} ${need.what}`,
+    const differences = found === undefined ? [] : setting.differences(found);
+    const isCorrect = found !== undefined && differences.length === 0;
+    prompt.say(
+      `  ${isCorrect ? '✓' : found === undefined ? '+' : '~'} ${setting.what}`,
       ...differences.map((each) => `      ${each}`),
     );
-    if (!isThere) missing.push(need);
+    if (!isCorrect) missing.push(setting);
   }
   return missing;
 }

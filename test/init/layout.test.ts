@@ -6,7 +6,7 @@ import type { Checkout } from '../../src/init/checkout.ts';
 import type { AppLayout } from '../../src/init/layout.ts';
 import { readLayout } from '../../src/init/layout.ts';
 import { planFiles } from '../../src/init/plan.ts';
-import { choosePlace } from '../../src/init/release.ts';
+import { chooseLocation } from '../../src/init/release.ts';
 import type { FluxStatus } from '../../src/ports/flux.ts';
 
 /* Repositories in miniature, in the shapes that homelabs have. The tree is built afterwards as Flux would. */
@@ -63,7 +63,7 @@ function plan(files: Readonly<Record<string, string>>, flux: FluxStatus, name = 
   const changes = planFiles({
     checkout,
     layout,
-    place: choosePlace(checkout, layout, name as Namespace),
+    location: chooseLocation(checkout, layout, name as Namespace),
     chart: { url: 'oci://registry.example.org/chatelaine', version: '1.2.3' },
     configuration: { vault: { address: 'http://vault.security.svc:8200' } },
   });
@@ -218,7 +218,7 @@ test('as long as nothing is published, the chart comes from Git and the image fr
   const changes = planFiles({
     checkout,
     layout,
-    place: choosePlace(checkout, layout, 'chatelaine' as Namespace),
+    location: chooseLocation(checkout, layout, 'chatelaine' as Namespace),
     chart: { url: 'https://git.example.org/me/chatelaine', version: '0.1.0', image },
     configuration: {},
   });

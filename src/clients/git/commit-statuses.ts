@@ -5,12 +5,12 @@ import { CommitId } from '../../core/names.ts';
 import type { GitHost, NewStatus } from '../../ports/git-host.ts';
 import type { Dialect } from './dialect.ts';
 import { listPages } from './pagination.ts';
-import type { Host, Request } from './request.ts';
+import type { HostClient, Request } from './request.ts';
 import { Status } from './schemas.ts';
 
 const states: Readonly<Record<string, NewStatus['state']>> = { pending: 'pending', success: 'success' };
 
-const right = 'Commit statuses: write';
+const permission = 'Commit statuses: write';
 
 interface CommitStatus extends NewStatus {
   readonly by: string;
@@ -18,7 +18,7 @@ interface CommitStatus extends NewStatus {
 
 /** Hosts keep every status ever set on a commit, by anyone. Only the latest status of each context counts. */
 export function createStatuses(
-  host: Host,
+  host: HostClient,
   { pageSize }: Dialect,
   isBot: (login: string, call: Call) => Promise<boolean>,
 ): Pick<GitHost, 'setStatus'> {
@@ -26,7 +26,7 @@ export function createStatuses(
     const request: Request = {
       path: `/commits/${commit}/statuses`,
       doing: `reading the status of ${commit.slice(0, 8)}`,
-      right: 'Commit statuses: read',
+      permission: 'Commit statuses: read',
     };
     const all = await listPages(host, Status, { request, size: pageSize }, call);
     const found = all.filter((each) => each.context === context).toSorted((a, b) => b.id - a.id)[0];
@@ -41,20 +41,20 @@ export function createStatuses(
   };
   return {
     async setStatus(commit, requested, call) {
-      const status = { ...requested, description: cut(requested.description) };
+      const status = { ...requested, description: truncateDescription(requested.description) };
       const current = await newest(commit, status.context, call);
       if (current !== undefined && isSameStatus(current, status) && (await isBot(current.by, call))) return;
       const { context, state, description, url } = status;
       const body = { context, state, description, target_url: url };
       const doing = `setting ${context} on ${commit.slice(0, 8)}`;
-      await host.ask({ method: 'POST', path: `/statuses/${commit}`, body, doing, right }, call);
+      await host.send({ method: 'POST', path: `/statuses/${commit}`, body, doing, permission }, call);
     },
   };
 }
 
 const maxDescriptionLength = 140;
 
-function cut(text: string): string {
+function truncateDescription(text: string): string {
   const characters = Array.from(text);
   return characters.length > maxDescriptionLength
     ? `${characters.slice(0, maxDescriptionLength - 1).join('')}…`

@@ -5,10 +5,10 @@ import type { BranchName } from '../../core/names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change } from '../../ports/git-host.ts';
 import { ownBranchPrefix } from '../../ports/git-host.ts';
-import { gitHostFault } from './errors.ts';
-import { Host } from './request.ts';
+import { gitHostError } from './errors.ts';
+import { HostClient } from './request.ts';
 
-export function branchHasOtherCommits(host: Host, { branch }: Change, head: CommitId): ChatelaineError {
+export function branchHasOtherCommits(host: HostClient, { branch }: Change, head: CommitId): ChatelaineError {
   return conflict(
     host,
     `committing to ${branch}`,
@@ -17,15 +17,15 @@ export function branchHasOtherCommits(host: Host, { branch }: Change, head: Comm
   );
 }
 
-const right = 'Contents: write';
+const permission = 'Contents: write';
 
-function conflict(host: Host, doing: string, wrong: string, next: string): ChatelaineError {
-  const attempt = host.describe({ path: '', method: 'POST', doing, right });
-  return gitHostFault(attempt, { code: 'forge-conflict', wrong, next });
+function conflict(host: HostClient, doing: string, wrong: string, next: string): ChatelaineError {
+  const info = host.describe({ path: '', method: 'POST', doing, permission });
+  return gitHostError(info, { code: 'forge-conflict', wrong, next });
 }
 
 /** The branch changed between our check and our write. */
-export function branchMoved(host: Host, { branch }: Change): ChatelaineError {
+export function branchMoved(host: HostClient, { branch }: Change): ChatelaineError {
   return conflict(
     host,
     `committing to ${branch}`,
@@ -34,7 +34,7 @@ export function branchMoved(host: Host, { branch }: Change): ChatelaineError {
   );
 }
 
-export function nothingToCommit(host: Host, { branch, parent }: Change): ChatelaineError {
+export function nothingToCommit(host: HostClient, { branch, parent }: Change): ChatelaineError {
   return conflict(
     host,
     `committing to ${branch}`,
@@ -43,7 +43,7 @@ export function nothingToCommit(host: Host, { branch, parent }: Change): Chatela
   );
 }
 
-export function nothingToPropose(host: Host, branch: BranchName, base: BranchName): ChatelaineError {
+export function nothingToPropose(host: HostClient, branch: BranchName, base: BranchName): ChatelaineError {
   return conflict(
     host,
     `opening a proposal from ${branch}`,
@@ -56,7 +56,7 @@ export function nothingToPropose(host: Host, branch: BranchName, base: BranchNam
  * Throws forge-conflict unless the branch is one of the bot's own. Threat: a forged operation or a bug in the bot
  * could otherwise change the base branch without approval.
  */
-export function assertOwnBranch(host: Host, branch: BranchName, base: BranchName): void {
+export function assertOwnBranch(host: HostClient, branch: BranchName, base: BranchName): void {
   if (branch.startsWith(ownBranchPrefix) && branch !== base) return;
   throw conflict(
     host,

@@ -7,16 +7,16 @@ import type { GitHost, LoginsByPerson } from '../../ports/git-host.ts';
 import type { Inspector } from '../../ports/inspector.ts';
 import { Transport } from '../http.ts';
 import type { Connection } from './dialect.ts';
-import { createGitHostInspector } from './doctor.ts';
+import { createGitDoctorCheck } from './doctor.ts';
 import { createGitHost } from './git-host.ts';
 import { giteaDialect } from './gitea.ts';
 import { githubDialect } from './github.ts';
 import { appCredential, InstallationToken } from './github-app.ts';
 import { tokenIdentity } from './github-token.ts';
-import type { HostOptions } from './request.ts';
-import { Host } from './request.ts';
+import type { HostClientOptions } from './request.ts';
+import { HostClient } from './request.ts';
 import { staticToken } from './static-token.ts';
-import type { WebhookInspection } from './webhook-doctor.ts';
+import type { WebhookDoctorOptions } from './webhook-doctor.ts';
 
 export interface GitOptions {
   readonly host: 'github' | 'gitea';
@@ -50,7 +50,7 @@ export type GitAuth =
 export interface GitAdapter {
   readonly gitHost: GitHost;
   /** Creates the doctor checks. Pass `webhook` if a webhook is configured. */
-  readonly inspector: (webhook?: WebhookInspection) => Inspector;
+  readonly inspector: (webhook?: WebhookDoctorOptions) => Inspector;
   /**
    * Whether the base branch can be protected, which GitHub Free doesn't offer for private repositories. Throws the
    * same errors as the port.
@@ -70,13 +70,13 @@ export function connectGit(options: GitOptions): GitAdapter {
   return {
     gitHost,
     inspector: (webhook) =>
-      createGitHostInspector({ ...connection, gitHost, label, people, approval, webhook }),
+      createGitDoctorCheck({ ...connection, gitHost, label, people, approval, webhook }),
     canProtect: async (call) => (await connection.dialect.protection(base, call)).isInPlan !== false,
     close: () => transport.close(),
   };
 }
 
-type ApiAccess = Pick<HostOptions, 'api' | 'transport'>;
+type ApiAccess = Pick<HostClientOptions, 'api' | 'transport'>;
 
 /**
  * The API of github.com has its own hostname. On GitHub Enterprise Server and Gitea, the API is a path under the web
@@ -110,10 +110,10 @@ function connectGithub(options: GitOptions, access: ApiAccess): Connection {
 function createHost(
   options: GitOptions,
   access: ApiAccess,
-  more: Pick<HostOptions, 'headers' | 'credential'>,
-): Host {
+  more: Pick<HostClientOptions, 'headers' | 'credential'>,
+): HostClient {
   const { repository, version, clock, deadlineMs } = options;
-  return new Host({
+  return new HostClient({
     ...access,
     ...more,
     repository,

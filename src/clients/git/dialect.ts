@@ -7,7 +7,7 @@ import { CommitId } from '../../core/names.ts';
 import type { Ancestry, Change, Committed, RepositoryInfo } from '../../ports/git-host.ts';
 import type { PageSize } from './pagination.ts';
 import type { Request } from './request.ts';
-import { Host } from './request.ts';
+import { HostClient } from './request.ts';
 import { Pull } from './schemas.ts';
 
 /**
@@ -22,7 +22,7 @@ export interface Dialect {
    * Returns the token's permissions, if the host reports them. The account's role in the repository is read
    * separately.
    */
-  readonly rights: (call: Call) => Promise<Partial<RepositoryInfo['may']>>;
+  readonly permissions: (call: Call) => Promise<Partial<RepositoryInfo['may']>>;
   /**
    * Explains a refusal that is caused by the kind of token, so that granting more permissions would not help. Returns
    * undefined if the cause is something else.
@@ -67,6 +67,6 @@ export interface Protection {
 }
 
 export interface Connection {
-  readonly host: Host;
+  readonly host: HostClient;
   readonly dialect: Dialect;
 }

@@ -9,46 +9,50 @@ import { approvalContext } from '../../ports/git-host.ts';
 import type { Finding, Inspector } from '../../ports/inspector.ts';
 import { findingsFor, listSome } from '../../ports/inspector.ts';
 import type { Dialect } from './dialect.ts';
-import type { Host } from './request.ts';
-import type { WebhookInspection } from './webhook-doctor.ts';
+import type { HostClient } from './request.ts';
+import type { WebhookDoctorOptions } from './webhook-doctor.ts';
 import { inspectWebhook } from './webhook-doctor.ts';
 
-export interface GitHostInspection {
-  readonly host: Host;
+export interface GitDoctorOptions {
+  readonly host: HostClient;
   readonly dialect: Dialect;
   readonly gitHost: GitHost;
   /** The label added to the bot's pull requests. */
   readonly label: string;
   readonly people: LoginsByPerson;
   readonly approval: 'second-person' | 'anybody';
-  readonly webhook?: WebhookInspection | undefined;
+  readonly webhook?: WebhookDoctorOptions | undefined;
 }
 
 const findings = findingsFor('Git');
 
 /** Checks the repository, the base branch, the bot's permissions, and the accounts in `git.people`. */
-export function createGitHostInspector(inspection: GitHostInspection): Inspector {
+export function createGitDoctorCheck(options: GitDoctorOptions): Inspector {
   return {
     area: 'Git',
     async inspect(call) {
       try {
-        const facts = await inspection.gitHost.info(call);
-        const asked = await Promise.all([
-          inspectBase(inspection, call),
-          inspectRights(inspection, facts, call),
-          inspectProtection(inspection, call),
-          inspection.webhook === undefined ? [] : inspectWebhook(inspection.webhook, inspection, facts, call),
+        const info = await options.gitHost.info(call);
+        const results = await Promise.all([
+          inspectBase(options, call),
+          inspectPermissions(options, info, call),
+          inspectProtection(options, call),
+          options.webhook === undefined ? [] : inspectWebhook(options.webhook, options, info, call),
         ]);
-        return [...checkRepository(facts), ...asked.flat(), ...checkPeople(inspection, facts.bot)];
+        return [...checkRepository(info), ...results.flat(), ...checkPeople(options, info.bot)];
       } catch (error) {
         if (!isFault(error) || !error.code.startsWith('forge-')) throw error;
-        return [await explain(inspection, error, call)];
+        return [await errorToFinding(options, error, call)];
       }
     },
   };
 }
 
-async function explain({ dialect }: GitHostInspection, error: ChatelaineError, call: Call): Promise<Finding> {
+async function errorToFinding(
+  { dialect }: GitDoctorOptions,
+  error: ChatelaineError,
+  call: Call,
+): Promise<Finding> {
   const { code, status } = error;
   if (code === 'forge-rate-limited') return findings.fromError('unknown', error);
   // GitHub returns 404 for resources that the token can't access.
@@ -56,7 +60,7 @@ async function explain({ dialect }: GitHostInspection, error: ChatelaineError, c
   return findings.fromError('error', problem ?? error);
 }
 
-async function inspectBase({ gitHost }: GitHostInspection, call: Call): Promise<readonly Finding[]> {
+async function inspectBase({ gitHost }: GitDoctorOptions, call: Call): Promise<readonly Finding[]> {
   const head = await gitHost.head(gitHost.base, call);
   if (head !== undefined)
     return [findings.ok('the base branch is there', `${gitHost.base} at ${head.slice(0, 8)}`)];
@@ -73,25 +77,27 @@ async function inspectBase({ gitHost }: GitHostInspection, call: Call): Promise<
  * Tests permissions by sending invalid requests. This works because hosts check permissions before they validate a
  * request.
  */
-async function inspectRights(
-  inspection: GitHostInspection,
+async function inspectPermissions(
+  options: GitDoctorOptions,
   { may, bot, archived, url }: RepositoryInfo,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const { host, dialect } = inspection;
-  const tooMuch = checkAdministration(may.administer, bot, inspection.approval);
+  const { host, dialect } = options;
+  const adminFindings = checkAdministration(may.administer, bot, options.approval);
   // An archived repository rejects every write, so the probes would reveal nothing about the token.
-  if (archived) return tooMuch;
+  if (archived) return adminFindings;
   const refused = await Promise.all(
-    dialect.probes.map(async (probe) => ((await host.isForbidden(probe, call)) ? probe.right : undefined)),
+    dialect.probes.map(async (probe) =>
+      (await host.isForbidden(probe, call)) ? probe.permission : undefined,
+    ),
   );
-  const missing = refused.filter((right) => right !== undefined);
+  const missing = refused.filter((permission) => permission !== undefined);
   if (missing.length === 0) {
-    const rights = dialect.probes.map(({ right }) => right).join(', ');
+    const permissions = dialect.probes.map(({ permission }) => permission).join(', ');
     return [
-      findings.ok('the token may propose', rights),
-      ...(await inspectLabel(inspection, url, call)),
-      ...tooMuch,
+      findings.ok('the token may propose', permissions),
+      ...(await inspectLabel(options, url, call)),
+      ...adminFindings,
     ];
   }
   const problem = await dialect.tokenProblem(call);
@@ -103,13 +109,13 @@ async function inspectRights(
           'Give the token or the app these rights on this one repository; the guide lists all.',
         )
       : findings.fromError('error', problem),
-    ...tooMuch,
+    ...adminFindings,
   ];
 }
 
 /** Nothing depends on the label, so a missing label is only a warning. */
 async function inspectLabel(
-  { dialect, label }: GitHostInspection,
+  { dialect, label }: GitDoctorOptions,
   url: string,
   call: Call,
 ): Promise<readonly Finding[]> {
@@ -126,7 +132,7 @@ async function inspectLabel(
 function checkAdministration(
   administer: RepositoryInfo['may']['administer'],
   bot: string,
-  approval: GitHostInspection['approval'],
+  approval: GitDoctorOptions['approval'],
 ): readonly Finding[] {
   if (administer === 'no') return [findings.ok('the bot does not administer the repository', bot)];
   // A sole admin may have just one account, which necessarily administers the repository.
@@ -140,7 +146,7 @@ function checkAdministration(
 }
 
 async function inspectProtection(
-  { dialect, gitHost }: GitHostInspection,
+  { dialect, gitHost }: GitDoctorOptions,
   call: Call,
 ): Promise<readonly Finding[]> {
   const { isInPlan, requiredChecks = [], botMayPush } = await dialect.protection(gitHost.base, call);
@@ -183,7 +189,7 @@ function checkRepository({ repository, archived, bot, url }: RepositoryInfo): re
 }
 
 function checkPeople(
-  { people, approval }: Pick<GitHostInspection, 'people' | 'approval'>,
+  { people, approval }: Pick<GitDoctorOptions, 'people' | 'approval'>,
   bot: string,
 ): readonly Finding[] {
   // If merging counts as approval, account ownership doesn't matter. A sole admin may share their only account with
@@ -194,14 +200,14 @@ function checkPeople(
   const shared = [...new Set([...people.values()].flat().map((login) => login.toLowerCase()))].filter(
     (login) => owners(login).length > 1,
   );
-  const botIs = owners(bot);
+  const botOwners = owners(bot);
   return [
-    ...(botIs.length === 0
+    ...(botOwners.length === 0
       ? []
       : [
           findings.error(
             `the bot uses the account of a person: ${bot}`,
-            `git.people.${botIs[0]}`,
+            `git.people.${botOwners[0]}`,
             'Give the bot an account or an app of its own: its proposals are opened by it.',
           ),
         ]),

@@ -6,31 +6,34 @@ import type { Answer, NoAnswer } from '../http.ts';
 import { isServerFault, retryAfterMs } from '../http.ts';
 
 /** Describes a request in error messages. */
-export interface Attempt {
+export interface RequestInfo {
   /** The action as a gerund: "opening a proposal in owner/cluster". */
   readonly doing: string;
   /** The required permission, as GitHub names it: "Contents: write". */
-  readonly right: string;
+  readonly permission: string;
   /** Whether the request is a write, which may have been applied even if no response arrived. */
   readonly writes: boolean;
 }
 
-const open = 'The change may have been made or not. It is safe to ask again.';
+const outcomeUnknown = 'The change may have been made or not. It is safe to ask again.';
 
 const unchanged = 'Nothing changed.';
 
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
-export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'status'>): ChatelaineError {
-  return gitHostFault(asked, {
+export function unexpectedResponseError(
+  request: RequestInfo,
+  { status }: Pick<Answer, 'status'>,
+): ChatelaineError {
+  return gitHostError(request, {
     code: 'forge-unexpected',
     wrong: `the answer (HTTP ${status}) makes no sense for this Git host`,
-    state: asked.writes ? open : unchanged,
+    state: request.writes ? outcomeUnknown : unchanged,
     next: 'Check `git.host` and `git.address`, and whether a proxy stands in between.',
     status,
   });
 }
 
-interface Words {
+interface ErrorText {
   readonly code: ErrorCode;
   readonly wrong: string;
   readonly next: string;
@@ -40,16 +43,16 @@ interface Words {
 }
 
 /** Creates a user-facing Git host error. Never pass it any part of a response body or a token. */
-export function gitHostFault(
-  { doing }: Pick<Attempt, 'doing'>,
-  { state = unchanged, ...words }: Words,
+export function gitHostError(
+  { doing }: Pick<RequestInfo, 'doing'>,
+  { state = unchanged, ...text }: ErrorText,
 ): ChatelaineError {
-  return new ChatelaineError({ doing, state, ...words });
+  return new ChatelaineError({ doing, state, ...text });
 }
 
 /** The error for a write to an archived repository. */
-export function archivedFault(asked: Attempt, repository: string): ChatelaineError {
-  return gitHostFault(asked, {
+export function archivedError(request: RequestInfo, repository: string): ChatelaineError {
+  return gitHostError(request, {
     code: 'forge-archived',
     wrong: `the repository ${repository} is archived`,
     next: 'Its owner can unarchive it; or set `git.repository` to the one in use.',
@@ -57,15 +60,17 @@ export function archivedFault(asked: Attempt, repository: string): ChatelaineErr
 }
 
 /** The error for a failure status that the caller doesn't handle itself. */
-export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
-  const { status } = answer;
-  const known: Readonly<Record<number, (asked: Attempt) => Words>> = {
+export function responseError(request: RequestInfo, response: Answer): ChatelaineError {
+  const { status } = response;
+  const known: Readonly<Record<number, (request: RequestInfo) => ErrorText>> = {
     401: unknownToken,
     403: denied,
     404: missing,
   };
-  const words = known[status]?.(asked) ?? (isServerFault(answer) ? failed(asked, status) : refused(status));
-  return gitHostFault(asked, { ...words, status });
+  const text =
+    known[status]?.(request) ??
+    (isServerFault(response) ? serverError(request, status) : unexpectedStatus(status));
+  return gitHostError(request, { ...text, status });
 }
 
 /**
@@ -73,29 +78,29 @@ export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
  * GitHub uses both 403 and 429, with either `retry-after` or an exhausted quota and `x-ratelimit-reset`. A secondary
  * rate limit may give no time at all.
  */
-export function retryAtOf(answer: Answer, now: number): number | undefined {
-  const { status } = answer;
+export function rateLimitResetTime(response: Answer, now: number): number | undefined {
+  const { status } = response;
   if (status !== 429 && status !== 403) return undefined;
-  const pause = retryAfterMs(answer);
+  const pause = retryAfterMs(response);
   if (pause !== undefined) return now + pause;
-  const reset = Number(answer.header('x-ratelimit-reset') ?? 'none') * 1000;
-  if (answer.header('x-ratelimit-remaining') === '0' && Number.isFinite(reset)) {
+  const reset = Number(response.header('x-ratelimit-reset') ?? 'none') * 1000;
+  if (response.header('x-ratelimit-remaining') === '0' && Number.isFinite(reset)) {
     return Math.min(Math.max(reset, now), now + 86_400_000);
   }
-  return status === 429 || isLesserLimit(answer) ? now + 60_000 : undefined;
+  return status === 429 || isSecondaryRateLimit(response) ? now + 60_000 : undefined;
 }
 
 /**
  * GitHub's secondary rate limit can be a 403 that is recognisable only by its message (hub4j/github-api#1805). It
  * doesn't mean that a permission is missing.
  */
-function isLesserLimit({ body }: Answer): boolean {
+function isSecondaryRateLimit({ body }: Answer): boolean {
   const { message } = (body ?? {}) as { readonly message?: unknown };
   return typeof message === 'string' && /rate limit|abuse detection/i.test(message.slice(0, 500));
 }
 
-export function limitedFault(asked: Attempt, status: number, retryAt: number): ChatelaineError {
-  return gitHostFault(asked, {
+export function rateLimitError(request: RequestInfo, status: number, retryAt: number): ChatelaineError {
+  return gitHostError(request, {
     code: 'forge-rate-limited',
     wrong: `the Git host is rate limiting the bot until ${new Date(retryAt).toISOString()}`,
     next: 'Ask again then. Open proposals carry on by themselves.',
@@ -104,7 +109,7 @@ export function limitedFault(asked: Attempt, status: number, retryAt: number): C
   });
 }
 
-function unknownToken(): Words {
+function unknownToken(): ErrorText {
   return {
     code: 'forge-denied',
     wrong: 'the Git host rejects the bot’s token, or it has expired',
@@ -112,46 +117,46 @@ function unknownToken(): Words {
   };
 }
 
-const doctor = 'Run /vault doctor: it looks at the Git host, the token and the repository.';
+const runDoctor = 'Run /vault doctor: it looks at the Git host, the token and the repository.';
 
-function denied({ right }: Attempt): Words {
-  return { code: 'forge-denied', wrong: `the bot’s token lacks a right: ${right}`, next: doctor };
+function denied({ permission }: RequestInfo): ErrorText {
+  return { code: 'forge-denied', wrong: `the bot’s token lacks a right: ${permission}`, next: runDoctor };
 }
 
-function missing(): Words {
+function missing(): ErrorText {
   return {
     code: 'forge-missing',
     wrong: 'the Git host has no such thing, or the bot’s token can’t see it',
-    next: doctor,
+    next: runDoctor,
   };
 }
 
-function failed({ writes }: Attempt, status: number): Words {
+function serverError({ writes }: RequestInfo, status: number): ErrorText {
   return {
     code: 'forge-unreachable',
     wrong: `the Git host or something in front of it failed (HTTP ${status})`,
-    state: writes ? open : unchanged,
-    next: doctor,
+    state: writes ? outcomeUnknown : unchanged,
+    next: runDoctor,
   };
 }
 
-function refused(status: number): Words {
+function unexpectedStatus(status: number): ErrorText {
   const moved = status >= 300 && status < 400;
   return {
     code: 'forge-unexpected',
     wrong: moved
       ? `the Git host sends us elsewhere (HTTP ${status}); the token is not taken there`
       : `the Git host refused it (HTTP ${status}) without a reason that the bot knows`,
-    next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : doctor,
+    next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : runDoctor,
   };
 }
 
 /** The error for a request that got no response. */
-export function noAnswerFault(asked: Attempt, { isSent, why }: NoAnswer): ChatelaineError {
-  return gitHostFault(asked, {
+export function noResponseError(request: RequestInfo, { isSent, why }: NoAnswer): ChatelaineError {
+  return gitHostError(request, {
     code: 'forge-unreachable',
     wrong: `the Git host ${why}`,
-    state: asked.writes && isSent ? open : unchanged,
-    next: doctor,
+    state: request.writes && isSent ? outcomeUnknown : unchanged,
+    next: runDoctor,
   });
 }

@@ -9,7 +9,7 @@ import { createStatuses } from './commit-statuses.ts';
 import { assertOwnBranch } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
 import { createProposals } from './pull-requests.ts';
-import { Host } from './request.ts';
+import { HostClient } from './request.ts';
 import { Repository } from './schemas.ts';
 import { readTree } from './trees.ts';
 
@@ -22,23 +22,27 @@ export interface GitHostOptions {
 }
 
 /** Implements the port with the logic that GitHub and Gitea share. The dialect supplies their differences. */
-export function createGitHost(host: Host, dialect: Dialect, { base, label, api }: GitHostOptions): GitHost {
-  const facts = cacheFacts(host, dialect, base);
-  const bot = async (call: Call): Promise<string> => (await facts(call)).bot;
+export function createGitHost(
+  host: HostClient,
+  dialect: Dialect,
+  { base, label, api }: GitHostOptions,
+): GitHost {
+  const info = cacheRepositoryInfo(host, dialect, base);
+  const bot = async (call: Call): Promise<string> => (await info(call)).bot;
   /**
    * The host returns 404 for both a missing branch and a missing repository. `info` throws if the repository is
    * missing.
    */
   const head = async (branch: BranchName, call: Call) => {
     const found = await dialect.head(branch, call);
-    if (found === undefined) await facts(call);
+    if (found === undefined) await info(call);
     return found;
   };
   return {
     repository: host.repository,
     base,
     identity: `${api}/${host.repository}`.toLowerCase(),
-    info: facts,
+    info: info,
     head,
     ...readTree(host),
     isDescendant: dialect.isDescendant,
@@ -61,21 +65,21 @@ export function createGitHost(host: Host, dialect: Dialect, { base, label, api }
   };
 }
 
-const factsCacheMs = 60_000;
+const infoCacheMs = 60_000;
 
-function cacheFacts(host: Host, dialect: Dialect, base: BranchName): GitHost['info'] {
-  let cached: { readonly facts: RepositoryInfo; readonly at: number } | undefined;
+function cacheRepositoryInfo(host: HostClient, dialect: Dialect, base: BranchName): GitHost['info'] {
+  let cached: { readonly info: RepositoryInfo; readonly at: number } | undefined;
   return async (call) => {
     const now = host.clock.monotonic();
-    if (cached !== undefined && now - cached.at < factsCacheMs) return cached.facts;
-    const facts = await readFacts(host, dialect, base, call);
-    cached = { facts, at: now };
-    return facts;
+    if (cached !== undefined && now - cached.at < infoCacheMs) return cached.info;
+    const info = await readRepositoryInfo(host, dialect, base, call);
+    cached = { info, at: now };
+    return info;
   };
 }
 
-async function readFacts(
-  host: Host,
+async function readRepositoryInfo(
+  host: HostClient,
   dialect: Dialect,
   base: BranchName,
   call: Call,
@@ -100,7 +104,7 @@ async function readFacts(
       propose: push,
       setStatus: push,
       administer: role(repository.permissions?.admin),
-      ...(await dialect.rights(call)),
+      ...(await dialect.permissions(call)),
     },
   };
 }

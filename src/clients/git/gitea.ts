@@ -6,35 +6,35 @@ import { CommitId } from '../../core/names.ts';
 import type { Change, Committed, FileChange } from '../../ports/git-host.ts';
 import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
-import { unexpectedAnswer } from './errors.ts';
+import { unexpectedResponseError } from './errors.ts';
 import type { PageSize } from './pagination.ts';
 import { listPages } from './pagination.ts';
-import type { Host, Request } from './request.ts';
-import { inUrl } from './request.ts';
+import type { HostClient, Request } from './request.ts';
+import { encodePath } from './request.ts';
 import { Account, Sha } from './schemas.ts';
 
 const Branch = z.object({ commit: z.object({ id: CommitId }) });
 
-const read = 'read:repository';
+const readScope = 'read:repository';
 
 const Comparison = z.object({ total_commits: z.int() });
 
-const write = 'write:repository';
+const writeScope = 'write:repository';
 
 const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
 
 /** When a ref is requested by its full name, Gitea returns one object instead of a list. */
 const PullRef = z.object({ ref: z.string(), object: z.object({ sha: CommitId }) });
 
-const Protected = z.object({
+const BranchProtection = z.object({
   enable_status_check: z.boolean(),
   status_check_contexts: z.array(z.string()).nullish(),
   user_can_push: z.boolean(),
 });
 
-const pageSize: PageSize = { parameter: 'limit', most: 50 };
+const pageSize: PageSize = { parameter: 'limit', max: 50 };
 
-export function giteaDialect(host: Host): Dialect {
+export function giteaDialect(host: HostClient): Dialect {
   return {
     host: 'gitea',
     async bot(call) {
@@ -42,30 +42,33 @@ export function giteaDialect(host: Host): Dialect {
         path: '/user',
         of: 'api',
         doing: 'asking who the bot is',
-        right: 'read:user',
+        permission: 'read:user',
       } as const;
       return (await host.read(Account, request, call)).login;
     },
     // A token can't read its own scopes.
-    rights: async () => ({}),
+    permissions: async () => ({}),
     tokenProblem: async () => undefined,
     pageSize,
     async head(branch, call) {
-      const request = { path: `/branches/${inUrl(branch)}`, doing: `looking at the branch ${branch}` };
-      return (await host.find(Branch, { ...request, right: read }, call))?.commit.id;
+      const request = { path: `/branches/${encodePath(branch)}`, doing: `looking at the branch ${branch}` };
+      return (await host.find(Branch, { ...request, permission: readScope }, call))?.commit.id;
     },
     async isDescendant({ ancestor, of }, call) {
       if (ancestor === of) return true;
       // Count the commits that only `ancestor` has. There are none if `of` contains it.
       const path = `/compare/${of}...${ancestor}`;
       const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
-      return (await host.find(Comparison, { path, doing, right: read }, call))?.total_commits === 0;
+      return (await host.find(Comparison, { path, doing, permission: readScope }, call))?.total_commits === 0;
     },
     commit: (change, head, call) => createGiteaCommit(host, change, head, call),
     async deleteBranch(branch, call) {
-      const path = `/branches/${inUrl(branch)}`;
+      const path = `/branches/${encodePath(branch)}`;
       const doing = `deleting the branch ${branch}`;
-      await host.ask({ method: 'DELETE', path, doing, right: write, also: [404] }, call);
+      await host.send(
+        { method: 'DELETE', path, doing, permission: writeScope, allowedStatuses: [404] },
+        call,
+      );
     },
     branchQuery: (_branch, bot) => `&poster=${encodeURIComponent(bot)}`,
     anyAuthorQuery: () => '&sort=recentupdate',
@@ -80,25 +83,28 @@ export function giteaDialect(host: Host): Dialect {
       const request = {
         path: `/git/${ref}`,
         doing: `looking up what was merged of proposal ${number}`,
-        right: read,
+        permission: readScope,
       };
       const found = await host.read(z.union([PullRef, z.array(PullRef)]), request, call);
       const exact = [found].flat().find((each) => each.ref === ref);
       if (exact !== undefined) return exact.object.sha;
-      throw unexpectedAnswer(host.describe(request), { status: 200 });
+      throw unexpectedResponseError(host.describe(request), { status: 200 });
     },
     probes: [
       {
         ...probe,
         path: '/branches',
         body: { new_branch_name: 'chatelaine/doctor', old_ref_name: '0'.repeat(40) },
-        right: write,
+        permission: writeScope,
       },
-      { ...probe, path: '/labels', body: { name: '', color: '' }, right: 'write:issue' },
+      { ...probe, path: '/labels', body: { name: '', color: '' }, permission: 'write:issue' },
     ],
     async protection(base, call) {
-      const request = { path: `/branches/${inUrl(base)}`, doing: `looking at the protection of ${base}` };
-      const protection = await host.find(Protected, { ...request, right: read }, call);
+      const request = {
+        path: `/branches/${encodePath(base)}`,
+        doing: `looking at the protection of ${base}`,
+      };
+      const protection = await host.find(BranchProtection, { ...request, permission: readScope }, call);
       if (protection === undefined) return {};
       const {
         enable_status_check: checks,
@@ -113,7 +119,7 @@ export function giteaDialect(host: Host): Dialect {
   };
 }
 
-const right = 'write:repository';
+const permission = 'write:repository';
 
 const CreatedCommit = z.object({ commit: z.object({ ...Sha.shape, parents: z.array(Sha) }) });
 
@@ -122,7 +128,7 @@ const CreatedCommit = z.object({ commit: z.object({ ...Sha.shape, parents: z.arr
  * The request then names the expected blob of each file, and Gitea rejects it if any blob differs.
  */
 export async function createGiteaCommit(
-  host: Host,
+  host: HostClient,
   change: Change,
   head: CommitId | undefined,
   call: Call,
@@ -138,12 +144,12 @@ export async function createGiteaCommit(
     path: '/contents',
     body: { branch, message: change.message, files: needed.map(toOperation) },
     doing: `committing to ${branch}`,
-    right,
-    also: [404, 409, 422],
+    permission,
+    allowedStatuses: [404, 409, 422],
   };
-  const answer = await host.ask(request, call);
-  if (answer.status >= 400) throw branchMoved(host, change);
-  const { commit } = host.check(CreatedCommit, request, answer);
+  const response = await host.send(request, call);
+  if (response.status >= 400) throw branchMoved(host, change);
+  const { commit } = host.parse(CreatedCommit, request, response);
   // Someone pushed to the branch in the meantime. It now has their commits as well as ours, so no pull request is
   // opened for it.
   if (commit.parents.length !== 1 || commit.parents[0]?.sha !== parent) throw branchMoved(host, change);
@@ -160,7 +166,7 @@ const Commit = z.object({
  * has the requested text in each file.
  */
 async function checkExistingCommit(
-  host: Host,
+  host: HostClient,
   change: Change,
   head: CommitId,
   call: Call,
@@ -168,7 +174,7 @@ async function checkExistingCommit(
   const request: Request = {
     path: `/git/commits/${head}?stat=false&verification=false&files=true`,
     doing: `reading commit ${head.slice(0, 8)}`,
-    right: 'read:repository',
+    permission: 'read:repository',
   };
   const { parents, files } = await host.read(Commit, request, call);
   const onParent = parents.length === 1 && parents[0]?.sha === change.parent;
@@ -191,7 +197,7 @@ interface ComparedFile {
 const Blob = z.object({ type: z.string(), sha: z.string(), content: z.string().nullish() });
 
 function compareFiles(
-  host: Host,
+  host: HostClient,
   files: readonly FileChange[],
   at: CommitId,
   call: Call,
@@ -199,15 +205,15 @@ function compareFiles(
   return Promise.all(
     files.map(async (file) => {
       const request: Request = {
-        path: `/contents/${inUrl(file.path)}?ref=${at}`,
+        path: `/contents/${encodePath(file.path)}?ref=${at}`,
         doing: `reading ${file.path}`,
-        right: 'read:repository',
-        isUnkept: true,
+        permission: 'read:repository',
+        skipCache: true,
       };
       const existing = await host.find(z.union([z.array(z.unknown()), Blob]), request, call);
       if (existing === undefined) return { file, blob: undefined, same: 'remove' in file };
       if (Array.isArray(existing) || existing.type !== 'file')
-        throw unexpectedAnswer(host.describe(request), { status: 200 });
+        throw unexpectedResponseError(host.describe(request), { status: 200 });
       return {
         file,
         blob: existing.sha,
@@ -221,12 +227,15 @@ function toBase64(text: string): string {
   return Buffer.from(text, 'utf8').toString('base64');
 }
 
-async function createBranch(host: Host, change: Change, call: Call): Promise<void> {
+async function createBranch(host: HostClient, change: Change, call: Call): Promise<void> {
   const { branch, parent } = change;
   const body = { new_branch_name: branch, old_ref_name: parent };
   const doing = `making the branch ${branch}`;
-  const answer = await host.ask({ method: 'POST', path: '/branches', body, doing, right, also: [409] }, call);
-  if (answer.status >= 400) throw branchMoved(host, change);
+  const response = await host.send(
+    { method: 'POST', path: '/branches', body, doing, permission, allowedStatuses: [409] },
+    call,
+  );
+  if (response.status >= 400) throw branchMoved(host, change);
 }
 
 function toOperation({ file, blob }: ComparedFile): object {
@@ -241,19 +250,24 @@ function toOperation({ file, blob }: ComparedFile): object {
 const Label = z.object({ id: z.int(), name: z.string() });
 
 /** Adds labels by ID, creating missing ones first. Gitea rejects unknown labels instead of creating them. */
-async function addLabels(host: Host, number: number, names: readonly string[], call: Call): Promise<void> {
+async function addLabels(
+  host: HostClient,
+  number: number,
+  names: readonly string[],
+  call: Call,
+): Promise<void> {
   const doing = `labelling proposal ${number}`;
-  const right = 'write:issue';
-  const list = { request: { path: '/labels', doing, right: 'read:issue' }, size: pageSize };
+  const permission = 'write:issue';
+  const list = { request: { path: '/labels', doing, permission: 'read:issue' }, size: pageSize };
   const existing = await listPages(host, Label, list, call);
   const labels: number[] = [];
   for (const name of names) {
     const known = existing.find((each) => each.name === name);
     const body = { name, color: '#6f42c1', description: 'Proposed by Chatelaine' };
     const created =
-      known ?? (await host.read(Label, { method: 'POST', path: '/labels', body, doing, right }, call));
+      known ?? (await host.read(Label, { method: 'POST', path: '/labels', body, doing, permission }, call));
     labels.push(created.id);
   }
   const path = `/issues/${number}/labels`;
-  await host.ask({ method: 'POST', path, body: { labels }, doing, right }, call);
+  await host.send({ method: 'POST', path, body: { labels }, doing, permission }, call);
 }

@@ -7,9 +7,9 @@ import { untilAborted } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { RepositoryInfo, Tristate } from '../../ports/git-host.ts';
 import { abortReason } from '../http.ts';
-import { gitHostFault } from './errors.ts';
+import { gitHostError } from './errors.ts';
 import type { Identity } from './github.ts';
-import type { Credential, Host, Request } from './request.ts';
+import type { Credential, HostClient, Request } from './request.ts';
 
 export interface AppIdentity {
   readonly appId: string;
@@ -18,7 +18,7 @@ export interface AppIdentity {
   readonly privateKey: () => string;
   readonly clock: Clock;
   /** A client for the same API that authenticates as the app itself, using `appCredential`. */
-  readonly asApp: Host;
+  readonly asApp: HostClient;
 }
 
 export const App = z.object({ slug: z.string().regex(/^[A-Za-z0-9-]{1,100}$/) });
@@ -40,7 +40,7 @@ export class InstallationToken implements Credential {
     return `Bearer ${(await this.#current(call)).token}`;
   }
 
-  forget(): boolean {
+  invalidate(): boolean {
     const had = this.#token !== undefined;
     this.#token = undefined;
     return had;
@@ -54,11 +54,11 @@ export class InstallationToken implements Credential {
           path: '/app',
           of: 'api',
           doing: 'asking who the bot is',
-          right: 'the app’s key',
+          permission: 'the app’s key',
         } as const;
         return `${(await this.#identity.asApp.read(App, request, call)).slug}[bot]`;
       },
-      rights: async (call) => toRights((await this.#current(call)).permissions ?? {}),
+      permissions: async (call) => toPermissions((await this.#current(call)).permissions ?? {}),
       // Any problem with an app is already reported when its token is requested.
       tokenProblem: async () => undefined,
     };
@@ -98,15 +98,15 @@ export class InstallationToken implements Credential {
       // Restrict the token to this repository, even if the installation covers others.
       body: { repositories: [asApp.repository.split('/')[1]] },
       doing: 'getting a token as the app',
-      right: 'the app’s key',
-      also: [404, 422],
+      permission: 'the app’s key',
+      allowedStatuses: [404, 422],
     };
-    const answer = await asApp.ask(request, call);
-    if (answer.status < 300) return asApp.check(Token, request, answer);
-    throw gitHostFault(asApp.describe(request), {
+    const response = await asApp.send(request, call);
+    if (response.status < 300) return asApp.parse(Token, request, response);
+    throw gitHostError(asApp.describe(request), {
       code: 'forge-missing',
       wrong:
-        answer.status === 404
+        response.status === 404
           ? `the app has no installation ${installationId}`
           : `the app’s installation ${installationId} doesn’t cover ${asApp.repository}`,
       next: 'Install the app on this repository. The address of the installation’s page ends with the number for git.auth.app.',
@@ -122,7 +122,7 @@ export const Token = z.object({
 
 type Token = z.infer<typeof Token>;
 
-function toRights(permissions: Readonly<Record<string, string>>): RepositoryInfo['may'] {
+function toPermissions(permissions: Readonly<Record<string, string>>): RepositoryInfo['may'] {
   const writes = (name: string): Tristate => (permissions[name] === 'write' ? 'yes' : 'no');
   return {
     write: writes('contents'),
@@ -140,7 +140,7 @@ export function appCredential({
 }: Omit<AppIdentity, 'asApp' | 'installationId'>): Credential {
   return {
     authorization: async () => `Bearer ${signJwt(appId, privateKey, clock.now())}`,
-    forget: () => false,
+    invalidate: () => false,
   };
 }
 

@@ -10,20 +10,20 @@ import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts
 import type { Dialect } from './dialect.ts';
 import type { PageSize } from './pagination.ts';
 import { listPages } from './pagination.ts';
-import type { Host, Request } from './request.ts';
-import { inUrl } from './request.ts';
+import type { HostClient, Request } from './request.ts';
+import { encodePath } from './request.ts';
 import { Sha } from './schemas.ts';
 
 /** Looks up the bot's GitHub account and permissions. Personal access tokens and GitHub Apps do this differently. */
-export type Identity = Pick<Dialect, 'bot' | 'rights' | 'tokenProblem'>;
+export type Identity = Pick<Dialect, 'bot' | 'permissions' | 'tokenProblem'>;
 
 export const Ref = z.object({ object: z.object({ sha: CommitId }) });
 
 export const Comparison = z.object({ status: z.enum(['ahead', 'identical', 'behind', 'diverged']) });
 
-const write = 'Contents: write';
+const writeContents = 'Contents: write';
 
-const propose = 'Pull requests: write';
+const writePullRequests = 'Pull requests: write';
 
 const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
 
@@ -41,29 +41,35 @@ export const Rule = z.object({
     .nullish(),
 });
 
-const pageSize: PageSize = { parameter: 'per_page', most: 100 };
+const pageSize: PageSize = { parameter: 'per_page', max: 100 };
 
-export function githubDialect(host: Host, identity: Identity): Dialect {
+export function githubDialect(host: HostClient, identity: Identity): Dialect {
   return {
     host: 'github',
     ...identity,
     pageSize,
     async head(branch, call) {
-      const request = { path: `/git/ref/heads/${inUrl(branch)}`, doing: `looking at the branch ${branch}` };
-      return (await host.find(Ref, { ...request, right: 'Contents: read' }, call))?.object.sha;
+      const request = {
+        path: `/git/ref/heads/${encodePath(branch)}`,
+        doing: `looking at the branch ${branch}`,
+      };
+      return (await host.find(Ref, { ...request, permission: 'Contents: read' }, call))?.object.sha;
     },
     async isDescendant({ ancestor, of }, call) {
       const path = `/compare/${ancestor}...${of}?per_page=1`;
       const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
-      const found = await host.find(Comparison, { path, doing, right: 'Contents: read' }, call);
+      const found = await host.find(Comparison, { path, doing, permission: 'Contents: read' }, call);
       return found?.status === 'ahead' || found?.status === 'identical';
     },
     commit: (change, head, call) => createGithubCommit(host, change, head, call),
     async deleteBranch(branch, call) {
-      const path = `/git/refs/heads/${inUrl(branch)}`;
+      const path = `/git/refs/heads/${encodePath(branch)}`;
       const doing = `deleting the branch ${branch}`;
       // 422 means that someone else has already deleted the branch.
-      await host.ask({ method: 'DELETE', path, doing, right: write, also: [404, 422] }, call);
+      await host.send(
+        { method: 'DELETE', path, doing, permission: writeContents, allowedStatuses: [404, 422] },
+        call,
+      );
     },
     branchQuery: (branch) => headQuery(host, branch),
     anyAuthorQuery: (branch) => headQuery(host, branch),
@@ -74,35 +80,42 @@ export function githubDialect(host: Host, identity: Identity): Dialect {
         ...probe,
         path: '/git/refs',
         body: { ref: 'refs/heads/chatelaine/doctor', sha: zeroId },
-        right: write,
+        permission: writeContents,
       },
       {
         ...probe,
         path: '/pulls',
         body: { title: 'doctor', head: 'chatelaine/doctor', base: 'none' },
-        right: propose,
+        permission: writePullRequests,
       },
-      { ...probe, path: `/statuses/${zeroId}`, body: { state: 'pending' }, right: 'Commit statuses: write' },
+      {
+        ...probe,
+        path: `/statuses/${zeroId}`,
+        body: { state: 'pending' },
+        permission: 'Commit statuses: write',
+      },
     ],
     async protection(base, call) {
       const doing = `looking at the protection of ${base}`;
-      const branch = await host.find(Branch, { path: `/branches/${inUrl(base)}`, doing }, call);
-      const rules = await readRules(host, { path: `/rules/branches/${inUrl(base)}`, doing }, call);
+      const branch = await host.find(Branch, { path: `/branches/${encodePath(base)}`, doing }, call);
+      const rules = await readRules(host, { path: `/rules/branches/${encodePath(base)}`, doing }, call);
       if (rules === 'not-in-plan') return { isInPlan: false };
       const classic = branch?.protection?.required_status_checks?.contexts;
       if (classic === undefined && rules === undefined) return {};
-      const ofRules = (rules ?? []).flatMap(({ parameters }) => parameters?.required_status_checks ?? []);
-      return { requiredChecks: [...(classic ?? []), ...ofRules.map(({ context }) => context)] };
+      const rulesetChecks = (rules ?? []).flatMap(
+        ({ parameters }) => parameters?.required_status_checks ?? [],
+      );
+      return { requiredChecks: [...(classic ?? []), ...rulesetChecks.map(({ context }) => context)] };
     },
     async addLabels(number, labels, call) {
       const path = `/issues/${number}/labels`;
       const doing = `labelling proposal ${number}`;
-      await host.ask({ method: 'POST', path, body: { labels }, doing, right: propose }, call);
+      await host.send({ method: 'POST', path, body: { labels }, doing, permission: writePullRequests }, call);
     },
     async canLabel(label, call) {
       const doing = `looking for the label ${label}`;
       const path = `/labels/${encodeURIComponent(label)}`;
-      if ((await host.find(z.unknown(), { path, doing, right: 'Issues: read' }, call)) !== undefined)
+      if ((await host.find(z.unknown(), { path, doing, permission: 'Issues: read' }, call)) !== undefined)
         return true;
       return !(await host.isForbidden({ ...probe, path: '/labels', body: { name: '' } }, call));
     },
@@ -111,7 +124,7 @@ export function githubDialect(host: Host, identity: Identity): Dialect {
 
 /** Returns undefined on GitHub Enterprise Server versions that don't support rulesets. */
 async function readRules(
-  host: Host,
+  host: HostClient,
   request: Request,
   call: Call,
 ): Promise<readonly z.infer<typeof Rule>[] | 'not-in-plan' | undefined> {
@@ -130,14 +143,14 @@ export const Tree = z.object({ sha: z.string().regex(/^[0-9a-f]{40,64}$/) });
 
 export const Commit = z.object({ sha: CommitId, tree: Tree, parents: z.array(Sha) });
 
-const right = 'Contents: write';
+const permission = 'Contents: write';
 
 /**
  * Commits with the Git database API. The tree is created first: its SHA depends only on its content, so creating it
  * twice is harmless, and comparing SHAs shows whether the branch already has this change.
  */
 export async function createGithubCommit(
-  host: Host,
+  host: HostClient,
   change: Change,
   head: CommitId | undefined,
   call: Call,
@@ -148,25 +161,29 @@ export async function createGithubCommit(
   if (tree === before.tree.sha) throw nothingToCommit(host, change);
   if (head !== undefined && head !== parent) {
     const now = await host.read(Commit, commitRequest(head), call);
-    if (now.tree.sha !== tree || !isOnly(now.parents, parent))
+    if (now.tree.sha !== tree || !hasOnlyParent(now.parents, parent))
       throw branchHasOtherCommits(host, change, head);
     return { commit: head, created: false };
   }
   const body = { message: change.message, tree, parents: [parent] };
   const doing = `committing to ${branch}`;
-  const created = await host.read(Sha, { method: 'POST', path: '/git/commits', body, doing, right }, call);
+  const created = await host.read(
+    Sha,
+    { method: 'POST', path: '/git/commits', body, doing, permission },
+    call,
+  );
   const moveBranch: Request =
     head === undefined
       ? { method: 'POST', path: '/git/refs', body: { ref: `refs/heads/${branch}`, sha: created.sha }, doing }
       : {
           method: 'PATCH',
-          path: `/git/refs/heads/${inUrl(branch)}`,
+          path: `/git/refs/heads/${encodePath(branch)}`,
           body: { sha: created.sha, force: false },
           doing,
         };
-  const answer = await host.ask({ ...moveBranch, right, also: [409, 422] }, call);
+  const response = await host.send({ ...moveBranch, permission, allowedStatuses: [409, 422] }, call);
   // Someone else, possibly this bot, updated the branch first. The next attempt checks that commit.
-  if (answer.status >= 400) throw branchMoved(host, change);
+  if (response.status >= 400) throw branchMoved(host, change);
   return { commit: created.sha, created: true };
 }
 
@@ -174,11 +191,16 @@ function commitRequest(commit: CommitId): Request {
   return {
     path: `/git/commits/${commit}`,
     doing: `reading commit ${commit.slice(0, 8)}`,
-    right: 'Contents: read',
+    permission: 'Contents: read',
   };
 }
 
-async function createTree(host: Host, { branch, files }: Change, base: string, call: Call): Promise<string> {
+async function createTree(
+  host: HostClient,
+  { branch, files }: Change,
+  base: string,
+  call: Call,
+): Promise<string> {
   const entries = files.map((file) => ({
     path: file.path,
     mode: '100644',
@@ -190,15 +212,15 @@ async function createTree(host: Host, { branch, files }: Change, base: string, c
     path: '/git/trees',
     body: { base_tree: base, tree: entries },
     doing: `committing to ${branch}`,
-    right,
+    permission,
   };
   return (await host.read(Tree, request, call)).sha;
 }
 
-function isOnly(parents: readonly { readonly sha: CommitId }[], parent: CommitId): boolean {
+function hasOnlyParent(parents: readonly { readonly sha: CommitId }[], parent: CommitId): boolean {
   return parents.length === 1 && parents[0]?.sha === parent;
 }
 
-function headQuery({ repository }: Host, branch: BranchName): string {
+function headQuery({ repository }: HostClient, branch: BranchName): string {
   return `&head=${repository.split('/')[0]}:${encodeURIComponent(branch)}`;
 }

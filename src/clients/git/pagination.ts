@@ -3,39 +3,39 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import type { Request } from './request.ts';
-import { Host } from './request.ts';
+import { HostClient } from './request.ts';
 
 /** The host's query parameter for the page size, and its maximum value. */
 export interface PageSize {
   readonly parameter: 'per_page' | 'limit';
-  readonly most: number;
+  readonly max: number;
 }
 
-export interface Pages {
+export interface PageQuery {
   readonly request: Request;
   readonly size: PageSize;
   /** Returns true to stop after this page, even if there are more. */
-  readonly enough?: (page: readonly unknown[]) => boolean;
+  readonly shouldStop?: (page: readonly unknown[]) => boolean;
 }
 
 /** Enough for any realistic number of open pull requests. The limit stops an endless list from blocking the bot. */
-const mostPages = 20;
+const maxPages = 20;
 
 /** Reads all pages of a list, up to `maxPages`. */
 export async function listPages<Shape extends z.ZodType>(
-  host: Host,
+  host: HostClient,
   shape: Shape,
-  { request, size, enough = () => false }: Pages,
+  { request, size, shouldStop = () => false }: PageQuery,
   call: Call,
 ): Promise<readonly z.infer<Shape>[]> {
   const all: z.infer<Shape>[] = [];
-  for (let page = 1; page <= mostPages; page += 1) {
-    const query = `${size.parameter}=${size.most}&page=${page}`;
+  for (let page = 1; page <= maxPages; page += 1) {
+    const query = `${size.parameter}=${size.max}&page=${page}`;
     const path = `${request.path}${request.path.includes('?') ? '&' : '?'}${query}`;
     const found = await host.read(z.array(shape), { ...request, path }, call);
     all.push(...found);
     // A page with more entries than requested means that the host doesn't paginate this list.
-    if (found.length !== size.most || enough(found)) break;
+    if (found.length !== size.max || shouldStop(found)) break;
   }
   return all;
 }

@@ -7,10 +7,10 @@ import { BranchName, CommitId, isSameLogin } from '../../core/names.ts';
 import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../ports/git-host.ts';
 import { nothingToPropose } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
-import { answerFault, gitHostFault, unexpectedAnswer } from './errors.ts';
+import { gitHostError, responseError, unexpectedResponseError } from './errors.ts';
 import type { PageSize } from './pagination.ts';
 import { listPages } from './pagination.ts';
-import type { Host, Request } from './request.ts';
+import type { HostClient, Request } from './request.ts';
 import { Comment, Pull, Review as RawReview } from './schemas.ts';
 
 export interface ProposalContext {
@@ -36,7 +36,7 @@ const readPullRequests = 'Pull requests: read';
 
 const writePullRequests = 'Pull requests: write';
 
-export function createProposals(host: Host, dialect: Dialect, context: ProposalContext): Proposals {
+export function createProposals(host: HostClient, dialect: Dialect, context: ProposalContext): Proposals {
   const { base, label } = context;
 
   /**
@@ -48,7 +48,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     const request = {
       path: `/pulls/${number}`,
       doing: `reading proposal ${number}`,
-      right: readPullRequests,
+      permission: readPullRequests,
     };
     const pull = await host.read(Pull, request, call);
     const isClosed = pull.state === 'closed' && pull.merged_at == null;
@@ -66,7 +66,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     const request: Request = {
       path: `/pulls?state=${state}${query}`,
       doing: `looking for proposals from ${branch}`,
-      right: readPullRequests,
+      permission: readPullRequests,
     };
     const all = await listPages(host, Pull, { request, size: dialect.pageSize }, call);
     return all.filter((pull) => isFromBranch(branch, pull)).toSorted((a, b) => b.number - a.number);
@@ -75,7 +75,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
   const requireProposal = (pull: Pull): Proposal => {
     const proposal = toProposal(dialect, pull);
     if (proposal !== undefined) return proposal;
-    throw unexpectedAnswer(host.describe({ path: '', doing: `reading proposal ${pull.number}` }), {
+    throw unexpectedResponseError(host.describe({ path: '', doing: `reading proposal ${pull.number}` }), {
       status: 200,
     });
   };
@@ -83,7 +83,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
   const patchPull = async (number: number, body: object, doing: string, call: Call): Promise<Pull> =>
     host.read(
       Pull,
-      { method: 'PATCH', path: `/pulls/${number}`, body, doing, right: writePullRequests },
+      { method: 'PATCH', path: `/pulls/${number}`, body, doing, permission: writePullRequests },
       call,
     );
 
@@ -92,25 +92,25 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
     if (first !== undefined) return first;
     await assertNotEmpty(branch, call);
     const request = openRequest(branch, { head: branch, base, title, body });
-    const answer = await host.ask({ ...request, also: [409, 422] }, call);
-    if (answer.status < 400) return host.check(Pull, request, answer);
+    const response = await host.send({ ...request, allowedStatuses: [409, 422] }, call);
+    if (response.status < 400) return host.parse(Pull, request, response);
     // The host may have rejected the request because someone else opened the pull request in the meantime.
     const meanwhile = (await find(branch, 'open', call))[0];
     if (meanwhile !== undefined) return meanwhile;
-    throw answerFault(host.describe(request), answer);
+    throw responseError(host.describe(request), response);
   };
 
   /** Checked in advance, because the hosts' errors for this case aren't machine-readable. */
   const assertNotEmpty = async (branch: BranchName, call: Call): Promise<void> => {
-    const [ours, theirs] = await Promise.all([context.head(branch, call), context.head(base, call)]);
-    if (ours === undefined || theirs === undefined) {
-      throw gitHostFault(host.describe(openRequest(branch, {})), {
+    const [branchHead, baseHead] = await Promise.all([context.head(branch, call), context.head(base, call)]);
+    if (branchHead === undefined || baseHead === undefined) {
+      throw gitHostError(host.describe(openRequest(branch, {})), {
         code: 'forge-missing',
-        wrong: `there is no branch ${ours === undefined ? branch : base}`,
+        wrong: `there is no branch ${branchHead === undefined ? branch : base}`,
         next: 'Check the repository’s branches, and `git.base`.',
       });
     }
-    if (await dialect.isDescendant({ ancestor: ours, of: theirs }, call)) {
+    if (await dialect.isDescendant({ ancestor: branchHead, of: baseHead }, call)) {
       throw nothingToPropose(host, branch, base);
     }
   };
@@ -126,9 +126,9 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
         path: `/pulls/${number}/requested_reviewers`,
         body: { reviewers: [reviewer] },
         doing: `requesting a review of proposal ${number}`,
-        right: writePullRequests,
+        permission: writePullRequests,
       };
-      await host.ask(request, call).catch((error: unknown) => {
+      await host.send(request, call).catch((error: unknown) => {
         if (!isFault(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
       });
     }
@@ -143,9 +143,9 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
       const request: Request = {
         path,
         doing: `looking for a proposal from ${branch}`,
-        right: readPullRequests,
+        permission: readPullRequests,
       };
-      const first = { request, size: dialect.pageSize, enough: () => true };
+      const first = { request, size: dialect.pageSize, shouldStop: () => true };
       const found = (await listPages(host, Pull, first, call)).filter((pull) => isFromBranch(branch, pull));
       const [newest] = found.toSorted((a, b) => b.number - a.number);
       return newest === undefined ? undefined : requireProposal(newest);
@@ -181,14 +181,14 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
         await patchPull(number, { state: 'closed' }, `closing proposal ${number}`, call),
       );
     },
-    comment: (number, said, call) =>
-      commentOnce(host, { number, size: dialect.pageSize, bot: context.bot, ...said }, call),
+    comment: (number, comment, call) =>
+      commentOnce(host, { number, size: dialect.pageSize, bot: context.bot, ...comment }, call),
     async reviews(number, call) {
       const request = {
         path: `/pulls/${number}/reviews`,
         doing: `reading the reviews of proposal ${number}`,
       };
-      const pages = { request: { ...request, right: readPullRequests }, size: dialect.pageSize };
+      const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
       const all = await listPages(host, RawReview, pages, call);
       return all
         .toSorted((a, b) => a.id - b.id)
@@ -199,7 +199,7 @@ export function createProposals(host: Host, dialect: Dialect, context: ProposalC
       const request: Request = {
         path: `/issues/${number}/comments`,
         doing: `reading the comments of proposal ${number}`,
-        right: readPullRequests,
+        permission: readPullRequests,
       };
       const all = await listPages(host, Comment, { request, size: dialect.pageSize }, call);
       return all.flatMap((each) => toCommentedApproval(each) ?? []);
@@ -240,7 +240,7 @@ export function toProposal(dialect: Dialect, pull: Pull): Proposal | undefined {
     mergeable: mergeable(dialect, pull),
     createdAt: pull.created_at,
     updatedAt: pull.updated_at,
-    ...proposalEnd(pull),
+    ...closingFields(pull),
   };
 }
 
@@ -253,7 +253,7 @@ function mergeable(dialect: Dialect, pull: Pull): Tristate {
   return dialect.host === 'gitea' && giteaDraft.test(pull.title) ? 'unknown' : 'no';
 }
 
-function proposalEnd(pull: Pull): Pick<Proposal, 'state' | 'mergeCommit' | 'mergedBy' | 'endedAt'> {
+function closingFields(pull: Pull): Pick<Proposal, 'state' | 'mergeCommit' | 'mergedBy' | 'endedAt'> {
   const {
     merge_commit_sha: mergeCommit,
     merged_by: mergedBy,
@@ -277,7 +277,7 @@ function openRequest(branch: BranchName, body: object): Request {
     path: '/pulls',
     body,
     doing: `opening a proposal from ${branch}`,
-    right: writePullRequests,
+    permission: writePullRequests,
   };
 }
 
@@ -291,14 +291,14 @@ export interface MarkedComment {
 
 /** Adds a comment unless the bot has already posted it. A hidden marker in the comment identifies it. */
 export async function commentOnce(
-  host: Host,
+  host: HostClient,
   { number, mark, text, size, bot }: MarkedComment,
   call: Call,
 ): Promise<void> {
   const hiddenMark = `<!-- chatelaine: ${mark.replace(/[^A-Za-z0-9-]/g, '')} -->`;
   const doing = `commenting on proposal ${number}`;
   const path = `/issues/${number}/comments`;
-  const request: Request = { path, doing, right: 'Pull requests: read' };
+  const request: Request = { path, doing, permission: 'Pull requests: read' };
   const [self, all] = [await bot(call), await listPages(host, Comment, { request, size }, call)];
   // Check the author too: someone could copy the marker to stop the bot from commenting.
   const isOurs = all.some(
@@ -306,7 +306,7 @@ export async function commentOnce(
   );
   if (isOurs) return;
   const body = { body: `${text}\n\n${hiddenMark}` };
-  await host.ask({ method: 'POST', path, body, doing, right: 'Pull requests: write' }, call);
+  await host.send({ method: 'POST', path, body, doing, permission: 'Pull requests: write' }, call);
 }
 
 const verdicts: Readonly<Record<string, Review['verdict']>> = {

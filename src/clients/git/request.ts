@@ -6,17 +6,17 @@ import type { Call, Clock } from '../../core/call.ts';
 import type { RepositoryName } from '../../core/names.ts';
 import type { Answer, Request as HttpRequest, NoAnswer, Transport } from '../http.ts';
 import { exchange } from '../http.ts';
-import type { Attempt } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
 import {
-  answerFault,
-  archivedFault,
-  limitedFault,
-  noAnswerFault,
-  retryAtOf,
-  unexpectedAnswer,
+  archivedError,
+  noResponseError,
+  rateLimitError,
+  rateLimitResetTime,
+  responseError,
+  unexpectedResponseError,
 } from './errors.ts';
 
-export interface HostOptions {
+export interface HostClientOptions {
   /** The API URL without a trailing slash: `https://api.github.com`, `https://git.example.org/api/v1`. */
   readonly api: string;
   readonly repository: RepositoryName;
@@ -35,19 +35,19 @@ export interface Credential {
   /** Returns the header value. Throws if the token can't be obtained. */
   authorization(call: Call): Promise<string>;
   /** Discards a token that the host rejected. Returns false if there is no way to get a different one. */
-  forget(): boolean;
+  invalidate(): boolean;
 }
 
 const defaultTimeoutMs = 15_000;
 
 /** The HTTP client for one repository. It converts failed requests to the port's errors. */
-export class Host {
+export class HostClient {
   readonly repository: RepositoryName;
   readonly clock: Clock;
-  readonly #options: HostOptions;
-  readonly #kept = new LRUCache<string, Kept>({ max: 200 });
+  readonly #options: HostClientOptions;
+  readonly #etagCache = new LRUCache<string, CachedResponse>({ max: 200 });
 
-  constructor(options: HostOptions) {
+  constructor(options: HostClientOptions) {
     this.#options = options;
     this.repository = options.repository;
     this.clock = options.clock;
@@ -58,8 +58,8 @@ export class Host {
    * match the schema.
    */
   async read<Shape extends z.ZodType>(shape: Shape, request: Request, call: Call): Promise<z.infer<Shape>> {
-    const answer = await this.ask(request, call);
-    return this.check(shape, request, answer);
+    const response = await this.send(request, call);
+    return this.parse(shape, request, response);
   }
 
   /** Like `read`, but returns undefined on 404. */
@@ -68,15 +68,15 @@ export class Host {
     request: Request,
     call: Call,
   ): Promise<z.infer<Shape> | undefined> {
-    const answer = await this.ask({ ...request, also: [404] }, call);
-    return answer.status === 404 ? undefined : this.check(shape, request, answer);
+    const response = await this.send({ ...request, allowedStatuses: [404] }, call);
+    return response.status === 404 ? undefined : this.parse(shape, request, response);
   }
 
   /** Validates a response body. Throws forge-unexpected if it doesn't match the schema. */
-  check<Shape extends z.ZodType>(shape: Shape, request: Request, answer: Answer): z.infer<Shape> {
-    const result = shape.safeParse(answer.body);
+  parse<Shape extends z.ZodType>(shape: Shape, request: Request, response: Answer): z.infer<Shape> {
+    const result = shape.safeParse(response.body);
     if (result.success) return result.data;
-    throw unexpectedAnswer(this.describe(request), answer);
+    throw unexpectedResponseError(this.describe(request), response);
   }
 
   /**
@@ -84,75 +84,75 @@ export class Host {
    * port's errors. A GET is retried up to twice after a connection or server error, and is conditional if an ETag is
    * cached. Writes that may have reached the host are never retried.
    */
-  async ask(request: Request, call: Call): Promise<Answer> {
-    const answer = await this.#exchange(request, call);
-    const { status } = answer;
-    if (status < 300) return answer;
-    const attempt = this.describe(request);
+  async send(request: Request, call: Call): Promise<Answer> {
+    const response = await this.#exchange(request, call);
+    const { status } = response;
+    if (status < 300) return response;
+    const info = this.describe(request);
     // Check for rate limiting first: it can arrive as a 403, which must not be mistaken for a missing permission.
-    const retryAt = retryAtOf(answer, this.clock.now());
-    if (retryAt !== undefined) throw limitedFault(attempt, status, retryAt);
-    if ((request.also ?? []).includes(status)) return answer;
+    const retryAt = rateLimitResetTime(response, this.clock.now());
+    if (retryAt !== undefined) throw rateLimitError(info, status, retryAt);
+    if ((request.allowedStatuses ?? []).includes(status)) return response;
     // For an archived repository, GitHub returns 403 and Gitea 423. Look up the repository instead of parsing the
     // error message.
-    if (attempt.writes && (status === 403 || status === 423) && (await this.#isArchived(call))) {
-      throw archivedFault(attempt, this.repository);
+    if (info.writes && (status === 403 || status === 423) && (await this.#isArchived(call))) {
+      throw archivedError(info, this.repository);
     }
-    throw answerFault(attempt, answer);
+    throw responseError(info, response);
   }
 
   /** Sends a deliberately invalid request, and returns whether the host rejected it for lack of permission. */
   async isForbidden(request: Request, call: Call): Promise<boolean> {
     const anyError = Array.from({ length: 200 }, (_, index) => 400 + index);
-    const { status } = await this.ask({ ...request, also: anyError }, call);
+    const { status } = await this.send({ ...request, allowedStatuses: anyError }, call);
     return status === 401 || status === 403;
   }
 
   /** Describes a request for use in error messages. */
-  describe({ method = 'GET', doing, right = 'Metadata: read' }: Request): Attempt {
-    return { doing: `${doing} (${this.repository})`, right, writes: method !== 'GET' };
+  describe({ method = 'GET', doing, permission = 'Metadata: read' }: Request): RequestInfo {
+    return { doing: `${doing} (${this.repository})`, permission, writes: method !== 'GET' };
   }
 
   async #isArchived(call: Call): Promise<boolean> {
     const request: Request = { path: '', doing: 'looking at the repository' };
-    const answer = await this.#exchange(request, call).catch(() => undefined);
-    return (answer?.body as { readonly archived?: unknown } | undefined)?.archived === true;
+    const response = await this.#exchange(request, call).catch(() => undefined);
+    return (response?.body as { readonly archived?: unknown } | undefined)?.archived === true;
   }
 
   #exchange(request: Request, call: Call): Promise<Answer> {
-    const attempt = this.describe(request);
+    const info = this.describe(request);
     const options = {
       clock: this.clock,
-      doing: attempt.doing,
+      doing: info.doing,
       timeoutMs: this.#options.deadlineMs ?? defaultTimeoutMs,
-      isRepeatable: !attempt.writes,
-      toFault: (error: NoAnswer) => noAnswerFault(attempt, error),
+      isRepeatable: !info.writes,
+      toFault: (error: NoAnswer) => noResponseError(info, error),
     };
-    return exchange(options, call.signal, (signal) => this.#once(request, { ...call, signal }));
+    return exchange(options, call.signal, (signal) => this.#sendWithReauth(request, { ...call, signal }));
   }
 
   /** Sends the request. If the host rejects a renewable token, sends it once more with a new token. */
-  async #once(request: Request, call: Call): Promise<Answer> {
-    const answer = await this.#send(request, call);
-    if (answer.status !== 401 || !this.#options.credential.forget()) return answer;
-    return this.#send(request, call);
+  async #sendWithReauth(request: Request, call: Call): Promise<Answer> {
+    const response = await this.#sendOnce(request, call);
+    if (response.status !== 401 || !this.#options.credential.invalidate()) return response;
+    return this.#sendOnce(request, call);
   }
 
-  async #send(request: Request, call: Call): Promise<Answer> {
+  async #sendOnce(request: Request, call: Call): Promise<Answer> {
     const { method = 'GET' } = request;
     const url = this.#urlOf(request);
-    const kept = method === 'GET' ? this.#kept.get(url) : undefined;
-    const headers = await this.#headersOf(request, kept?.etag, call);
+    const cached = method === 'GET' ? this.#etagCache.get(url) : undefined;
+    const headers = await this.#headersOf(request, cached?.etag, call);
     const body = request.body === undefined ? undefined : JSON.stringify(request.body);
-    const answer = await this.#options.transport.send({ method, url, headers, body, signal: call.signal });
-    if (answer.status === 304 && kept !== undefined) return kept.answer;
-    if (method === 'GET' && request.isUnkept !== true) this.#keep(url, answer);
-    return answer;
+    const response = await this.#options.transport.send({ method, url, headers, body, signal: call.signal });
+    if (response.status === 304 && cached !== undefined) return cached.response;
+    if (method === 'GET' && request.skipCache !== true) this.#cacheResponse(url, response);
+    return response;
   }
 
-  #keep(url: string, answer: Answer): void {
-    const etag = answer.header('etag');
-    if (answer.status === 200 && etag !== undefined) this.#kept.set(url, { etag, answer });
+  #cacheResponse(url: string, response: Answer): void {
+    const etag = response.header('etag');
+    if (response.status === 200 && etag !== undefined) this.#etagCache.set(url, { etag, response });
   }
 
   async #headersOf({ body }: Request, etag: string | undefined, call: Call): Promise<HttpRequest['headers']> {
@@ -172,9 +172,9 @@ export class Host {
   }
 }
 
-interface Kept {
+interface CachedResponse {
   readonly etag: string;
-  readonly answer: Answer;
+  readonly response: Answer;
 }
 
 export interface Request {
@@ -188,14 +188,14 @@ export interface Request {
   readonly body?: unknown;
   /** The action as a gerund, without the repository name: "opening a proposal". */
   readonly doing: string;
-  readonly right?: string;
+  readonly permission?: string;
   /** Error statuses that the caller handles itself. */
-  readonly also?: readonly number[];
+  readonly allowedStatuses?: readonly number[];
   /** Keeps the response out of the ETag cache, because the caller caches it or because it must not stay in memory. */
-  readonly isUnkept?: boolean;
+  readonly skipCache?: boolean;
 }
 
 /** URL-encodes each segment of a branch name or path. The names are already validated, so this is defence in depth. */
-export function inUrl(name: string): string {
+export function encodePath(name: string): string {
   return name.split('/').map(encodeURIComponent).join('/');
 }

@@ -15,7 +15,7 @@ export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Cre
       if (/^[\x21-\x7e]{1,500}$/.test(token)) return `${scheme} ${token}`;
       throw unreadable('it is empty, or holds something that no token does');
     },
-    forget: () => false,
+    invalidate: () => false,
   };
 }
 

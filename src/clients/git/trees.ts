@@ -6,9 +6,9 @@ import type { Call } from '../../core/call.ts';
 import { untilAborted } from '../../core/call.ts';
 import type { CommitId } from '../../core/names.ts';
 import type { FolderEntry, GitHost } from '../../ports/git-host.ts';
-import { gitHostFault, unexpectedAnswer } from './errors.ts';
-import type { Host, Request } from './request.ts';
-import { inUrl } from './request.ts';
+import { gitHostError, unexpectedResponseError } from './errors.ts';
+import type { HostClient, Request } from './request.ts';
+import { encodePath } from './request.ts';
 import { Entries, File, Tree } from './schemas.ts';
 
 const FileOrFolder = z.union([Entries, File]);
@@ -21,7 +21,7 @@ const kinds: Readonly<Record<string, FolderEntry['kind']>> = { file: 'file', dir
  * Both hosts use the same API for files and directories. The file list is read once per commit. File contents are not
  * cached.
  */
-export function readTree(host: Host): Pick<GitHost, 'readFile' | 'listFolder'> {
+export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFolder'> {
   const trees = new TreeCache(host);
   const fetchContents = async (
     path: string,
@@ -36,15 +36,15 @@ export function readTree(host: Host): Pick<GitHost, 'readFile' | 'listFolder'> {
       const found = await fetchContents(path, at, call);
       if (found === undefined || Array.isArray(found) || found.type !== 'file') return undefined;
       const { encoding, content, size } = found;
-      const attempt = host.describe(contentsRequest(path, at));
+      const info = host.describe(contentsRequest(path, at));
       if (encoding !== 'base64' || content == null || size > maxFileBytes) {
-        throw gitHostFault(attempt, {
+        throw gitHostError(info, {
           code: 'forge-unexpected',
           wrong: `${path} is larger than 1 MB`,
           next: 'No manifest is that large: check what it is.',
         });
       }
-      return decode(content) ?? Promise.reject(unexpectedAnswer(attempt, { status: 200 }));
+      return decode(content) ?? Promise.reject(unexpectedResponseError(info, { status: 200 }));
     },
     async listFolder(path, at, call) {
       const folders = await trees.read(at, call);
@@ -72,10 +72,10 @@ type Outcome = Folders | 'too-large' | 'missing';
  * include file contents.
  */
 export class TreeCache {
-  readonly #host: Host;
+  readonly #host: HostClient;
   readonly #cache = new LRUCache<CommitId, CachedTree>({ max: maxCommits });
 
-  constructor(host: Host) {
+  constructor(host: HostClient) {
     this.#host = host;
   }
 
@@ -129,7 +129,7 @@ interface CachedTree {
 /** Gitea's pages have a thousand entries by default. */
 const maxPages = 10;
 
-async function readAllPages(host: Host, commit: CommitId, call: Call): Promise<Outcome> {
+async function readAllPages(host: HostClient, commit: CommitId, call: Call): Promise<Outcome> {
   const first = await readPage(host, commit, 1, call);
   if (first === undefined) return 'missing';
   if (!first.truncated) return groupByFolder(first.tree);
@@ -146,7 +146,7 @@ async function readAllPages(host: Host, commit: CommitId, call: Call): Promise<O
 
 /** Returns undefined if the commit doesn't exist. The hosts report this with different statuses. */
 async function readPage(
-  host: Host,
+  host: HostClient,
   commit: CommitId,
   page: number,
   call: Call,
@@ -154,12 +154,12 @@ async function readPage(
   const request: Request = {
     path: `/git/trees/${commit}?recursive=1${page === 1 ? '' : `&page=${page}`}`,
     doing: 'reading which files there are',
-    right: 'Contents: read',
-    also: [400, 404, 409],
-    isUnkept: true,
+    permission: 'Contents: read',
+    allowedStatuses: [400, 404, 409],
+    skipCache: true,
   };
-  const answer = await host.ask(request, call);
-  return answer.status < 300 ? host.check(Tree, request, answer) : undefined;
+  const response = await host.send(request, call);
+  return response.status < 300 ? host.parse(Tree, request, response) : undefined;
 }
 
 type Entry = z.infer<typeof Tree>['tree'][number];
@@ -177,7 +177,7 @@ function groupByFolder(entries: readonly Entry[]): Folders {
     folderAt(entry.path.slice(0, Math.max(end, 0))).push({ name: entry.path.slice(end + 1), kind });
     if (kind === 'folder') folderAt(entry.path);
   }
-  for (const held of folders.values()) held.sort((a, b) => (a.name < b.name ? -1 : 1));
+  for (const children of folders.values()) children.sort((a, b) => (a.name < b.name ? -1 : 1));
   return folders;
 }
 
@@ -189,18 +189,18 @@ function entryKind({ type, mode }: Entry): FolderEntry['kind'] {
 
 function contentsRequest(path: string, at: string): Request {
   return {
-    path: `/contents${path === '' ? '' : `/${inUrl(path)}`}?ref=${at}`,
+    path: `/contents${path === '' ? '' : `/${encodePath(path)}`}?ref=${at}`,
     doing: `reading ${path === '' ? 'the root folder' : path}`,
-    right: 'Contents: read',
+    permission: 'Contents: read',
     // Threat: a secret that someone committed in plaintext would stay in the cache for the life of the process.
-    isUnkept: true,
+    skipCache: true,
   };
 }
 
 function hasFile(folders: Folders, path: string): boolean {
   const end = path.lastIndexOf('/');
-  const held = folders.get(path.slice(0, Math.max(end, 0)));
-  return held?.some(({ name }) => name === path.slice(end + 1)) ?? false;
+  const children = folders.get(path.slice(0, Math.max(end, 0)));
+  return children?.some(({ name }) => name === path.slice(end + 1)) ?? false;
 }
 
 /** Returns undefined if the content isn't valid UTF-8, so that truncated or replaced bytes are never committed back. */

@@ -13,7 +13,7 @@ import { minSecretLength } from './webhooks.ts';
 
 const findings = findingsFor('Git');
 
-export interface WebhookInspection {
+export interface WebhookDoctorOptions {
   /** The URL path that the Git host delivers to. The rest of the URL is unknown to the bot. */
   readonly path: string;
   readonly port: number;
@@ -27,19 +27,19 @@ export interface WebhookInspection {
 
 /** Checks the local port and secret, and the repository's webhook settings if the token can read them. */
 export async function inspectWebhook(
-  webhook: WebhookInspection,
-  inspection: Connection,
-  facts: RepositoryInfo,
+  webhook: WebhookDoctorOptions,
+  connection: Connection,
+  info: RepositoryInfo,
   call: Call,
 ): Promise<readonly Finding[]> {
   const [port, hook] = await Promise.all([
     inspectPort(webhook, call),
-    inspectHook(webhook, inspection, facts, call),
+    inspectHook(webhook, connection, info, call),
   ]);
   return [checkSecret(webhook.secret), port, ...hook];
 }
 
-async function inspectPort({ port, listens, isServed }: WebhookInspection, call: Call): Promise<Finding> {
+async function inspectPort({ port, listens, isServed }: WebhookDoctorOptions, call: Call): Promise<Finding> {
   const at = `port ${port} of this machine`;
   if (await listens(call)) return findings.ok('the webhook’s port listens', at);
   const command =
@@ -53,12 +53,12 @@ async function inspectPort({ port, listens, isServed }: WebhookInspection, call:
 }
 
 async function inspectHook(
-  { path }: WebhookInspection,
-  inspection: Connection,
+  { path }: WebhookDoctorOptions,
+  connection: Connection,
   { url }: RepositoryInfo,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const hooks = await readHooks(inspection, call);
+  const hooks = await readHooks(connection, call);
   const page = `${url}/settings/hooks`;
   if (hooks === undefined) {
     return [
@@ -128,8 +128,8 @@ function hookProblem({ active, events, config }: Hook): string | undefined {
 function checkHook(hook: Hook, page: string): readonly Finding[] {
   const why = hookProblem(hook);
   const at = `to ${urlOf(hook)?.host ?? 'nowhere'}`;
-  const there: Text = ['Change it at ', { code: page }];
-  if (why !== undefined) return [findings.warning(`the hook for this bot ${why}`, at, there)];
+  const fix: Text = ['Change it at ', { code: page }];
+  if (why !== undefined) return [findings.warning(`the hook for this bot ${why}`, at, fix)];
   return [findings.ok('the repository has a hook for this bot', at), checkDelivery(hook, page)];
 }
 

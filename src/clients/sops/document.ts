@@ -15,7 +15,7 @@ import {
   type YAMLSeq,
   type Pair as YamlPair,
 } from 'yaml';
-import { sopsFault } from './rules.ts';
+import { sopsError } from './rules.ts';
 
 /** A YAML map. SOPS calls it a branch. */
 export interface Branch {
@@ -178,7 +178,7 @@ class Reader {
   /** Never quotes the document, which may contain secrets. */
   #refuse(wrong: string, offset?: number): never {
     const line = offset === undefined ? '' : ` (line ${this.#lines.linePos(offset).line})`;
-    throw sopsFault('sops-document', {
+    throw sopsError('sops-document', {
       doing: 'encrypting a document',
       wrong: `${wrong}${line}`,
       next: 'Write it in plain YAML, and ask again.',
@@ -250,7 +250,7 @@ export function resolvePlain(source: string): Leaf | undefined {
   const digits = source.replaceAll('_', '');
   if (digits !== source && isNumber(digits)) return undefined;
   if (nonDecimal.test(source) || nonFinite.test(source)) return undefined;
-  if (float.test(source)) return parseFraction(source);
+  if (float.test(source)) return parseFloatLeaf(source);
   return { kind: 'leaf', type: 'str', text: source };
 }
 
@@ -263,7 +263,7 @@ function isNumber(source: string): boolean {
   return decimal.test(source) || float.test(source) || nonDecimal.test(source);
 }
 
-function parseFraction(source: string): Leaf | undefined {
+function parseFloatLeaf(source: string): Leaf | undefined {
   const value = Number(source);
   return Number.isFinite(value) ? { kind: 'leaf', type: 'float', text: withoutExponent(value) } : undefined;
 }

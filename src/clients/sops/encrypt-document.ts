@@ -9,7 +9,7 @@ import type { EncryptionRule, Selection, SelectionKind } from '../../ports/encry
 import type { Branch, Comment, Leaf, LeafType, List, Tree } from './document.ts';
 import { branch, readDocument, text } from './document.ts';
 import { emitYaml } from './emit-yaml.ts';
-import { compilePattern, oneLine, sopsFault } from './rules.ts';
+import { compilePattern, oneLine, sopsError } from './rules.ts';
 
 export interface EncryptionContext {
   readonly random: Random;
@@ -69,7 +69,7 @@ export async function buildEncryptedFile(
 export type EncryptText = (
   type: Exclude<LeafType, 'null'> | 'comment',
   text: string,
-  place: string,
+  location: string,
 ) => string;
 
 /** The SOPS format uses a 32-byte IV, although 12 bytes is usual for GCM. */
@@ -80,12 +80,12 @@ const ivSize = 32;
  * another key doesn't decrypt. The format leaves empty strings empty.
  */
 export function createTextEncrypter(key: Uint8Array, random: Random): EncryptText {
-  return (type, text, place) => {
+  return (type, text, location) => {
     if (text === '') return '';
     const iv = Buffer.from(random(ivSize));
     if (iv.length !== ivSize) throw new Error('the source of randomness gave another number of bytes');
     const cipher = createCipheriv('aes-256-gcm', key, iv);
-    cipher.setAAD(Buffer.from(place, 'utf8'));
+    cipher.setAAD(Buffer.from(location, 'utf8'));
     const data = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()]);
     const parts = [data, iv, cipher.getAuthTag()].map((part) => part.toString('base64'));
     return `ENC[AES256_GCM,data:${parts[0]},iv:${parts[1]},tag:${parts[2]},type:${type}]`;
@@ -109,9 +109,9 @@ interface Walk {
 }
 
 /** Decides whether to encrypt the value or comment at a location. */
-export type Select = (place: Place) => boolean;
+export type Select = (location: Location) => boolean;
 
-export interface Place {
+export interface Location {
   /** The keys leading to the location, without list indexes. */
   readonly path: readonly string[];
   /**
@@ -137,11 +137,11 @@ export function createSelector({ by, pattern }: Selection): Select {
   const inKey = find ?? ((key: string) => key.endsWith(pattern));
   const selectsMatches = !by.startsWith('un');
   if (!by.endsWith('comment_regex')) return ({ path }) => path.some(inKey) === selectsMatches;
-  return (place) => commentsAbove(place, selectsMatches).some(inKey) === selectsMatches;
+  return (location) => commentsAbove(location, selectsMatches).some(inKey) === selectsMatches;
 }
 
 function invalidPattern(by: SelectionKind): Error {
-  return sopsFault('sops-rule-unusable', {
+  return sopsError('sops-rule-unusable', {
     doing: 'encrypting a file',
     wrong: `the rule's ${by} is no regular expression`,
     next: 'Fix the rule first.',
@@ -149,12 +149,12 @@ function invalidPattern(by: SelectionKind): Error {
 }
 
 /** A comment that switches encryption on stays readable. One that switches it off applies to itself, too. */
-function commentsAbove({ comments, isComment }: Place, selectsMatches: boolean): readonly string[] {
+function commentsAbove({ comments, isComment }: Location, selectsMatches: boolean): readonly string[] {
   const all = comments.flat();
   return selectsMatches && isComment ? all.slice(0, -1) : all;
 }
 
-type Position = Omit<Place, 'isComment'>;
+type Position = Omit<Location, 'isComment'>;
 
 function encryptBranch(walk: Walk, { entries }: Branch, position: Position): Branch {
   assertNoTrailingComment(walk.rule, entries);
@@ -178,7 +178,7 @@ function assertNoTrailingComment(
   entries: readonly { readonly kind: string }[],
 ): void {
   if (!selection.by.endsWith('comment_regex') || entries.at(-1)?.kind !== 'comment') return;
-  throw sopsFault('sops-document', {
+  throw sopsError('sops-document', {
     doing: `encrypting by ${name}`,
     wrong: `a comment stands at the end of a map or list, and its ${selection.by} goes by what stands below comments`,
     next: 'Move the comment above an entry.',
@@ -224,7 +224,7 @@ function authenticatedPath({ path }: Position): string {
 }
 
 function patternMatchesCiphertext(rule: EncryptionRule): Error {
-  return sopsFault('sops-rule-unusable', {
+  return sopsError('sops-rule-unusable', {
     doing: `encrypting by ${rule.name}`,
     wrong:
       'its unencrypted_comment_regex is found in encrypted comments as well, which could not be decrypted',
@@ -253,12 +253,12 @@ function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, posi
   const selected = select({ ...position, isComment: false });
   if (selected || !rule.macOnlyEncrypted) hash.update(leaf.text, 'utf8');
   if (selected) return text(encryptText(leaf.type, leaf.text, authenticatedPath(position)));
-  if (leaf.secret) throw valueLeftClear(rule, position);
+  if (leaf.secret) throw plaintextValueError(rule, position);
   return leaf;
 }
 
-function valueLeftClear(rule: EncryptionRule, { path }: Position): Error {
-  return sopsFault('sops-left-clear', {
+function plaintextValueError(rule: EncryptionRule, { path }: Position): Error {
+  return sopsError('sops-left-clear', {
     doing: `encrypting by ${rule.name}`,
     wrong: `its ${rule.selection.by} ${oneLine(rule.selection.pattern)} would leave ${oneLine(path.join('.'))} in clear`,
     next: 'Change the rule so that it encrypts stringData, as encrypted_regex: ^(data|stringData)$ does.',

@@ -18,11 +18,11 @@ import {
  * the port.
  */
 export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
-  refuseIdentity(rules);
+  assertNoPrivateKey(rules);
   const { file, texts } = readRules(rules);
   const found = findRule(rules, { all: file.creation_rules ?? [], texts }, path);
   const refuse = (wrong: string): never => {
-    throw sopsFault('sops-rule-unusable', {
+    throw sopsError('sops-rule-unusable', {
       doing: `encrypting ${oneLine(path)} by ${found.name}`,
       wrong: `${wrong}. The rule: ${oneLine(found.text)}`,
       next: 'Write this file with sops itself, or give it a rule with age recipients alone.',
@@ -38,9 +38,9 @@ export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
   };
 }
 
-function refuseIdentity({ path, text }: SopsRules): void {
-  if (!holdsIdentity(text)) return;
-  throw sopsFault('age-key-exposed', {
+function assertNoPrivateKey({ path, text }: SopsRules): void {
+  if (!containsPrivateKey(text)) return;
+  throw sopsError('age-key-exposed', {
     doing: `reading ${path}`,
     wrong: '.sops.yaml holds an age private key, which lets everybody with the repository decrypt',
     next: 'Take that key for exposed: make a new one, encrypt every file anew with `sops updatekeys FILE` and `sops rotate -i FILE`, then rotate what those files hold.',
@@ -51,12 +51,12 @@ function refuseIdentity({ path, text }: SopsRules): void {
  * Whether a text contains an age private key of any kind: X25519, post-quantum or a plugin's. This includes
  * keys in lower case, and keys that a line break or a quote cuts off after their prefix.
  */
-export function holdsIdentity(text: string): boolean {
+export function containsPrivateKey(text: string): boolean {
   return /AGE-(?:SECRET-KEY|PLUGIN)-/i.test(text.replace(/\p{Cf}/gu, ''));
 }
 
 /** Creates an error about a rule or document. All such errors are detected before anything is written. */
-export function sopsFault(
+export function sopsError(
   code: ErrorCode,
   { doing, wrong, next }: { readonly doing: string; readonly wrong: string; readonly next: string },
 ): ChatelaineError {
@@ -85,7 +85,7 @@ function readRules(rules: SopsRules): { file: z.infer<typeof RulesFile>; texts: 
 }
 
 function unreadable({ path }: SopsRules, wrong: string): Error {
-  return sopsFault('sops-rules-unreadable', {
+  return sopsError('sops-rules-unreadable', {
     doing: `reading ${path}`,
     wrong,
     next: `Fix ${path} first: sops itself refuses it too.`,
@@ -119,7 +119,7 @@ const Keys = z.union([z.string(), z.array(z.string())]).nullish();
 
 const AnyValue = z.unknown().optional();
 
-const otherKinds = {
+const nonAgeKeyFields = {
   kms: AnyValue,
   gcp_kms: AnyValue,
   hckms: AnyValue,
@@ -137,11 +137,11 @@ interface KeyGroup {
 }
 
 const KeyGroup: z.ZodType<KeyGroup> = z.lazy(() =>
-  z.object({ age: Keys, merge: z.array(KeyGroup).nullish(), ...otherKinds }),
+  z.object({ age: Keys, merge: z.array(KeyGroup).nullish(), ...nonAgeKeyFields }),
 );
 
 /** The keys of a rule, either in its own fields or in groups. If there are groups, only those count. */
-export const KeyFields = z.object({ age: Keys, key_groups: z.array(KeyGroup).nullish(), ...otherKinds });
+export const KeyFields = z.object({ age: Keys, key_groups: z.array(KeyGroup).nullish(), ...nonAgeKeyFields });
 
 /** The fields that `sops` reads. It ignores any others, and so do we. */
 const CreationRule = KeyFields.extend({
@@ -209,7 +209,7 @@ export function compilePattern(pattern: string, fault: () => Error): (text: stri
 
 function noRule(rules: SopsRules, path: string, texts: readonly string[]): Error {
   const list = texts.map((text, index) => `creation_rules[${index}]: ${oneLine(text)}`).join('; ');
-  return sopsFault('sops-no-rule', {
+  return sopsError('sops-no-rule', {
     doing: `finding the rule for ${oneLine(path)}`,
     wrong:
       list === ''
@@ -237,7 +237,7 @@ export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[]
   }
   const group = groups[0] ?? rule;
   if ((rule.shamir_threshold ?? 0) > 1) refuse('its shamir_threshold takes more than its one key group');
-  const others = otherKeyKinds(group);
+  const others = nonAgeKeyKinds(group);
   const recipients = [...new Set(ageRecipients(group))];
   if (others.length > 0) {
     refuse(`it names ${others.join(' and ')}, whose holders could not read what is encrypted to age alone`);
@@ -247,14 +247,14 @@ export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[]
   return recipients;
 }
 
-function otherKeyKinds(group: KeyGroup): readonly string[] {
-  const own = Object.keys(otherKinds).filter((kind) => {
+function nonAgeKeyKinds(group: KeyGroup): readonly string[] {
+  const own = Object.keys(nonAgeKeyFields).filter((kind) => {
     const value = group[kind];
     return (
       value !== undefined && value !== null && value !== '' && !(Array.isArray(value) && value.length === 0)
     );
   });
-  return [...new Set([...own, ...(group.merge ?? []).flatMap(otherKeyKinds)])];
+  return [...new Set([...own, ...(group.merge ?? []).flatMap(nonAgeKeyKinds)])];
 }
 
 function ageRecipients(group: KeyGroup): readonly string[] {

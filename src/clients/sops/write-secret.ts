@@ -10,7 +10,7 @@ import type { Branch, Leaf } from './document.ts';
 import { branch, text } from './document.ts';
 import type { EncryptionContext } from './encrypt-document.ts';
 import { buildEncryptedFile } from './encrypt-document.ts';
-import { chooseRule, holdsIdentity, sopsFault } from './rules.ts';
+import { chooseRule, containsPrivateKey, sopsError } from './rules.ts';
 
 /** Creates the `Encrypter` port. It needs only public keys, and never holds a private key. */
 export function createEncrypter(context: EncryptionContext): Encrypter {
@@ -30,23 +30,23 @@ export async function writeSecret(
   rule: EncryptionRule,
   context: EncryptionContext,
 ): Promise<string> {
-  refuseIdentity(secret);
-  return buildEncryptedFile(treeOf(secret), rule, context);
+  assertNoPrivateKey(secret);
+  return buildEncryptedFile(secretToTree(secret), rule, context);
 }
 
-function refuseIdentity({ name, type, labels }: PlainSecret): void {
-  if (![name, type, ...Object.entries(labels).flat()].some(holdsIdentity)) return;
-  throw sopsFault('age-key-exposed', {
+function assertNoPrivateKey({ name, type, labels }: PlainSecret): void {
+  if (![name, type, ...Object.entries(labels).flat()].some(containsPrivateKey)) return;
+  throw sopsError('age-key-exposed', {
     doing: 'encrypting a Secret',
     wrong: 'the type or a label of the Secret holds an age private key, which would stay in clear',
     next: 'Take that key for exposed, and make a new one.',
   });
 }
 
-function treeOf({ name, namespace, substituted = false, type, labels, values }: PlainSecret): Branch {
+function secretToTree({ name, namespace, substituted = false, type, labels, values }: PlainSecret): Branch {
   const entries = [...values].map(([property, value]): [string, Leaf] => [
     property,
-    { ...text(substituted ? encode(value.open()) : value.open()), secret: true },
+    { ...text(substituted ? toBase64(value.open()) : value.open()), secret: true },
   ]);
   return branch({
     apiVersion: text('v1'),
@@ -54,7 +54,7 @@ function treeOf({ name, namespace, substituted = false, type, labels, values }: 
     metadata: branch({
       name: text(name),
       namespace: namespace === undefined ? undefined : text(namespace),
-      labels: Object.keys(labels).length === 0 ? undefined : texts(Object.entries(labels)),
+      labels: Object.keys(labels).length === 0 ? undefined : stringMap(Object.entries(labels)),
     }),
     type: text(type),
     [substituted ? 'data' : 'stringData']: {
@@ -64,12 +64,12 @@ function treeOf({ name, namespace, substituted = false, type, labels, values }: 
   });
 }
 
-function encode(value: string): string {
+function toBase64(value: string): string {
   return Buffer.from(value, 'utf8').toString('base64');
 }
 
 /** Takes entries instead of an object, because an object would reorder a key like `10`. */
-function texts(entries: readonly (readonly [string, string])[]): Branch {
+function stringMap(entries: readonly (readonly [string, string])[]): Branch {
   return {
     kind: 'branch',
     entries: entries.map(([key, value]) => ({ kind: 'pair', key, value: text(value) })),

@@ -4,7 +4,7 @@ import { startGitHost } from '../../../playground/git-host/stand-in.ts';
 import type { Rule, Webhook } from '../../../playground/git-host/state.ts';
 import type { GitOptions } from '../../../src/clients/git/connect.ts';
 import { connectGit } from '../../../src/clients/git/connect.ts';
-import type { WebhookInspection } from '../../../src/clients/git/webhook-doctor.ts';
+import type { WebhookDoctorOptions } from '../../../src/clients/git/webhook-doctor.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { systemClock } from '../../../src/core/call.ts';
 import { BranchName, RepositoryName } from '../../../src/core/names.ts';
@@ -46,7 +46,7 @@ const defaults = (): GitOptions => ({
 async function inspect(
   more: Partial<GitOptions> = {},
   all = false,
-  webhook?: WebhookInspection,
+  webhook?: WebhookDoctorOptions,
 ): Promise<readonly string[]> {
   const adapter = connectGit({ ...defaults(), ...more });
   const found = await adapter.inspector(webhook).inspect(call);
@@ -249,7 +249,7 @@ describe('the webhook’s inspection', () => {
     lastCode: 202,
   };
   const { lastCode: _last, ...unused } = hook;
-  const served: WebhookInspection = {
+  const served: WebhookDoctorOptions = {
     path: '/webhook',
     port: 8082,
     secret: () => 'not a secret: 0123456789abcdef',
@@ -262,7 +262,7 @@ describe('the webhook’s inspection', () => {
   };
   /** The findings about the webhook for a token that can see hooks. */
   async function see(
-    webhook: Partial<WebhookInspection>,
+    webhook: Partial<WebhookDoctorOptions>,
     hooks: readonly Webhook[] = [hook],
   ): Promise<readonly string[]> {
     gitHost.hooks.splice(0, gitHost.hooks.length, ...hooks);
@@ -301,7 +301,7 @@ describe('the webhook’s inspection', () => {
     expect(JSON.stringify(found)).not.toMatch(/CANARY|chat\.example/);
   });
 
-  test.each<readonly [string, Partial<WebhookInspection>, readonly Webhook[], string]>([
+  test.each<readonly [string, Partial<WebhookDoctorOptions>, readonly Webhook[], string]>([
     [
       'a short secret',
       { secret: () => 'short' },

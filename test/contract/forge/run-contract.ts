@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import type { GitAdapter } from '../../../src/clients/git/connect.ts';
-import type { WebhookInspection } from '../../../src/clients/git/webhook-doctor.ts';
+import type { WebhookDoctorOptions } from '../../../src/clients/git/webhook-doctor.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { BranchName, CommitId, RepoPath } from '../../../src/core/names.ts';
 import type { FileChange, GitHost, Proposal } from '../../../src/ports/git-host.ts';
@@ -84,7 +84,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
     });
 
     test('tells of its hooks to who administers it, and to nobody else', async () => {
-      const webhook: WebhookInspection = {
+      const webhook: WebhookDoctorOptions = {
         path: '/webhook',
         port: 8082,
         secret: () => 'not a secret: 0123456789abcdef',

@@ -1,3 +1,5 @@
+/** Builds a new ExternalSecret object. */
+
 import { parseDuration, quote } from '../../core/text.ts';
 import {
   type IssuerReference,
@@ -16,7 +18,7 @@ export interface ExternalSecretParts {
   readonly properties: readonly RequestedProperty[];
 }
 
-/** The least that makes the same object: what is left out has its default in the cluster's schema. */
+/** Builds the minimal form of the ExternalSecret, omitting fields that have their default in the CRD schema. */
 export function buildShortExternalSecret(
   parts: ExternalSecretParts,
   { store, refreshInterval }: ManifestSettings,
@@ -40,8 +42,7 @@ export function buildShortExternalSecret(
 }
 
 /**
- * The object, with its fields in the order in which people read them. Defaults that only the cluster's schema knows are
- * added later.
+ * Builds the ExternalSecret with its fields in reading order. Defaults known only to the CRD schema are added later.
  */
 export function buildExternalSecret(
   parts: ExternalSecretParts,
@@ -69,8 +70,8 @@ export function buildExternalSecret(
 }
 
 /**
- * `1h` as `1h0m0s`. External Secrets writes the whole object back when it adds its finalizer, with durations in this
- * form. Flux would see any other form as a difference, and apply the object again.
+ * Formats a duration as Go does: `1h` becomes `1h0m0s`. External Secrets rewrites the whole object in this form when
+ * it adds its finalizer. Flux would treat any other form as drift, and apply the object again.
  */
 function goDuration(duration: string): string {
   const seconds = parseDuration(duration) / 1000;
@@ -79,14 +80,11 @@ function goDuration(duration: string): string {
   return `${inHours}${inMinutes}${seconds % 60}s`;
 }
 
-/**
- * `extract` reads the whole path: the template limits the Secret to these properties, so that others of the path stay
- * out.
- */
+/** `extract` reads every key at the path, so a template limits the Secret to the requested keys. */
 function templateField({ how, properties }: ExternalSecretParts): object {
   if (how === 'data') return {};
   const data = templateData(properties);
-  // External Secrets adds the empty metadata when it writes the object back; with it there is no difference.
+  // External Secrets adds empty metadata when it rewrites the object. Including it here avoids drift.
   return { template: { engineVersion: 'v2', mergePolicy: 'Replace', metadata: {}, data } };
 }
 
@@ -96,17 +94,20 @@ function templateData(properties: readonly RequestedProperty[]): Readonly<Record
   );
 }
 
-/** A Go template that renders one property. */
+/** Returns a Go template that renders one key. */
 export function propertyTemplate(property: string): string {
   return isGoIdentifier(property) ? `{{ .${property} }}` : `{{ index . "${property}" }}`;
 }
 
-/** If a property is missing, a template fails on `.name`, but `index` renders nothing. */
+/**
+ * Whether a key can be written as `.name` in a template. If the key is missing, `.name` fails, whereas `index`
+ * renders an empty string.
+ */
 export function isGoIdentifier(property: string): boolean {
   return /^[A-Za-z_]\w*$/.test(property);
 }
 
-/** One entry of `data`. */
+/** Builds one entry of `spec.data`. */
 export function dataEntry(
   key: string,
   { property, secretKey }: RequestedProperty,
@@ -128,7 +129,7 @@ function remoteRef(key: string, property?: string): Readonly<Record<string, unkn
   };
 }
 
-/** Throws bad-argument, naming the name that is wrong. */
+/** Throws bad-argument, quoting the first invalid name. */
 export function checkDnsNames(names: readonly string[]): void {
   const wrong = dnsNamesProblem(names);
   if (wrong === undefined) return;
@@ -141,7 +142,7 @@ export function checkDnsNames(names: readonly string[]): void {
   });
 }
 
-/** What certificate authorities accept in one certificate. */
+/** The most names that certificate authorities accept in one certificate. */
 const maxDnsNames = 100;
 
 function dnsNamesProblem(names: readonly string[]): string | undefined {
@@ -160,7 +161,7 @@ type Check = (name: string, labels: readonly string[]) => boolean;
 
 const dnsLabel = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
-/** The first that applies is reported. */
+/** Only the first problem that matches is reported. */
 const dnsNameFaults: readonly (readonly [Check, string])[] = [
   [(name) => name.length > 253, 'is longer than 253 characters'],
   [(name) => name !== name.toLowerCase(), 'has upper-case letters: DNS makes no difference, authorities do'],
@@ -188,8 +189,8 @@ export interface CertificateParts {
 }
 
 /**
- * The object, with every default spelled out. The private key is replaced at each renewal, so that a leaked one is
- * useless after it.
+ * Builds the Certificate with every default written out. The private key is replaced at each renewal, which limits
+ * how long a leaked key is useful.
  */
 export function buildCertificate(parts: CertificateParts): Readonly<Record<string, unknown>> {
   const { name, namespace, secret, dnsNames, issuer } = parts;
@@ -211,7 +212,7 @@ export function buildCertificate(parts: CertificateParts): Readonly<Record<strin
   };
 }
 
-/** Throws bad-argument if no Secret could be built from these. */
+/** Throws bad-argument if these keys can't form a valid Secret. */
 export function checkProperties(properties: NewExternalSecret['properties']): void {
   const problem = propertiesProblem(properties);
   if (problem === undefined) return;
@@ -237,7 +238,7 @@ function propertiesProblem(properties: NewExternalSecret['properties']): string 
   return wrong === undefined ? undefined : 'a key isn’t valid in a Secret';
 }
 
-/** Threat: a key with a leading `..` would climb out of the directory in which the Secret is mounted. */
+/** Threat: path traversal. A key that starts with `..` would escape the directory where the Secret is mounted. */
 export function isSecretKey(key: string): boolean {
   return /^[-._a-zA-Z0-9]{1,253}$/.test(key) && key !== '.' && !key.startsWith('..');
 }

@@ -1,3 +1,5 @@
+/** Validates a new object against the cluster's CRD schema. */
+
 import type { ErrorObject, ValidateFunction } from 'ajv';
 import type { ObjectName } from '../../core/names.ts';
 import type { FetchSchema } from '../../ports/cluster.ts';
@@ -6,9 +8,9 @@ import { type ManifestName, planRefused } from './manifests.ts';
 import { isRecord, type PlainMap, plainDocuments } from './yaml.ts';
 
 /**
- * Checks an object as the API server would, but more strictly: the server silently drops a field that the schema
- * doesn't have, and here it is an error. Returns the object with every default spelled out, its own fields first.
- * Throws manifest-refused, also if the cluster has no such kind. CEL rules are left to the server.
+ * Validates an object as the API server would, except that an unknown field is an error (the server silently drops
+ * it). CEL rules are left to the server. Returns the object with the schema's defaults added after its own fields.
+ * Throws manifest-refused if the object is invalid or the cluster lacks the CRD.
  */
 export async function checkAgainstCluster(manifest: PlainMap, schemaOf: FetchSchema): Promise<PlainMap> {
   const kind = manifest['kind'] === 'Certificate' ? 'Certificate' : 'ExternalSecret';
@@ -29,7 +31,7 @@ function schemaMismatch(kind: string, faults: readonly string[]): Error {
   });
 }
 
-/** Like the API server: only in objects that exist, including those that a default has just created. */
+/** Applies defaults as the API server does: only within objects that exist, including objects created by a default. */
 function withDefaults(schema: unknown, value: unknown): unknown {
   if (!isRecord(schema)) return value;
   if (Array.isArray(value)) return value.map((each) => withDefaults(schema['items'], each));
@@ -58,10 +60,10 @@ async function findFaults(schema: PlainMap, manifest: PlainMap): Promise<readonl
   return [...new Set((validate.errors ?? []).map(describeFault))].slice(0, 5);
 }
 
-/** Compiling takes longer than all the rest of a plan. Each goes with its schema. */
+/** Compiled validators, cached for the lifetime of their schema. Compiling takes longer than all the rest of a plan. */
 const validators = new WeakMap<PlainMap, ValidateFunction>();
 
-/** Ajv is loaded when first needed: most requests never get here. */
+/** Loads Ajv lazily, because most commands never need it. */
 async function compile(schema: PlainMap): Promise<ValidateFunction> {
   const { Ajv } = await import('ajv');
   const ajv = new Ajv({
@@ -69,14 +71,17 @@ async function compile(schema: PlainMap): Promise<ValidateFunction> {
     allErrors: true,
     validateFormats: false,
     unicodeRegExp: false,
-    // The API server has checked its schemas itself, and checking them again would take longer than all the rest.
+    // The API server has already validated the schema, and validating it again would take longer than all the rest.
     meta: false,
     validateSchema: false,
   });
   return ajv.compile(withoutUnknownFields(schema) as object);
 }
 
-/** An open schema lets typos pass. Only schemas that list no fields, or say that unknown ones are kept, stay open. */
+/**
+ * Makes a schema reject unknown fields, so that typos are caught. Schemas that list no fields, or that preserve
+ * unknown fields, stay open.
+ */
 function withoutUnknownFields(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(withoutUnknownFields);
   if (!isRecord(schema)) return schema;
@@ -93,7 +98,8 @@ function closeKeyword(key: string, value: unknown): unknown {
       Object.entries(value).map(([name, each]) => [name, withoutUnknownFields(each)]),
     );
   }
-  // `allOf` and the like only narrow the schema beside them, so they stay open; defaults and enums are data.
+  // Leave other keywords unchanged: `allOf` and similar only narrow the enclosing schema, and defaults and enums are
+  // data.
   return key === 'items' || key === 'additionalProperties' ? withoutUnknownFields(value) : value;
 }
 
@@ -109,8 +115,8 @@ function describeFault({ instancePath, keyword, params, message }: ErrorObject):
 }
 
 /**
- * The final check of an encrypted file before it is proposed: one Secret of this name, with every value encrypted.
- * Returns notes for people. Throws manifest-refused; the error never holds the text itself.
+ * The final check before an encrypted file is proposed: it must contain exactly one Secret, with this name and every
+ * value encrypted. Returns notes for the user. Throws manifest-refused, and the error never includes the file's text.
  */
 export function checkEncrypted(
   { path, text }: TextFile,
@@ -146,8 +152,8 @@ function encryptedSecretProblem(secret: unknown, { name }: ObjectName): string |
 }
 
 /**
- * Why a text is not this object with every value encrypted, or has another Secret beside it that isn't; undefined if
- * all is well.
+ * Checks that a file contains this object with every value encrypted, and no unencrypted Secret besides. Returns the
+ * problem, or undefined if there is none.
  */
 export function encryptionProblem(text: string, { kind, target }: ManifestName): string | undefined {
   if (kind === 'File') return encryptedFileProblem(plainDocuments(text)?.[0]);
@@ -160,7 +166,7 @@ export function encryptionProblem(text: string, { kind, target }: ManifestName):
     .find((problem) => problem !== undefined);
 }
 
-/** Every value of a file that is encrypted whole, but for keys that SOPS leaves alone by their ending. */
+/** Checks that every value in a file is encrypted, except under keys ending in `_unencrypted`, which SOPS skips. */
 function encryptedFileProblem(file: unknown): string | undefined {
   if (!isRecord(file) || !isRecord(file['sops']) || typeof file['sops']['mac'] !== 'string')
     return 'it was not encrypted by SOPS';

@@ -1,7 +1,9 @@
+/** Writes the description of a proposed change for the Git host. */
+
 import { formatObjectName } from '../../core/names.ts';
 import type { Category, ProposalFacts, ProposalText } from './manifests.ts';
 
-/** The texts of a pull request and of its commit. The same facts always give the same texts. */
+/** Returns the pull request's title and body, and the commit message. The result is deterministic. */
 export function describeProposal(facts: ProposalFacts): ProposalText {
   const title = proposalTitle(facts);
   return {
@@ -51,7 +53,7 @@ function opening({ requestedBy, reason, path, change }: ProposalFacts): string {
 
 const madeAfterMerge = ' Its values are made after the merge; closing this leaves nothing behind.';
 
-/** What becomes of values in Vault. */
+/** For each kind of change, the sentence that explains what happens to the values in Vault. */
 const valueWords: Readonly<Record<ProposalFacts['change'], string>> = {
   new: madeAfterMerge,
   add: madeAfterMerge,
@@ -63,9 +65,9 @@ const valueWords: Readonly<Record<ProposalFacts['change'], string>> = {
 const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
 
 /**
- * Text that a person typed, as one line of Markdown that renders literally. Threats: an image or link that leads away
- * or loads something, HTML and comments that hide what follows, a heading or table that makes the rest look like ours,
- * line breaks that start any of these, and all that `defuse` prevents.
+ * Escapes user input as one line of Markdown that renders literally. Threats: images and links that load or lead to
+ * other sites, HTML or comments that hide the following text, headings or tables that imitate the bot's own text,
+ * line breaks that start any of these, and everything that `defuse` prevents.
  */
 export function escapeMarkdown(text: string, maxLength = 300): string {
   return defuse(text, maxLength)
@@ -74,9 +76,9 @@ export function escapeMarkdown(text: string, maxLength = 300): string {
 }
 
 /**
- * One line that triggers nothing on a Git host. Threats: a mention notifies people, `Closes #1` and the like close
- * things at the merge, `[skip ci]` keeps checks from running. A zero-width space makes them ineffective, and reads the
- * same.
+ * Returns one line of text that triggers nothing on a Git host. Threats: a mention notifies people, keywords like
+ * `Closes #1` close issues on merge, and `[skip ci]` disables checks. Inserting a zero-width space disables these
+ * without changing how the text looks.
  */
 export function defuse(text: string, maxLength = 300): string {
   return truncate(toOneLine(text), maxLength)
@@ -91,14 +93,14 @@ function truncate(text: string, maxLength: number): string {
   return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : text;
 }
 
-/** Line breaks, control characters and invisible characters become a space. */
+/** Replaces line breaks, control characters and invisible characters with a space. */
 export function toOneLine(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}\s]+/gu, ' ').trim();
 }
 
 /**
- * A validated name as inline code: nothing in it is read as Markdown, and no name holds a backtick that would end the
- * code.
+ * Formats a validated name as inline code, so that it isn't interpreted as Markdown. Backticks are replaced, because
+ * they would end the code span.
  */
 export function inCode(name: string): string {
   return `\`${toOneLine(name).replaceAll('`', "'")}\``;
@@ -179,8 +181,9 @@ function reviewList({ change, category }: ProposalFacts): string {
 const trailerName = /^[A-Z][A-Za-z-]{1,40}$/;
 
 /**
- * A commit message with its trailers (`Requested-by: …`), as `git interpret-trailers` reads them. Threat: a reason that
- * forges a trailer. So line breaks in what is given become spaces. Empty trailers are left out.
+ * Builds a commit message with trailers (`Requested-by: …`) in the format of `git interpret-trailers`, omitting empty
+ * ones. Threat: user input that forges a trailer. Line breaks in the subject and the trailers therefore become
+ * spaces.
  */
 export function withTrailers(
   { subject, body }: { readonly subject: string; readonly body?: string },
@@ -203,7 +206,7 @@ function foldWhitespace(text: string): string {
   return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\s]+/g, ' ').trim();
 }
 
-/** A line that would read as a trailer is quoted with `>`. */
+/** Splits the body into paragraphs, and quotes with `>` any line that looks like a trailer. */
 function bodyParagraphs(body: string | undefined): readonly string[] {
   return (body ?? '')
     .split(/\n\s*\n/)

@@ -1,3 +1,11 @@
+/**
+ * Edits manifests so that CloudNativePG sets a user's password from a Secret.
+ *
+ * CloudNativePG needs a Secret with `username`, `password` and its reload label, and a managed role that references
+ * the Secret. Any Secret type works, and the type is never changed, because Kubernetes rejects that for an existing
+ * Secret.
+ */
+
 import { isSeq } from 'yaml';
 import { activeLogin } from '../../ports/cluster.ts';
 import { propertyTemplate } from './build.ts';
@@ -43,16 +51,11 @@ import {
   textOf,
 } from './yaml.ts';
 
-/*
- * What CloudNativePG needs to set a user's password: a Secret with `username`, `password` and its label, and a role that
- * names this Secret. The Secret's type may be any, and stays: Kubernetes refuses another one for a Secret that is there.
- */
-
 type Login = Pick<AdoptedPassword, 'property' | 'user' | 'label'>;
 
 /**
- * Adds what an ExternalSecret's Secret lacks of it; what it has already stays. Throws manifest-exists if a key has something
- * else, manifest-missing and manifest-not-editable.
+ * Adds the missing login keys and label to an ExternalSecret's target Secret. Throws manifest-exists if a key already
+ * has a different value, manifest-missing or manifest-not-editable.
  */
 export function addLogin(text: string, target: EditTarget, { property, user, label }: Login): string {
   const opened = openObject(text, target);
@@ -63,7 +66,7 @@ export function addLogin(text: string, target: EditTarget, { property, user, lab
   return addLabel(openObject(withKeys, target), label);
 }
 
-/** What the template calls a property. */
+/** Returns the name by which the template refers to a Vault key. */
 function nameOf({ spec, target }: OpenExternalSecret, property: string): string {
   const entry = mapsIn(spec['data']).find((each) => readsProperty(each, target, property));
   const name = entry === undefined ? extractedNames(spec, target, property)[0] : textOf(entry['secretKey']);
@@ -77,7 +80,7 @@ function nameOf({ spec, target }: OpenExternalSecret, property: string): string 
 }
 
 interface Keys {
-  /** Of the password, in templates. */
+  /** The name by which templates refer to the password. */
   readonly name: string;
   readonly user: string;
 }
@@ -95,7 +98,10 @@ function addKeys(opened: OpenExternalSecret, { name, user }: Keys): string {
     : addTemplateLine(openObject(withUser, target), 'password', propertyTemplate(name));
 }
 
-/** CloudNativePG refuses a Secret that names another user. What a template makes of a value can't be told. */
+/**
+ * CloudNativePG rejects a Secret whose `username` is a different user. A templated username can't be evaluated here,
+ * so it is accepted.
+ */
 function assertSameUser({ file }: ObjectInFile, username: unknown, user: string): void {
   if (username === undefined || username === user || textOf(username).includes('{{')) return;
   throw planRefused({
@@ -106,7 +112,10 @@ function assertSameUser({ file }: ObjectInFile, username: unknown, user: string)
   });
 }
 
-/** The Secret has what was read, each by its own key, and needs a template only for what is called otherwise. */
+/**
+ * Handles a Secret that receives every fetched value under its own key. Only the missing login keys need a template,
+ * which is merged in.
+ */
 function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string {
   const { text, target, spec } = opened;
   const templates = recordAt(spec, 'target', 'template', 'data');
@@ -125,7 +134,10 @@ function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string
   return addAt(openObject(merged, target), ['target', 'template', 'data'], missing);
 }
 
-/** Throws manifest-not-editable if they can't be told. */
+/**
+ * Returns the keys that the Secret receives without a template. Throws manifest-not-editable if they can't be
+ * determined.
+ */
 function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
   const extracts = mapsIn(spec['dataFrom']);
   if (extracts.some((each) => !isRecord(each['extract']) || 'rewrite' in each))
@@ -136,7 +148,10 @@ function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
   ];
 }
 
-/** Until there is a template, External Secrets copies an ExternalSecret’s own labels and annotations to its Secret. */
+/**
+ * Copies the ExternalSecret's labels and annotations into a new template. External Secrets copies them to the Secret
+ * only while there is no template.
+ */
 function beginTemplate(opened: OpenExternalSecret): string {
   const { text, metadata, spec } = opened;
   const copied = Object.fromEntries(
@@ -158,7 +173,7 @@ function addLabel(opened: OpenExternalSecret, label: string): string {
       });
 }
 
-/** Adds keys to a map in `spec`, and makes the maps on the way to it. Throws manifest-not-editable. */
+/** Adds keys to a map under `spec`, creating any missing parent maps. Throws manifest-not-editable. */
 function addAt(opened: OpenObject, path: readonly string[], added: PlainMap): string {
   const { text, target, doc, spec } = opened;
   const isThere = (depth: number): boolean => isFilled(recordAt(spec, ...path.slice(0, depth)));
@@ -170,7 +185,7 @@ function addAt(opened: OpenObject, path: readonly string[], added: PlainMap): st
   const lines = writeYaml(key === undefined ? added : { [key]: nested }, layout);
   const map = requireMap(target, nodeAt(doc.contents, 'spec', ...path.slice(0, depth)));
   const insertion = insertPair(text, map, lines);
-  // `metadata: {}` gets its content where it stands.
+  // An empty map such as `metadata: {}` is replaced in place.
   const empty = key === undefined ? undefined : removePair(text, map, key);
   const indent = ' '.repeat(columnOf(text, nodeStart(map.items[0]?.key)));
   const eol = detectEol(text);
@@ -185,7 +200,7 @@ function columnOf(text: string, at: number): number {
   return at - (text.lastIndexOf('\n', at - 1) + 1);
 }
 
-/** The map at a path; empty if there is none. */
+/** Returns the map at a path, or an empty map if there is none. */
 function recordAt(map: PlainMap, ...path: readonly string[]): PlainMap {
   return path.reduce<PlainMap>((outer, key) => {
     const inner = outer[key];
@@ -207,7 +222,10 @@ interface Role {
   readonly secret: string;
 }
 
-/** Has a Cluster take a user’s password from a Secret. Throws manifest-exists and manifest-not-editable. */
+/**
+ * Edits a CloudNativePG Cluster to read a user's password from a Secret. Throws manifest-exists or
+ * manifest-not-editable.
+ */
 export function addRole(text: string, target: ObjectInFile, { user, secret }: Role): string {
   const opened = openObject(text, target);
   const { doc, spec } = opened;
@@ -249,13 +267,13 @@ function otherSecret({ file }: ObjectInFile, user: string, secret: string): Erro
 }
 
 interface Turns extends Pick<UsersInTurn, 'role' | 'users' | 'path'> {
-  /** That of the path. */
+  /** The secret store that can read `path`. */
   readonly store: { readonly kind: string; readonly name: string };
 }
 
 /**
- * Has an ExternalSecret take one of two users of Vault's database engine at a time, in place of the one that it reads. Throws
- * manifest-missing, manifest-exists if a key is taken, and manifest-not-editable.
+ * Edits an ExternalSecret that reads one Vault static role, so that it reads two and its template selects the active
+ * one. Throws manifest-missing, manifest-exists if a key is already in use, or manifest-not-editable.
  */
 export function takeTurns(text: string, target: EditTarget, { role, users, path, store }: Turns): string {
   const opened = openObject(text, target);
@@ -278,7 +296,7 @@ export function takeTurns(text: string, target: EditTarget, { role, users, path,
     ...users.map((user) => entryLike(password, user)),
     {
       secretKey: activeLogin,
-      // Of metadata External Secrets takes no key with the mount in front.
+      // When fetching metadata, External Secrets doesn't accept a key that is prefixed with the mount.
       remoteRef: { key: path, metadataPolicy: 'Fetch', property: activeLogin },
       sourceRef: { storeRef: store },
     },
@@ -297,7 +315,7 @@ export function takeTurns(text: string, target: EditTarget, { role, users, path,
   }, withBoth);
 }
 
-/** `static-creds/paperless`, with the engine's mount in front or without. */
+/** Matches a key such as `static-creds/paperless`, with or without the engine's mount as a prefix. */
 function readsRole(entry: PlainMap, role: string): boolean {
   return (
     textOf(recordAt(entry, 'remoteRef')['key']).split('/').slice(-2).join('/') === `static-creds/${role}`
@@ -310,7 +328,10 @@ function entryLike(password: PlainMap, { key, role }: UserInTurn): PlainMap {
   return { ...password, secretKey: key, remoteRef: { ...remoteRef, key: path } };
 }
 
-/** The template chooses wherever it had the old login. Without one, the Secret had what was read, each by its own key. */
+/**
+ * Rewrites the template to select the active login wherever it used the old one. If there is no template, creates one
+ * that keeps each fetched value under its own key.
+ */
 function chooseInTemplate(
   opened: OpenExternalSecret,
   old: readonly PlainMap[],
@@ -346,7 +367,7 @@ function chooseInTemplate(
     .reduce((current, [key, template]) => replaceTemplate(openObject(current, target), key, template), text);
 }
 
-/** An action that is a field alone, perhaps piped through functions. */
+/** Matches a template action that reads a single field, optionally piped through functions. */
 const field = /\{\{-? *(?:\.([A-Za-z_]\w*)|index \. "([^"]+)") *(\|[^{}]*)?\}\}/g;
 
 function inTurn(

@@ -1,3 +1,5 @@
+/** Changes which keys an existing ExternalSecret syncs, preserving the file's formatting. */
+
 import { isMap, isSeq, type YAMLMap, type YAMLSeq } from 'yaml';
 import { replaceAllAsGo, templateActions } from '../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build.ts';
@@ -30,27 +32,27 @@ export interface ObjectInFile {
   readonly documentIndex: number;
 }
 
-/** One ExternalSecret in a file, and the path in Vault that an edit is about. */
+/** One ExternalSecret in a file, together with the Vault path that an edit concerns. */
 export interface EditTarget extends ObjectInFile {
-  /** Whether a remote key means the path. */
+  /** Whether a remote key refers to the Vault path. */
   readonly readsPath: (key: string) => boolean;
-  /** What Vault has at a remote key, as far as it is known. */
+  /** Returns the keys known to exist in Vault at a remote key. */
   readonly propertiesAt: (key: string) => readonly string[];
-  /** Whether Flux fills in variables here. */
+  /** Whether Flux substitutes variables in this file. */
   readonly substituted: boolean;
-  /** The remote key of a new entry if no other entry shows how to write it. */
+  /** The remote key for a new entry, used if no existing entry reads the same path. */
   readonly key: string;
 }
 
 export interface EditResult {
   readonly text: string;
-  /** Why nothing had to change, or what the change causes. */
+  /** Notes for the user: why no change was needed, or what the change will cause. */
   readonly notes: readonly string[];
 }
 
 /**
- * Adds a property to the Secret; does nothing if the Secret has it already. Throws manifest-exists if its key is taken,
- * and manifest-not-editable.
+ * Adds a key to the Secret, unless it is already synced. Throws manifest-exists if the Secret key is used for
+ * something else, or manifest-not-editable.
  */
 export function addProperty(text: string, target: EditTarget, requested: RequestedProperty): EditResult {
   const opened = openObject(text, target);
@@ -58,11 +60,11 @@ export function addProperty(text: string, target: EditTarget, requested: Request
   const key = requested.secretKey ?? requested.property;
   const [name] = extractedNames(spec, target, requested.property);
   const isRead = mapsIn(spec['data']).some((each) => readsProperty(each, target, requested.property));
-  // Under whatever key: only its value is missing.
+  // The key is already synced, under some name. Only its value in Vault is missing.
   if (isRead && requested.secretKey === undefined) return { text, notes: [] };
   if (name === undefined) {
     const result = addDataEntry(opened, requested);
-    // If there is a template, it refers to what `data` reads by its key.
+    // A template refers to each `data` entry by its `secretKey`.
     return {
       text: hasReplacingTemplate(spec)
         ? addTemplateLine(openObject(result, target), key, propertyTemplate(key))
@@ -92,7 +94,7 @@ export interface OpenObject<Target extends ObjectInFile = ObjectInFile> {
 
 export type OpenExternalSecret = OpenObject<EditTarget>;
 
-/** Throws manifest-not-editable. */
+/** Parses one object of a file for editing. Throws manifest-not-editable. */
 export function openObject<Target extends ObjectInFile>(text: string, target: Target): OpenObject<Target> {
   const doc = readDocuments(text)?.[target.documentIndex];
   const plain = plainDocuments(text)?.[target.documentIndex];
@@ -104,9 +106,9 @@ export function openObject<Target extends ObjectInFile>(text: string, target: Ta
 }
 
 /**
- * What the Secret and its template call a property that comes with the whole path, by `dataFrom.extract`; empty if the
- * path isn't read so. Throws manifest-not-editable if that can't be told, or if something else that is read has the same
- * name: then one of the two would hide the other.
+ * Returns the names that a Vault key gets through `dataFrom.extract`, after rewrites. Empty if the path isn't read
+ * that way. Throws manifest-not-editable if the names can't be determined, or if another fetched value has the same
+ * name, because one would overwrite the other.
  */
 export function extractedNames(spec: PlainMap, target: EditTarget, property: string): readonly string[] {
   const extracts = mapsIn(spec['dataFrom']).flatMap(({ extract, rewrite }) =>
@@ -134,7 +136,7 @@ export function extractedNames(spec: PlainMap, target: EditTarget, property: str
   );
 }
 
-/** What `rewrite` makes of a name, step by step. */
+/** Applies each `rewrite` step to a key name. */
 function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property: string): string {
   return rewrite.reduce((name, step) => {
     const { regexp } = step;
@@ -152,7 +154,10 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
   }, property);
 }
 
-/** A text as Flux leaves it. Throws manifest-not-editable if it has a variable: those aren't known here. */
+/**
+ * Returns the text as it is after Flux's variable substitution. Throws manifest-not-editable if it contains a
+ * variable, because their values aren't known here.
+ */
 function substituted(target: EditTarget, text: string): string {
   if (!target.substituted) return text;
   return text.replace(/\$\$|\$\{/g, (found) => {
@@ -161,7 +166,7 @@ function substituted(target: EditTarget, text: string): string {
   });
 }
 
-/** Adds an entry to `data`; does nothing if it exists. Throws manifest-exists and manifest-not-editable. */
+/** Adds an entry to `data`, unless it exists. Throws manifest-exists or manifest-not-editable. */
 export function addDataEntry(opened: OpenExternalSecret, requested: RequestedProperty): string {
   const { text, target, spec } = opened;
   const entries = mapsIn(spec['data']);
@@ -172,13 +177,13 @@ export function addDataEntry(opened: OpenExternalSecret, requested: RequestedPro
   const like = entries.find(
     ({ remoteRef }) => isRecord(remoteRef) && target.readsPath(textOf(remoteRef['key'])),
   );
-  // An entry may name a store of its own, and the usual one may be no Vault.
+  // Copy the store of the existing entry for this path, because the ExternalSecret's default store may not be Vault.
   const source = like !== undefined && 'sourceRef' in like ? { sourceRef: like['sourceRef'] } : {};
   const entry = { ...dataEntry(remoteKey(like, target), requested, spellsDefaults(spec)), ...source };
   return 'data' in spec ? appendDataEntry(opened, entry) : addDataList(opened, entry);
 }
 
-/** Whether an entry of `data` reads this property of the path. */
+/** Whether a `data` entry reads this key from the target path. */
 export function readsProperty({ remoteRef }: PlainMap, target: EditTarget, property: string): boolean {
   return (
     isRecord(remoteRef) &&
@@ -187,7 +192,7 @@ export function readsProperty({ remoteRef }: PlainMap, target: EditTarget, prope
   );
 }
 
-/** The Secret uses this key for something else. */
+/** The error for a Secret key that is already used for something else. */
 export function keyTaken({ file }: EditTarget, key: string): Error {
   return planRefused({
     code: 'manifest-exists',
@@ -197,7 +202,7 @@ export function keyTaken({ file }: EditTarget, key: string): Error {
   });
 }
 
-/** As another entry of the path writes it already. */
+/** Spells the remote key the same way as an existing entry for the path, if there is one. */
 function remoteKey(like: PlainMap | undefined, { key }: EditTarget): string {
   return isRecord(like?.['remoteRef']) ? textOf(like['remoteRef']['key']) : key;
 }
@@ -222,13 +227,14 @@ function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { rea
   );
 }
 
-/** An anchor means that another place in the file has the same content. */
+/** An anchored node may be reused elsewhere in the file, so editing it could change more than intended. */
 export function hasAnchorOrTag(node: { readonly anchor?: string; readonly tag?: string }): boolean {
   return node.anchor !== undefined || node.tag?.startsWith('!') === true;
 }
 
 /**
- * Applies an edit, if the text then parses to the new `spec` and is otherwise unchanged. Throws manifest-not-editable.
+ * Applies an edit, and verifies that the result parses to the new `spec` with everything else unchanged. Throws
+ * manifest-not-editable otherwise.
  */
 export function applyChecked({ text, target }: OpenObject, edit: Edit, spec: PlainMap): string {
   const result = applyEdits(text, [edit]);
@@ -246,13 +252,13 @@ function addDataList(opened: OpenExternalSecret, entry: object): string {
   return applyChecked(opened, insertPair(text, map, lines), { ...spec, data: [entry] });
 }
 
-/** A map with one key per line, which can be edited. Throws manifest-not-editable. */
+/** Returns the node if it is a non-empty block map without an anchor or tag. Throws manifest-not-editable otherwise. */
 export function requireMap({ file }: ObjectInFile, map: unknown): YAMLMap {
   if (isMap(map) && map.flow !== true && map.items.length > 0 && !hasAnchorOrTag(map)) return map;
   throw notEditable(file, 'what should change in it isn’t written one key a line, or holds anchors');
 }
 
-/** Whether the Secret gets only what a template names. */
+/** Whether the Secret receives only the keys that its template lists. */
 export function hasReplacingTemplate(spec: PlainMap): boolean {
   const template = dataTemplate(spec);
   return template !== undefined && template['mergePolicy'] !== 'Merge';
@@ -265,7 +271,7 @@ export function dataTemplate(spec: PlainMap): PlainMap | undefined {
   return isRecord(template) && ('data' in template || 'templateFrom' in template) ? template : undefined;
 }
 
-/** Adds a line to the template's data; does nothing if it exists. Throws manifest-exists and manifest-not-editable. */
+/** Adds a key to the template's data, unless it exists. Throws manifest-exists or manifest-not-editable. */
 export function addTemplateLine(opened: OpenExternalSecret, key: string, value: string): string {
   const { text, target, doc, spec } = opened;
   const data = dataTemplate(spec)?.['data'];
@@ -282,7 +288,7 @@ export function addTemplateLine(opened: OpenExternalSecret, key: string, value: 
   );
 }
 
-/** Quoted like the file's other templates. */
+/** Quotes a template in the same style as the file's other templates. */
 function quoteTemplate(value: string, text: string): string {
   return value.includes('"') || /: '\{\{/.test(text) ? `'${value}'` : `"${value}"`;
 }
@@ -292,7 +298,10 @@ export function withTemplateData(spec: PlainMap, data: PlainMap): PlainMap {
   return { ...spec, target: { ...target, template: { ...dataTemplate(spec), data } } };
 }
 
-/** What the Secret holds while a value is missing that a template names. */
+/**
+ * Warns that the Secret will have an empty value until the user enters one. This happens if the template must use
+ * `index`.
+ */
 export function emptyValueNotes(
   { property, isValuePending = false }: RequestedProperty,
   name: string,
@@ -305,8 +314,8 @@ export function emptyValueNotes(
 }
 
 /**
- * Removes a property from the Secret; does nothing if the file doesn't name it. Throws manifest-not-editable, also if a
- * template combines it with others, and manifest-refused if it is the last one.
+ * Removes a key from the Secret, if the file mentions it. Throws manifest-not-editable (for example, if a template
+ * combines the key with others), or manifest-refused if it is the last key.
  */
 export function removeProperty(text: string, target: EditTarget, property: string): EditResult {
   const { spec } = openObject(text, target);
@@ -352,7 +361,7 @@ export function usesName(template: string, name: string): boolean {
 }
 
 /**
- * What a template action reads from the secret: fields (`.name`), and names passed as strings to `index` and the like.
+ * Returns the names that a template action reads: fields (`.name`), and strings passed to functions such as `index`.
  */
 function referencedNames(action: string): {
   readonly fields: readonly string[];
@@ -396,7 +405,7 @@ function removeTemplateLine(opened: OpenExternalSecret, key: string): string {
   return applyChecked(opened, edit, withTemplateData(spec, rest));
 }
 
-/** Removes the entry of a property. Throws manifest-refused if it is the last one, and manifest-not-editable. */
+/** Removes the `data` entry for a key. Throws manifest-refused if it is the last entry, or manifest-not-editable. */
 export function removeDataEntry(opened: OpenExternalSecret, property: string): string {
   const { target, spec } = opened;
   const entries = mapsIn(spec['data']);
@@ -406,7 +415,7 @@ export function removeDataEntry(opened: OpenExternalSecret, property: string): s
   return removeEntryAt(opened, index);
 }
 
-/** Throws manifest-not-editable. */
+/** Removes the `data` entry at an index. Throws manifest-not-editable. */
 export function removeEntryAt(opened: OpenExternalSecret, index: number): string {
   const { target, spec } = opened;
   const entries = mapsIn(spec['data']);

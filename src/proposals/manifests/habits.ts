@@ -1,3 +1,5 @@
+/** Infers the conventions of existing manifests, so that new ones match them. */
+
 import { stringify } from 'yaml';
 import {
   fillPath,
@@ -10,16 +12,16 @@ import type { TextFile } from './kustomization.ts';
 import type { KeyFormat, ManifestSettings, RepositoryView } from './manifests.ts';
 import { detectEol, isRecord, mapsIn, type PlainMap, plainDocuments, textOf } from './yaml.ts';
 
-/** How many neighbours are enough to show the conventions, and how many paths are tried to find them. */
+/** The number of neighbouring files that is enough to infer conventions, and the number of paths tried to find them. */
 const maxNeighbours = 6;
 
 const maxCandidates = 40;
 
-/** A few more files than needed may be read. */
+/** Files are read in batches of this size, so a few more than needed may be read. */
 const maxConcurrentReads = 8;
 
 /**
- * Existing files like the one that is to be created from a template: of other apps in the namespace first, then in
+ * Finds existing files that match the new file's path template. Other apps in the same namespace come first, then
  * other namespaces.
  */
 export async function findNeighbours(
@@ -44,7 +46,7 @@ export async function findNeighbours(
   return found.slice(0, maxNeighbours);
 }
 
-/** Paths that match a template; not all of them need exist. Searches at most 40 folders. */
+/** Returns the paths that match a template, some of which may not exist. Searches at most 40 directories per level. */
 async function matchingPaths(repository: RepositoryView, template: string): Promise<readonly string[]> {
   const [first, ...rest] = template.split('/');
   let found = [''];
@@ -86,14 +88,17 @@ async function readText(repository: RepositoryView, path: string): Promise<TextF
 
 /** Conventions of neighbouring ExternalSecrets. */
 export interface Habits {
-  /** How they write remote keys. */
+  /** The format of their remote keys. */
   readonly key?: KeyFormat;
-  /** How they read a path. */
+  /** Whether they use `data` or `dataFrom.extract`. */
   readonly read?: ManifestSettings['read'];
-  /** Whether they write fields that have their default; undefined if none shows it. */
+  /** Whether they write out fields that have default values. Undefined if no neighbour reads from this store. */
   readonly spellsDefaults?: boolean;
   readonly hasInterval?: boolean;
-  /** What is appended to an ExternalSecret's name to name its Secret: `-secret`, or '' if both have the same name. */
+  /**
+   * The suffix that turns an ExternalSecret's name into its Secret's name: `-secret`, or '' if the names are the
+   * same.
+   */
   readonly secretSuffix?: string;
 }
 
@@ -131,7 +136,10 @@ function remoteReferences(spec: PlainMap): readonly PlainMap[] {
   ].filter((each): each is PlainMap => isRecord(each) && typeof each['key'] === 'string');
 }
 
-/** Whether what an ExternalSecret reads is written with its defaults, such as `conversionStrategy`. True if it reads nothing. */
+/**
+ * Whether an ExternalSecret's remote references write out defaults such as `conversionStrategy`. True if it has no
+ * references.
+ */
 export function spellsDefaults(spec: PlainMap): boolean {
   const references = remoteReferences(spec);
   return references.length === 0 || references.some((each) => 'conversionStrategy' in each);
@@ -163,7 +171,7 @@ export interface Layout {
 
 export const defaultLayout: Layout = { marker: true, indent: 2, indentLists: true, eol: '\n' };
 
-/** Taken from the nearest neighbour. */
+/** Infers the formatting from the nearest neighbour. */
 export function readLayout(neighbours: readonly TextFile[]): Layout {
   const [first] = neighbours;
   if (first === undefined) return defaultLayout;
@@ -188,7 +196,7 @@ export function formatKey(spelling: KeyFormat, mount: VaultMount, path: string):
   return spelling === 'mount/path' ? `${mount}/${path}` : `${mount}/data/${path}`;
 }
 
-/** The path in Vault that a remote key means, in any format. */
+/** Returns the Vault path that a remote key refers to, whichever format the key has. */
 export function parseKey(key: string, mount: VaultMount): string {
   const trimmed = key.replace(/\/+/g, '/').replace(/^\/|\/$/g, '');
   if (!trimmed.startsWith(`${mount}/`)) return trimmed;
@@ -206,8 +214,8 @@ export function writeManifest(manifest: Readonly<Record<string, unknown>>, layou
 }
 
 /**
- * The lines of a value. Quotes what YAML 1.1 doesn't read as text (`no`, `on`, dates), because that is what kustomize
- * reads.
+ * Serialises a value as lines of YAML 1.1, the version that kustomize reads. Strings such as `no`, `on` and dates are
+ * therefore quoted.
  */
 export function writeYaml(
   value: unknown,

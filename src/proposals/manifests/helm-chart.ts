@@ -1,6 +1,6 @@
-/*
- * Reads and writes manifests in a Helm chart's `templates/` directory. Helm and External Secrets use the same
- * template syntax, and Helm silently renders `{{ .KEY }}` as an empty string unless it is escaped.
+/**
+ * Handles Helm's template syntax for manifests in a chart's `templates/` directory. Helm and External Secrets use the
+ * same syntax, and Helm silently renders `{{ .KEY }}` as an empty string unless it is escaped.
  */
 
 import { quote } from '../../core/text.ts';

@@ -1,3 +1,5 @@
+/** Edits the `resources` list of a kustomization file, preserving its formatting. */
+
 import { isMap, isScalar, isSeq, Scalar, type YAMLSeq } from 'yaml';
 import { notEditable } from './manifests.ts';
 import {
@@ -33,9 +35,9 @@ export interface TextFile {
 }
 
 /**
- * Lists a file (relative, without `./`) under `resources`: in order if the list is sorted, otherwise at the end, and
- * written like its neighbours. Every other byte stays. Does nothing if the file is listed already. Throws
- * manifest-not-editable.
+ * Adds a file (a relative path without `./`) to `resources`, unless it is already listed. The entry goes in order if
+ * the list is sorted and otherwise at the end, in the same style as the other entries. Nothing else in the file
+ * changes. Throws manifest-not-editable.
  */
 export function addResource(file: TextFile, entry: string): string {
   const opened = openKustomization(file);
@@ -46,7 +48,10 @@ export function addResource(file: TextFile, entry: string): string {
     : insertEntry(opened, location, entry);
 }
 
-/** What it names of the repository. Files that can't be edited can still be searched; editing reports the problem if it matters. */
+/**
+ * Returns the entries that point into the repository, leaving out URLs. It never throws, so that files that can't be
+ * edited can still be searched.
+ */
 export function localEntries({ text }: TextFile, key: 'resources' | 'components'): readonly string[] {
   const entries = firstDocument(text)[key];
   if (!Array.isArray(entries)) return [];
@@ -63,7 +68,7 @@ export interface OpenKustomization extends TextFile {
 
 type Problem = (file: TextFile, documents: readonly YamlDocument[]) => string | undefined;
 
-/** Why a file can't be edited. The first that applies is reported. */
+/** The reasons why a file can't be edited. Only the first that applies is reported. */
 const problems: readonly Problem[] = [
   ({ text }) => (/\{\{|\{%/.test(text) ? 'it is a template' : undefined),
   (_, documents) => (documents.length > 1 ? 'it holds several documents' : undefined),
@@ -110,7 +115,7 @@ function isSameFile(entry: string, file: string): boolean {
   return entry.replace(/^(?:\.\/)+/, '') === file;
 }
 
-/** The list of resources; undefined if there is none yet. Throws manifest-not-editable. */
+/** Returns the `resources` list, or undefined if there is none yet. Throws manifest-not-editable. */
 function resourceList({ path, text, document }: OpenKustomization): ListInText | undefined {
   const pair = findPair(document?.contents, 'resources');
   const list: unknown = pair?.value ?? undefined;
@@ -123,7 +128,10 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
   return { text, list, keyAt: nodeStart(pair.key) };
 }
 
-/** A key without a value. With `null` or `~` behind it, no list can be put below it. */
+/**
+ * Whether a key has nothing after its colon. An explicit `null` or `~` doesn't count, because a list can't be added
+ * under it.
+ */
 function isEmptyValue(value: unknown): boolean {
   return (
     isScalar(value) &&
@@ -151,12 +159,12 @@ function addResourceList(opened: OpenKustomization, entry: string): string {
   return applyChecked(opened, edit, { ...plain, resources: [entry] });
 }
 
-/** Lists are indented below their key, unless this file shows one that isn't. */
+/** Lists are indented under their key, unless the file already has one that isn't. */
 function isListIndented(text: string): boolean {
   return !/^[\w.-]+:[ \t]*\r?\n- /m.test(text);
 }
 
-/** Whether a key can be added at the end: not to a map in braces, nor after the end marker of a document. */
+/** Whether a key can be appended to the file. That isn't possible in a flow map, or after a document end marker. */
 function canAppendKey({ text, document }: OpenKustomization): boolean {
   const top = document?.contents;
   return !(isMap(top) && top.flow === true) && !/^\.\.\.\s*$/m.test(text);
@@ -179,20 +187,20 @@ function insertEntry(opened: OpenKustomization, location: ListInText, entry: str
   return applyChecked(opened, edit, { ...opened.plain, resources });
 }
 
-/** With `./` in front if the neighbours have it, or if there are none. */
+/** Prefixes the entry with `./`, unless the file has local entries and none of them uses that prefix. */
 function matchPrefix(entry: string, entries: readonly string[]): string {
   const local = entries.filter((each) => !each.includes('://') && !each.startsWith('../'));
   return local.length > 0 && !local.some((each) => each.startsWith('./')) ? entry : `./${entry}`;
 }
 
-/** In order if the entries are sorted, otherwise at the end. */
+/** Returns the sorted position if the entries are sorted, and otherwise the end. */
 function insertionIndex(entry: string, entries: readonly string[]): number {
   const isSorted = entries.every((each, index) => index === 0 || (entries[index - 1] ?? '') <= each);
   const at = isSorted ? entries.findIndex((each) => each > entry) : -1;
   return at === -1 ? entries.length : at;
 }
 
-/** Paths need no quotes, except for some first characters. */
+/** Quotes the entry if all the other entries are quoted, or if its first character requires it. */
 function quoteLikeOthers(list: YAMLSeq, entry: string): string {
   const types = new Set(list.items.map((each) => (isScalar(each) ? each.type : undefined)));
   if (types.size === 1 && types.has(Scalar.QUOTE_SINGLE)) return `'${entry}'`;
@@ -201,8 +209,8 @@ function quoteLikeOthers(list: YAMLSeq, entry: string): string {
 }
 
 /**
- * Removes a file from `resources`, and the key with its last entry. Every other byte stays. Does nothing if the file
- * isn't listed. Throws manifest-not-editable.
+ * Removes a file from `resources`, if it is listed. Removing the last entry also removes the key. Nothing else in the
+ * file changes. Throws manifest-not-editable.
  */
 export function removeResource(file: TextFile, entry: string): string {
   const opened = openKustomization(file);

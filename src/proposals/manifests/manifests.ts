@@ -1,3 +1,5 @@
+/** Defines `Manifests`, the interface for planning changes to files in the repository. */
+
 import { ChatelaineError, type ErrorCode } from '../../core/errors.ts';
 import {
   fillPath,
@@ -18,7 +20,7 @@ export const categories = ['bootstrap', 'infrastructure', 'application', 'certif
 
 export type Category = (typeof categories)[number];
 
-/** What the configuration says about manifests; all else follows the files beside a new one. */
+/** The configured settings for manifests. Everything else is inferred from neighbouring files. */
 export interface ManifestSettings {
   readonly paths: Readonly<Record<Category, PathTemplate>>;
   readonly mount: VaultMount;
@@ -30,8 +32,8 @@ export interface ManifestSettings {
 }
 
 /**
- * How a remote key names a path of the mount. External Secrets accepts all three if the store has the mount as its
- * path.
+ * The ways a remote key can spell a Vault path. External Secrets accepts all three if the store's `path` is the
+ * mount.
  */
 export type KeyFormat = 'mount/data/path' | 'mount/path' | 'path';
 
@@ -41,12 +43,15 @@ export interface IssuerReference {
 }
 
 /**
- * Builds and checks the files that a proposal changes. Writes nothing: each method returns a plan of whole files.
+ * Builds and validates the files that a proposal changes. It writes nothing: each method returns a plan with complete
+ * file contents.
  *
- * All are safe to repeat: the same commit gives the same answer, and a request for what exists already gives no files.
- * They throw manifest-exists (a name is taken), manifest-missing (there is nothing to change), manifest-not-editable
- * (it can't be changed without touching more than requested), manifest-refused (the cluster wouldn't accept the object,
- * or it wouldn't do what was requested) and bad-argument.
+ * Every method is safe to repeat. The same commit gives the same result, and a change that is already present gives
+ * no files.
+ *
+ * Methods throw manifest-exists (a name is in use), manifest-missing (the object wasn't found), manifest-not-editable
+ * (the edit would change more than requested), manifest-refused (the cluster would reject the object, or it wouldn't
+ * do what was requested) or bad-argument.
  */
 export interface Manifests {
   newExternalSecret(snapshot: RepositorySnapshot, request: NewExternalSecret): Promise<Plan>;
@@ -55,31 +60,38 @@ export interface Manifests {
   /** Refuses to remove the last property: remove the whole object instead. */
   removeProperties(snapshot: RepositorySnapshot, change: PropertyChange): Promise<Plan>;
   /**
-   * Has a Secret say all that a database's operator needs to set a user's password from it, and has the database declare
-   * that user. Returns no files if nothing is missing in Git.
+   * Adds the keys and label that a database operator needs to set a user's password from the Secret, and declares
+   * that user in the database's manifest. Returns no files if Git already has both.
    */
   adoptPassword(snapshot: RepositorySnapshot, request: AdoptedPassword): Promise<Plan>;
-  /** Has an ExternalSecret take one of two database users at a time, in place of the one that it has. */
+  /** Changes an ExternalSecret from a single database user to two users, of which one is active at a time. */
   takeTurns(snapshot: RepositorySnapshot, request: UsersInTurn): Promise<Plan>;
   newEncryptedSecret(snapshot: RepositorySnapshot, request: NewEncryptedSecret): Promise<Plan>;
   newCertificate(snapshot: RepositorySnapshot, request: NewCertificate): Promise<Plan>;
-  /** Plans a new object again whose file was written for an earlier commit. */
+  /** Plans a new object again on this commit, reusing the file text that was generated for an earlier commit. */
   writtenFile(snapshot: RepositorySnapshot, object: WrittenObject, text: string): Promise<Plan>;
-  /** Removes a whole object: with its file if nothing else is in it, and with the entry that lists the file. */
+  /** Removes a whole object. If it is alone in its file, also removes the file and its kustomization entry. */
   remove(snapshot: RepositorySnapshot, object: ManifestName): Promise<Plan>;
   /**
-   * Looks for an object among what Flux builds where it was applied, or around its configured place. For a Secret also
-   * among what is applied by hand, and for an encrypted file `namespace/name.sops.yaml` that is none of Kubernetes.
+   * Searches for an object in the files of the Flux Kustomization that applied it, and near its configured path. For
+   * a Secret, also searches the manually applied bootstrap files, and `namespace/name.sops.yaml` for an encrypted
+   * file that isn't a Kubernetes object.
    */
   find(snapshot: RepositorySnapshot, name: ManifestName): Promise<FoundManifest | undefined>;
-  /** Whether the repository creates the namespace of a new object, near the place where that would go. */
+  /** Whether a manifest near the new object's path creates its namespace. */
   createsNamespace(repository: RepositoryView, object: NewObject): Promise<boolean>;
-  /** Why a file's text is not this object with every value encrypted; undefined if it is. The answer holds no value. */
+  /**
+   * Checks that a file contains this object with every value encrypted. Returns the problem, which never includes a
+   * value, or undefined if there is none.
+   */
   encryptionProblem(text: string, object: ManifestName): string | undefined;
-  /** Which files refer to a path in Vault; incomplete if there are too many files to search. */
+  /**
+   * Finds the files that refer to a Vault path. The result is marked incomplete if there are too many files to
+   * search.
+   */
   references(repository: RepositoryView, path: VaultPath): Promise<References>;
 
-  /** The texts of the pull request and its commit. The same facts always give the same texts. */
+  /** Returns the pull request's title and body, and the commit message. The result is deterministic. */
   describe(facts: ProposalFacts): ProposalText;
 }
 
@@ -91,18 +103,21 @@ export interface RepositorySnapshot {
   appliedBy(object: AppliedObject): Promise<ApplyingKustomization | undefined>;
   /** The Flux Kustomizations of this repository that build a folder: it is their path, or one of their components. */
   buildersOf(folder: string): Promise<readonly string[]>;
-  /** What of Flux stops without a Secret; empty if nothing does. working: only if the Secret is known to be there. */
+  /**
+   * Lists the Flux objects that can't work without a Secret. With 'working', lists them only if the Secret is known
+   * to exist.
+   */
   neededBy(secret: ObjectName, which?: 'all' | 'working'): Promise<readonly string[]>;
 }
 
 export interface ApplyingKustomization extends ObjectName {
   /** Absent if it doesn't build this branch of this repository. */
   readonly covering?: CoveringKustomization;
-  /** What it builds: `OCIRepository flux-system/home-ops`. */
+  /** Its source: `OCIRepository flux-system/home-ops`. */
   readonly source?: string;
 }
 
-/** A repository at one commit. It limits its own requests to the host, so callers may ask for everything at once. */
+/** A repository at one commit. It limits its own concurrency, so callers can request any number of files at once. */
 export interface RepositoryView {
   readFile(path: string): Promise<string | undefined>;
   /** `''` is the root. */
@@ -115,29 +130,29 @@ export interface CoveringKustomization {
   /** `spec.path`, from the repository's root, with or without a leading `./`. */
   readonly path: string;
   readonly targetNamespace?: Namespace;
-  /** Folders of components that it adds to the path. */
+  /** The directories of its `spec.components`. */
   readonly components?: readonly string[];
-  /** Variables of `spec.postBuild`, as far as they are known; absent if nothing is substituted. */
+  /** The known variables of `spec.postBuild`. Absent if Flux substitutes no variables. */
   readonly substitute?: Readonly<Record<string, string>>;
   /**
-   * Kustomizations that apply nothing new while something of this one isn't Ready. An ExternalSecret that lacks its value
-   * isn't.
+   * The Kustomizations that are blocked while any object of this one isn't Ready, such as an ExternalSecret whose
+   * value is missing.
    */
   readonly holdsUp?: readonly string[];
-  /** Whether it decrypts files with SOPS. One that doesn't applies nothing at all if it finds an encrypted file. */
+  /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */
   readonly decrypts?: boolean;
 }
 
 export interface NewExternalSecret extends NewObject {
   readonly path: VaultPath;
   readonly properties: readonly RequestedProperty[];
-  /** data: one entry per property. extract: the whole path, and a template that picks from it. */
+  /** 'data' writes one entry per key. 'extract' reads the whole path and selects the keys with a template. */
   readonly how?: 'data' | 'extract';
 }
 
 export interface NewObject {
   readonly target: ObjectName;
-  /** Infrastructure and application have configured places of their own. */
+  /** Selects the configured path template. Infrastructure and application secrets each have their own. */
   readonly category: Category;
 }
 
@@ -145,13 +160,13 @@ export interface RequestedProperty {
   readonly property: PropertyName;
   /** Its key in the Kubernetes Secret, if that isn't the property's name. */
   readonly secretKey?: string;
-  /** Nobody has provided its value yet when this is merged. */
+  /** True if the value will still be missing when the pull request is merged. */
   readonly isValuePending?: boolean;
 }
 
 export interface Plan {
   readonly files: readonly PlannedFile[];
-  /** For people: what the plan leaves to them, and what they should check. Whole sentences. */
+  /** Complete sentences that tell the user what to check or do themselves. */
   readonly notes: readonly string[];
   /** The object that the plan adds, changes or removes. */
   readonly object: PlannedObject;
@@ -170,7 +185,7 @@ export interface PlannedObject extends ManifestName {
 }
 
 export interface FoundManifest extends PlannedObject {
-  /** Who else gets what its file makes, in words. */
+  /** A phrase that describes what else uses this file. Absent if it isn't shared. */
   readonly sharedWith?: string | undefined;
 }
 
@@ -183,14 +198,14 @@ export interface ManifestName {
   readonly target: ObjectName;
 }
 
-/** File: one that SOPS encrypts and Kubernetes doesn't know, such as the secrets of Talos. */
+/** 'File' is a SOPS-encrypted file that isn't a Kubernetes object, such as Talos secrets. */
 export type ManifestKind = 'ExternalSecret' | 'Certificate' | 'Secret' | 'File';
 
-/** What is looked for in the repository. Cluster: CloudNativePG's, which declares users of PostgreSQL. */
+/** An object to search for in the repository. 'Cluster' is the CloudNativePG kind, which declares PostgreSQL users. */
 export interface ObjectInGit {
   readonly kind: ManifestKind | 'Cluster';
   readonly target: ObjectName;
-  /** Its file, or one in the folder that is looked through first. */
+  /** The object's file, or any file in the directory to search first. */
   readonly path?: string | undefined;
 }
 
@@ -209,7 +224,7 @@ const groups: Readonly<Record<ObjectInGit['kind'], string>> = {
   File: '',
 };
 
-/** An object as Flux's inventories name it. */
+/** Identifies an object as Flux's inventory does. */
 export function appliedObject({ kind, target }: ObjectInGit): AppliedObject {
   return { kind, group: groups[kind], ...target };
 }
@@ -218,38 +233,41 @@ export interface PropertyChange {
   readonly target: ObjectName;
   readonly path: VaultPath;
   readonly properties: readonly RequestedProperty[];
-  /** What Vault has, by path, at all that the ExternalSecret reads: a name must not hide another. */
+  /** The existing Vault keys at each path that the ExternalSecret reads. Used to detect name collisions. */
   readonly existing?: ReadonlyMap<string, readonly PropertyName[]>;
 }
 
 export interface AdoptedPassword extends Omit<PropertyChange, 'properties'> {
   readonly property: PropertyName;
-  /** As it logs in. */
+  /** The database username. */
   readonly user: string;
-  /** Without it on the Secret, the operator doesn't notice a change. */
+  /** The label that the Secret needs for the operator to notice changes. */
   readonly label: string;
-  /** What should declare the user; absent if something does. */
+  /** The Cluster in which to declare the user. Absent if the user is already declared. */
   readonly cluster?: ObjectName | undefined;
-  /** The file of the ExternalSecret, where that is known. */
+  /** The ExternalSecret's file, if known. */
   readonly file?: string | undefined;
 }
 
 export interface UsersInTurn extends Pick<PropertyChange, 'target' | 'path'> {
-  /** The static role whose password it reads until now. */
+  /** The static role whose password the ExternalSecret currently reads. */
   readonly role: string;
-  /** `key` is what the path's metadata says while the user is in use. */
+  /** Each user's `key` is the value stored in the path's metadata while that user is active. */
   readonly users: readonly [UserInTurn, UserInTurn];
 }
 
 export interface UserInTurn {
   readonly key: string;
   readonly role: string;
-  /** As it logs in. */
+  /** The database username. */
   readonly name: string;
 }
 
 export interface NewEncryptedSecret extends NewObject {
-  /** Builds the encrypted file's text once its path is known: the rules in `.sops.yaml` go by path. */
+  /**
+   * Returns the encrypted file's text. It is called once the path is chosen, because `.sops.yaml` rules depend on the
+   * path.
+   */
   encrypted(path: string, object: EncryptedObject): string | Promise<string>;
 }
 
@@ -263,33 +281,33 @@ export interface EncryptedObject {
 
 export interface NewCertificate extends NewObject {
   readonly dnsNames: readonly string[];
-  /** The configured issuer if absent. */
+  /** Default: the configured issuer. */
   readonly issuer?: IssuerReference;
 }
 
 export interface References {
   readonly files: readonly string[];
-  /** Files and folders that can't be read, and may refer to it. */
+  /** Files and directories that couldn't be read, and might refer to the path. */
   readonly unreadable: readonly string[];
   readonly isComplete: boolean;
 }
 
-/** What a proposal says about itself. It has no field that could hold a value. */
+/** The input for a pull request's description. No field can hold a secret value. */
 export interface ProposalFacts {
   readonly change: 'new' | 'add' | 'adopt' | 'overlap' | 'remove';
   readonly target: ObjectName;
   readonly category: Category;
   readonly plan: Plan;
-  /** The requester's name, and their id on the surface where they asked. */
+  /** The requester's name, and their ID in Slack or the terminal. */
   readonly requestedBy: { readonly name: string; readonly id: string };
   readonly requestId: string;
   readonly operation: string;
   /** In the requester's own words. */
   readonly reason?: string;
-  /** Where the values are in Vault; absent if none are. */
+  /** The Vault path of the values. Absent if they aren't stored in Vault. */
   readonly path?: VaultPath;
   readonly properties?: readonly ProposedProperty[];
-  /** What reads the path already. */
+  /** The ExternalSecrets that already read the path. */
   readonly readers?: readonly ObjectName[];
   readonly dnsNames?: readonly string[];
   /** Name and version of Chatelaine. */
@@ -305,12 +323,12 @@ export interface ProposalText {
 }
 
 /**
- * Where Secrets are kept that Flux needs before it can apply anything: its deploy key and its age key. A person applies
- * them.
+ * The directory for the Secrets that Flux needs before it can apply anything: its deploy key and its age key. These
+ * are applied manually.
  */
 export const bootstrapFolder = 'bootstrap';
 
-/** Where the configuration puts a new object. */
+/** Returns the configured path for a new object's file. */
 export function configuredPath(
   { paths }: Pick<ManifestSettings, 'paths'>,
   category: Category,
@@ -319,7 +337,7 @@ export function configuredPath(
   return fillPath(paths[category], target);
 }
 
-/** The file can't be changed without touching more than requested. */
+/** The error for a file that can't be edited without changing more than requested. */
 export function notEditable(path: string, wrong: string): ChatelaineError {
   return planRefused({
     code: 'manifest-not-editable',
@@ -337,7 +355,7 @@ interface Refusal {
   readonly argument?: string;
 }
 
-/** Nothing is written while planning, so nothing has changed when it fails. */
+/** Creates a planning error. Planning writes nothing, so the error always says that nothing was proposed. */
 export function planRefused(fault: Refusal): ChatelaineError {
   return new ChatelaineError({ ...fault, state: 'Nothing was proposed.' });
 }

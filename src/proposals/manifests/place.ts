@@ -1,3 +1,5 @@
+/** Finds the file in the repository where an object belongs. */
+
 import { basename, dirname, join } from 'node:path/posix';
 import { isFault } from '../../core/errors.ts';
 import { formatObjectName, type ObjectName, ResourceName } from '../../core/names.ts';
@@ -26,7 +28,9 @@ import {
 } from './survey.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
-/* Where the repository has an object, and where a new one goes. */
+/*
+ * The location chosen for a new object's file.
+ */
 
 export interface Site {
   readonly survey: Survey;
@@ -34,7 +38,10 @@ export interface Site {
   readonly notes: readonly string[];
 }
 
-/** Throws manifest-refused if an object would get another name or namespace there. */
+/**
+ * Chooses the location for a new object. Throws manifest-refused if the object would get a different name or
+ * namespace there.
+ */
 export async function findSite(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
@@ -55,7 +62,7 @@ export async function findSite(
 const appliedByHandNote =
   'Flux needs this Secret before it can apply anything, so a person applies the file. How is shown after the merge.';
 
-/** What `flux bootstrap`, and templates of clusters, call the keys that Flux begins with. */
+/** The names that `flux bootstrap` and common cluster templates give to the keys that Flux needs to start. */
 const firstKeys = /^(?:.+-)?(?:deploy-key|sops-age|sops-gpg)$/;
 
 async function isNeededByFlux(snapshot: RepositorySnapshot, target: ObjectName): Promise<boolean> {
@@ -64,8 +71,8 @@ async function isNeededByFlux(snapshot: RepositorySnapshot, target: ObjectName):
 }
 
 /**
- * The configured folder if it is there, or else the one where the app is: `jellyfin-db` goes beside what `jellyfin` has
- * already. Of several apps the one with the longest name counts.
+ * Chooses the configured directory if it exists, or else the directory of the app that the name starts with:
+ * `jellyfin-db` goes next to the files of `jellyfin`. If several apps match, the longest name wins.
  */
 async function chooseFolder(
   settings: ManifestSettings,
@@ -88,7 +95,7 @@ async function chooseFolder(
   return { folder: dirname(configuredPath(settings, category, target)), notes: [] };
 }
 
-/** `jellyfin-db-backup`, `jellyfin-db`, `jellyfin` */
+/** Returns a name's prefixes, longest first: `jellyfin-db-backup`, `jellyfin-db`, `jellyfin`. */
 function beginningsOf({ namespace, name }: ObjectName): readonly ObjectName[] {
   const parts = name.split('-');
   return parts
@@ -96,7 +103,7 @@ function beginningsOf({ namespace, name }: ObjectName): readonly ObjectName[] {
     .flatMap((each) => (each === undefined ? [] : [{ namespace, name: each }]));
 }
 
-/** What an app is made by, first those that have its own name most often. */
+/** The kinds of object that define an app. Those most likely to have the app's exact name come first. */
 const appKinds = [
   { kind: 'HelmRelease', group: 'helm.toolkit.fluxcd.io' },
   { kind: 'Deployment', group: 'apps' },
@@ -106,11 +113,11 @@ const appKinds = [
 
 interface AppFolder {
   readonly folder: string;
-  /** What is known to build it, which may have its path elsewhere: clusters refer to a base that they share. */
+  /** The Flux Kustomization known to build the directory. Its own path may be elsewhere, if clusters share a base. */
   readonly builtBy?: CoveringKustomization;
 }
 
-/** The folder of the file that makes an app of this name, as Flux has applied it. */
+/** Finds the directory of the file from which Flux applied the app with this name. */
 async function folderOfApp(snapshot: RepositorySnapshot, app: ObjectName): Promise<AppFolder | undefined> {
   for (const { kind, group } of appKinds) {
     const applied = await snapshot.appliedBy({ kind, group, ...app });
@@ -125,7 +132,10 @@ async function folderOfApp(snapshot: RepositorySnapshot, app: ObjectName): Promi
   return undefined;
 }
 
-/** The configured path, or one beside it if another file has that: `externalsecret-jellyfin.yaml`, `…-2.yaml`. */
+/**
+ * Returns the configured path or, if that is taken, a free name next to it: `externalsecret-jellyfin.yaml`,
+ * `…-2.yaml`.
+ */
 async function freePath(survey: Survey, preferred: string, { name }: ObjectName): Promise<string> {
   const file = preferred.slice(preferred.lastIndexOf('/') + 1);
   const at = file.search(/(?:\.sops)?\.ya?ml$/);
@@ -161,8 +171,8 @@ const categoriesByKind: Readonly<Record<ObjectInGit['kind'], readonly Category[]
 };
 
 /**
- * Finds the file of an object: where Flux has applied it from, since few are named like their folder, and otherwise
- * around the places that the configuration has for the kind. Throws manifest-missing, with the reason.
+ * Finds the file of an existing object. It searches the Flux Kustomization that applied the object before the
+ * configured paths, because few objects are named after their directory. Throws manifest-missing, with the reason.
  */
 export async function locate(
   settings: ManifestSettings,
@@ -193,7 +203,7 @@ export async function locate(
   throw applied === undefined ? missing : madeElsewhere(name, applied);
 }
 
-/** The same, to change it. Throws manifest-not-editable if others would change with it. */
+/** Like `locate`, but throws manifest-not-editable if the file is shared, because an edit would affect other apps. */
 export async function locateOwn(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
@@ -211,7 +221,10 @@ export async function locateOwn(
   });
 }
 
-/** An encrypted file that no Kubernetes object is in: `talos/talsecret` is `talos/talsecret.sops.yaml`. */
+/**
+ * Finds an encrypted file that isn't a Kubernetes object: the name `talos/talsecret` maps to
+ * `talos/talsecret.sops.yaml`.
+ */
 export async function findEncryptedFile(
   { repository }: RepositorySnapshot,
   { namespace, name }: ObjectName,

@@ -1,3 +1,5 @@
+/** Implements `Manifests` by combining the planners for each kind of change. */
+
 import { dirname } from 'node:path/posix';
 import { isFault } from '../../core/errors.ts';
 import { formatObjectName, type ObjectName, ResourceName } from '../../core/names.ts';
@@ -84,7 +86,7 @@ export function createManifests(settings: ManifestSettings, schemaOf: FetchSchem
   };
 }
 
-/** Reads the values by `data`, or by `extract` with a template. */
+/** Plans a new ExternalSecret that reads its values with `data`, or with `extract` and a template. */
 export async function planExternalSecret(
   settings: ManifestSettings,
   schemaOf: FetchSchema,
@@ -118,7 +120,7 @@ export async function planExternalSecret(
   };
 }
 
-/** Once the path is there, a template renders what it lacks as nothing. */
+/** Warns about empty values: once the Vault path exists, a template renders a missing key as an empty string. */
 function missingValueNotes({
   how,
   properties,
@@ -128,7 +130,10 @@ function missingValueNotes({
   return properties.flatMap((each) => emptyValueNotes(each, each.property));
 }
 
-/** Nearest first: files of this kind in the same folder, then those of other apps. */
+/**
+ * Returns example files, nearest first: those of the same kind that Flux builds with the new file, then those of
+ * other apps.
+ */
 async function neighboursFor(
   { paths }: ManifestSettings,
   { survey }: Site,
@@ -251,7 +256,7 @@ function editFile({ file, object }: LocatedObject, edit: (text: string) => strin
   return file.isInChart ? editChartTemplate(file, object.documentIndex, edit) : edit(file.text);
 }
 
-/** Finds the file of an ExternalSecret, and what an edit about one path has to know of it. */
+/** Finds an ExternalSecret's file, and builds the `EditTarget` for one Vault path. */
 async function locateToEdit(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
@@ -286,13 +291,13 @@ export async function planAdoptedPassword(
     editFile(found, (text) => addLogin(text, target, request)),
   );
   if (request.cluster !== undefined) {
-    // Many an app has its own beside its secrets.
+    // Search next to the ExternalSecret first, because many apps keep their own Cluster there.
     const name = { kind: 'Cluster' as const, target: request.cluster, path: found.file.path };
     const cluster = await locateOwn(settings, snapshot, name);
     const { path, text } = cluster.found.file;
     before.set(path, text);
     const at = { file: path, documentIndex: cluster.found.object.documentIndex };
-    // Both may be in one file.
+    // The Cluster may be in the same file as the ExternalSecret, so continue from the edited text.
     const role = { user: request.user, secret: object.secret };
     const file = { ...cluster.found.file, text: texts.get(path) ?? text };
     texts.set(
@@ -346,7 +351,7 @@ export function planRemovalOfProperties(
   );
 }
 
-/** The encrypted text comes from the caller; its place, and the entry that lists it, are decided here. */
+/** Chooses the file's path and kustomization entry. The caller supplies the encrypted text. */
 export async function planEncryptedSecret(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
@@ -373,7 +378,7 @@ export async function planEncryptedSecret(
   };
 }
 
-/** Threat: one encrypted file that Flux can't decrypt keeps everything beside it from being applied. */
+/** Threat: one encrypted file that Flux can't decrypt stops the whole Kustomization from being applied. */
 function checkDecryption({ covering }: Survey, path: string): void {
   if (covering?.decrypts !== false) return;
   throw planRefused({
@@ -439,7 +444,8 @@ export async function planRemovedObject(
 ): Promise<Plan> {
   const located = await locateOwn(settings, snapshot, name);
   const { file, object } = located.found;
-  // The file may be in another folder than the one that was searched, and what lists it is near the file.
+  // Survey again around the file, which may not be in the directory that was searched. Its kustomization file is near
+  // it.
   const survey = await surveyAround(snapshot, file.path, name.target, located.survey.covering);
   const planned = plannedObject(survey, located.found, name.kind, name.target);
   await assertFluxCanDoWithout(snapshot, planned);
@@ -459,7 +465,7 @@ export async function planRemovedObject(
   };
 }
 
-/** Threat: without its deploy key or its age key Flux applies nothing any more, the way back included. */
+/** Threat: without its deploy key or age key, Flux can't apply anything, including a revert of this change. */
 async function assertFluxCanDoWithout(
   snapshot: RepositorySnapshot,
   { target, secret }: Plan['object'],
@@ -484,7 +490,7 @@ async function assertNobodyElseNames(survey: Survey, path: string, { files }: Li
     throw notEditable(path, `${others.join(', ')} would still name it, and could build nothing then`);
 }
 
-/** What stands still from the merge until somebody enters a value. */
+/** Warns about the Kustomizations that will be blocked from the merge until someone enters the value. */
 function holdUpNotes({ covering }: Survey, properties: readonly RequestedProperty[]): readonly string[] {
   const pending = properties.filter(({ isValuePending }) => isValuePending === true);
   const { holdsUp = [] } = covering ?? {};
@@ -495,7 +501,7 @@ function holdUpNotes({ covering }: Survey, properties: readonly RequestedPropert
   ];
 }
 
-/** Notes which files still mention a Secret that is removed. */
+/** Warns about files that still mention a Secret that is being removed. */
 function mentionNotes({ files }: Survey, ownPath: string, secret: string): readonly string[] {
   const pattern = new RegExp(`(?<![\\w.-])${secret.replaceAll('.', '\\.')}(?![\\w.-])`);
   const users = files
@@ -508,7 +514,7 @@ function mentionNotes({ files }: Survey, ownPath: string, secret: string): reado
       ];
 }
 
-/** The text without one of its documents; undefined if nothing else is in it. */
+/** Removes one document from a file's text. Returns undefined if it was the only one. */
 function withoutDocument({ path, text }: LocatedObject['file'], documentIndex: number): string | undefined {
   const documents = readDocuments(text) ?? [];
   const plain = plainDocuments(text);

@@ -1,3 +1,5 @@
+/** Searches the whole repository for references to a Vault path or a file. */
+
 import { basename, dirname, join } from 'node:path/posix';
 import { isFault } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
@@ -7,13 +9,13 @@ import { kustomizationNames, type TextFile } from './kustomization.ts';
 import type { ManifestSettings, References, RepositorySnapshot, RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments, textOf } from './yaml.ts';
 
-/** Of a repository with more files, only this many are searched. */
+/** The maximum number of files to search. */
 const maxFilesSearched = 2_000;
 
 /**
- * Which files refer to a path in Vault: by a remote key, by a `find` above it, or by its whole name anywhere, as in the
- * annotations of Vault's agent. Variables that a Kustomization substitutes can't be followed from here; their results are
- * visible in the cluster.
+ * Finds the files that refer to a Vault path: with a remote key, with a `find` on a parent path, or with the full
+ * path anywhere in the text, as in Vault Agent annotations. Flux variables can't be resolved here, but their results
+ * are visible in the cluster.
  */
 export async function findReferences(
   { mount }: Pick<ManifestSettings, 'mount'>,
@@ -45,13 +47,16 @@ export async function findReferences(
 interface PathMatcher {
   readonly isPath: (key: string) => boolean;
   readonly isAbove: (prefix: string) => boolean;
-  /** By its whole name, with the mount. */
+  /** Whether the text contains the full path, including the mount. */
   readonly isNamedIn: (text: string) => boolean;
-  /** By the last part of its name alone. */
+  /** Whether the text contains the last segment of the path. */
   readonly isHintedAtIn: (text: string) => boolean;
 }
 
-/** A template, or YAML with a fault, counts as unreadable only if it has the last part of the path's name. */
+/**
+ * A file that doesn't parse (a template, or invalid YAML) counts as unreadable only if it contains the last segment
+ * of the path.
+ */
 function checkText(text: string | undefined, matcher: PathMatcher): 'refers' | 'unreadable' | 'nothing' {
   if (text === undefined) return 'unreadable';
   if (matcher.isNamedIn(text)) return 'refers';
@@ -70,7 +75,7 @@ function refersToPath(value: unknown, matcher: PathMatcher): boolean {
   return Object.values(value).some((each) => refersToPath(each, matcher));
 }
 
-/** Whether a text has a name that isn't a part of a longer one. */
+/** Whether the text contains the name on its own, and not just as part of a longer name. */
 export function mentions(text: string, name: string): boolean {
   for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1)) {
     const [before = '', after = ''] = [text[at - 1], text[at + name.length]];
@@ -79,7 +84,9 @@ export function mentions(text: string, name: string): boolean {
   return false;
 }
 
-/** Undefined if the host can't return it: it is too large, no text, or its name must not reach a URL. */
+/**
+ * Returns undefined if the file can't be fetched: it is too large, isn't text, or has a name that is unsafe in a URL.
+ */
 async function readText(repository: RepositoryView, path: string): Promise<string | undefined> {
   try {
     return await repository.readFile(path);
@@ -90,8 +97,8 @@ async function readText(repository: RepositoryView, path: string): Promise<strin
 }
 
 /**
- * Which kustomizations of the whole repository name a file or a folder, as a resource, a patch or anything else. Threat: one that
- * still does when the file is gone builds nothing any more, and Flux applies nothing of it.
+ * Finds the kustomization files anywhere in the repository that reference a file or directory, as a resource, a patch
+ * or otherwise. Threat: a kustomization that references a deleted file fails to build, so Flux applies none of it.
  */
 export async function kustomizationsNaming(
   repository: RepositoryView,
@@ -118,12 +125,12 @@ export function namesFile(kustomization: TextFile, path: string): boolean {
   return (plainDocuments(kustomization.text) ?? []).some(isNamed);
 }
 
-/** Of what this cluster doesn't build, only so many files are searched for others that build the same. */
+/** The maximum number of files outside this cluster's paths to search for other clusters' Kustomizations. */
 const maxFilesElsewhere = 200;
 
 /**
- * Notes which files build a path for other clusters: none that this cluster builds itself. Threat: who approves a change
- * for one cluster changes another.
+ * Warns if files outside this cluster's paths also build the path. Threat: someone who approves a change for one
+ * cluster unknowingly changes another.
  */
 export async function otherClusterNotes(
   snapshot: RepositorySnapshot,
@@ -149,12 +156,15 @@ export async function otherClusterNotes(
   ];
 }
 
-/** Parses only what can hold one: a word that isn't there in plain has to be escaped, with a backslash. */
+/**
+ * Parses a file only if it could contain a Kustomization: it has either that word, or a backslash that could be an
+ * escape within the word.
+ */
 function readKustomizations(text: string): readonly unknown[] {
   return /Kustomization|\\/.test(text) ? (plainDocuments(text) ?? []) : [];
 }
 
-/** Whether a Kustomization of Flux, or a kustomization, names a folder that the path is in. */
+/** Whether a Flux Kustomization or a kustomization file references a directory that contains the path. */
 function buildsPath(file: string, manifest: unknown, path: string): boolean {
   const isAbove = (folder: string): boolean => path.startsWith(`${trimEndSlashes(folder)}/`);
   if (!isRecord(manifest) || manifest['kind'] !== 'Kustomization') return false;
@@ -166,8 +176,8 @@ function buildsPath(file: string, manifest: unknown, path: string): boolean {
 }
 
 /**
- * Whether this cluster has a Kustomization of Flux that no other one applies: its file is in none of the folders that this
- * cluster builds, and speaks of no other cluster all the same.
+ * Whether a manifest is one of this cluster's own Flux Kustomizations that was applied manually. Its file lies
+ * outside the directories that this cluster builds, but it doesn't belong to another cluster.
  */
 async function isAppliedByHand(snapshot: RepositorySnapshot, manifest: unknown): Promise<boolean> {
   if (!isRecord(manifest) || !isRecord(manifest['metadata']) || !isRecord(manifest['spec'])) return false;
@@ -179,8 +189,8 @@ async function isAppliedByHand(snapshot: RepositorySnapshot, manifest: unknown):
 }
 
 /**
- * Level by level, reading all folders of a level together. Folders that can't be read are unreadable. `isWanted` leaves
- * folders out.
+ * Lists YAML files breadth-first, reading all directories of a level concurrently. Also returns the directories that
+ * couldn't be read. Skips directories for which `isWanted` is false.
  */
 async function yamlFiles(
   repository: RepositoryView,

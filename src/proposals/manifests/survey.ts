@@ -1,3 +1,5 @@
+/** Reads the manifests that Flux builds together with a given path. */
+
 import { dirname, join, normalize, relative } from 'node:path/posix';
 import { formatObjectName, type Namespace, type ObjectName } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
@@ -23,7 +25,7 @@ import {
 import { kustomizationsNaming } from './references.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
-/** What the repository has around a path. */
+/** The manifests and kustomization around a path in the repository. */
 export interface Survey {
   readonly repository: RepositoryView;
   readonly folder: string;
@@ -31,12 +33,13 @@ export interface Survey {
   readonly isInChart: boolean;
   readonly covering: CoveringKustomization | undefined;
   /**
-   * The nearest file that lists what is built; undefined if Flux builds every file, or nothing is known to build them.
+   * The nearest kustomization file. Undefined if Flux builds every file, or if nothing is known to build the
+   * directory.
    */
   readonly kustomization: TextFile | undefined;
-  /** What Flux builds for the namespace together with the path, files of the same folder first. */
+  /** The files that Flux builds for the same namespace as the path, starting with those in the same directory. */
   readonly files: readonly ManifestFile[];
-  /** The same for all namespaces, unread. */
+  /** The paths that Flux builds for all namespaces. These files have not been read. */
   readonly built: readonly BuiltPath[];
   /** The namespace that Flux or the kustomization sets for everything that is built here. */
   readonly namespace: Namespace | undefined;
@@ -57,15 +60,15 @@ export interface FoundObject {
   readonly kind: string;
   readonly apiVersion: string;
   readonly name: string;
-  /** The one that Flux or a kustomization sets, if any does, and otherwise as written. */
+  /** The namespace set by Flux or a kustomization file, or else the one written in the manifest. */
   readonly namespace?: string;
   readonly plain: Readonly<Record<string, unknown>>;
 }
 
-/** Of a Kustomization that builds more files for a namespace, only this many are read. */
+/** The maximum number of files to read for one namespace of a Kustomization. */
 const maxFilesRead = 150;
 
-/** `builtBy`: the Flux Kustomization that builds the path, where that is known already. */
+/** Pass `builtBy` if the Flux Kustomization that builds the path is already known. */
 export async function surveyAround(
   snapshot: RepositorySnapshot,
   path: string,
@@ -78,7 +81,8 @@ export async function surveyAround(
   const root = covering === undefined ? folder : cleanPath(covering.path);
   const isInChart = await isChartTemplate(repository, path);
   const [kustomization, inFolder, built] = await Promise.all([
-    // A base or a component is elsewhere, and what lists its files may be in any folder above them.
+    // A base or component lies outside the Kustomization's path, so search up to the repository root for its
+    // kustomization file.
     isInChart
       ? undefined
       : nearestKustomization(repository, folder, `${folder}/`.startsWith(`${root}/`) ? root : ''),
@@ -107,7 +111,10 @@ export async function surveyAround(
   };
 }
 
-/** If not all can be read, then those whose path has the beginning of the object's name: `n8n` for `n8n-secrets`. */
+/**
+ * If there are too many files to read, prefers paths that contain the first word of the object's name: `n8n` for
+ * `n8n-secrets`.
+ */
 function likeliestFirst(paths: readonly BuiltPath[], { name }: ObjectName): readonly BuiltPath[] {
   if (paths.length <= maxFilesRead) return paths;
   const [beginning = name] = name.split('-');
@@ -115,14 +122,14 @@ function likeliestFirst(paths: readonly BuiltPath[], { name }: ObjectName): read
   return [...paths.filter(isLikely), ...paths.filter((each) => !isLikely(each))];
 }
 
-/** The namespace of what a kustomization lists: one above it may have set another. */
+/** Returns the effective namespace of a kustomization file's resources, which a parent kustomization may override. */
 function namespaceIn({ folders }: Built, kustomization: TextFile | undefined): Namespace | undefined {
   if (kustomization === undefined) return undefined;
   const folder = cleanPath(dirname(kustomization.path));
   return folders.find(({ path }) => path === folder)?.namespace ?? namespaceSetBy(kustomization);
 }
 
-/** Files that nothing is known to build get the folder's namespace. */
+/** Puts the directory's own files first. Those that nothing is known to build get the directory's namespace. */
 function folderFirst(
   built: readonly BuiltPath[],
   inFolder: readonly string[],
@@ -136,7 +143,7 @@ function folderFirst(
   ];
 }
 
-/** `./kubernetes/apps/` as `kubernetes/apps`; the root as ''. */
+/** Normalises a path: `./kubernetes/apps/` becomes `kubernetes/apps`, and the root becomes ''. */
 export function cleanPath(path: string): string {
   const clean = trimSlashes(normalize(path));
   return clean === '.' ? '' : clean;
@@ -175,11 +182,11 @@ function isManifestName(name: string): boolean {
   return /\.ya?ml$/.test(name) && !kustomizationNames.includes(name) && !name.startsWith('.');
 }
 
-/** A path that Flux builds, and the namespace that is set from above for everything in it. */
+/** A path that Flux builds, with the namespace that Flux or a parent kustomization sets for it. */
 interface BuiltPath {
   readonly path: string;
   readonly namespace: Namespace | undefined;
-  /** The folder of the component that it belongs to, if it does. */
+  /** The directory of the component that the path belongs to, if any. */
   readonly component?: string | undefined;
 }
 
@@ -190,15 +197,16 @@ interface Built {
 
 const nothingBuilt: Built = { files: [], folders: [] };
 
-/** Of a Kustomization that builds more, only this many paths are looked at. */
+/** The maximum number of paths to collect for one Kustomization. */
 const maxPathsBuilt = 2_000;
 
-/** Up to this many folders too many may be read when the limit is reached. */
+/** Directories are read in batches of this size, so one batch may go past `maxPathsBuilt`. */
 const maxConcurrentFolders = 8;
 
 /**
- * What a Flux Kustomization builds: the files that are listed, or everything below if there is no list, and its
- * components. Of several namespaces that are set on the way to a file, the outermost counts.
+ * Collects the paths that a Flux Kustomization builds, including its components. For each directory, these are the
+ * entries of its kustomization file, or everything in it if there is none. If several levels set a namespace, the
+ * outermost wins.
  */
 async function pathsBuilt(
   repository: RepositoryView,
@@ -277,7 +285,7 @@ async function readManifests(
   return { path, text, component, isInChart, objects };
 }
 
-/** `namespace`: the one that is set for the whole file, if any is. */
+/** Parses the objects in a file. Pass `namespace` if Flux or a kustomization sets one for the whole file. */
 export function objectsIn(text: string, namespace?: Namespace): readonly FoundObject[] {
   return (plainDocuments(text) ?? []).flatMap((plain, at) => readObject(plain, at, namespace) ?? []);
 }
@@ -311,8 +319,8 @@ function namespaceSetBy(kustomization: TextFile | undefined): Namespace | undefi
 }
 
 /**
- * Whether a file that is built on the way to a path creates this namespace: one that was merged and isn't applied yet.
- * A kustomization that sets a namespace renames the Namespace that it lists, whatever that is called in its file.
+ * Whether a file in one of the path's ancestor directories creates this namespace. This detects a namespace that is
+ * merged but not yet applied. A kustomization that sets `namespace` also renames any Namespace object that it lists.
  */
 export async function createsNamespace(
   repository: RepositoryView,
@@ -351,7 +359,7 @@ async function filesListed(repository: RepositoryView, kustomization: TextFile):
   );
 }
 
-/** Refuses a place where the object would get another name or namespace than requested. Throws manifest-refused. */
+/** Throws manifest-refused if the object would get a different name or namespace in this directory. */
 export function checkPlace({ kustomization, namespace, folder }: Survey, target: ObjectName): void {
   const doing = `looking at ${folder}`;
   if (namespace !== undefined && namespace !== target.namespace) {
@@ -380,7 +388,10 @@ export interface LocatedObject {
   readonly object: FoundObject;
 }
 
-/** Finds an object among what Flux builds together. Throws manifest-missing, and manifest-not-editable if there are several. */
+/**
+ * Finds an object in the surveyed files. Throws manifest-missing, or manifest-not-editable if several files define
+ * it.
+ */
 export function requireObject(survey: Survey, { kind, target }: ObjectInGit): LocatedObject {
   const found = allObjects(survey).filter(({ object }) => isSameObject(survey, object, kind, target));
   const [first] = found;
@@ -417,8 +428,8 @@ function assertNotInHelmTemplate({ files }: Survey, { kind, target }: ObjectInGi
 }
 
 /**
- * Who else gets what a file makes, in words; undefined if nobody is known to. Threat: a change that was approved for one
- * app reaches others.
+ * Returns a phrase that describes what else uses a file, or undefined if it isn't known to be shared. Threat: a
+ * change approved for one app also affects others.
  */
 export async function sharedWith(
   snapshot: RepositorySnapshot,
@@ -442,14 +453,14 @@ function allObjects({ files }: Survey): readonly LocatedObject[] {
   return files.flatMap((file) => file.objects.map((object) => ({ file, object })));
 }
 
-/** Compares with the namespace that the object gets when it is built, and with its variables substituted. */
+/** Compares an object with a target, using the object's effective namespace and substituting Flux variables. */
 export function isSameObject(survey: Survey, object: FoundObject, kind: string, target: ObjectName): boolean {
   const filled = (text: string): string => fillVariables(text, survey.covering?.substitute);
   const namespace = object.namespace === undefined ? target.namespace : filled(object.namespace);
   return object.kind === kind && filled(object.name) === target.name && namespace === target.namespace;
 }
 
-/** `${NAME}` and `${NAME:-default}`. Unknown variables without a default stay as they are. */
+/** Substitutes `${NAME}` and `${NAME:-default}`. Unknown variables without a default are left unchanged. */
 export function fillVariables(text: string, variables: Readonly<Record<string, string>> | undefined): string {
   if (variables === undefined) return text;
   return text.replace(
@@ -458,7 +469,7 @@ export function fillVariables(text: string, variables: Readonly<Record<string, s
   );
 }
 
-/** Throws manifest-exists if something else produces the object, or its Secret, already. */
+/** Throws manifest-exists if the object already exists, or if another object already produces its Secret. */
 export function checkNameIsFree(
   survey: Survey,
   kind: ManifestKind,
@@ -507,7 +518,7 @@ export interface Listing {
   readonly notes: readonly string[];
 }
 
-/** Makes sure that a new file is built: adds it to the list, or does nothing if Flux builds every file. */
+/** Ensures that Flux builds a new file, by adding it to the kustomization file if there is one. */
 export function listFile(survey: Survey, path: string): Listing {
   const { kustomization, covering, folder, isInChart } = survey;
   if (isInChart) return { files: [], notes: [chartNote] };
@@ -530,17 +541,20 @@ export function listFile(survey: Survey, path: string): Listing {
 const chartNote =
   'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
 
-/** Threat: two Kustomizations of Flux that apply the same object overwrite each other from then on. */
+/**
+ * Threat: if the directory later gets its own Flux Kustomization, both would apply the same object and keep
+ * overwriting each other.
+ */
 function listedAboveNote({ folder }: Survey, { path }: TextFile): string {
   return `${folder} has no kustomization.yaml, so the file is listed in ${path}. There is nothing to do about that now; only if the folder gets its own Flux Kustomization one day, remove that line first.`;
 }
 
-/** How a kustomization lists a file: relative to its own folder. */
+/** Returns a file's path relative to the kustomization file's directory. */
 export function resourceEntry(kustomization: TextFile, path: string): string {
   return relative(dirname(kustomization.path), path);
 }
 
-/** What a kustomization can build besides files. */
+/** The kustomization fields, besides `resources`, that produce objects. */
 const otherSources = [
   'components',
   'configMapGenerator',
@@ -551,7 +565,10 @@ const otherSources = [
   'crds',
 ];
 
-/** Removes a file from the list. Refuses to leave nothing to build: Flux would fail then, and remove nothing. */
+/**
+ * Removes a file from its kustomization file. Refuses if nothing would be left to build, because Flux would then fail
+ * without deleting anything.
+ */
 export function unlistFile(survey: Survey, path: string): Listing {
   const { kustomization, files } = survey;
   if (kustomization === undefined) {

@@ -1,3 +1,5 @@
+/** Provides the primitives for editing YAML text without reformatting it. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
 import {
@@ -31,13 +33,16 @@ export function readDocuments(text: string): readonly YamlDocument[] | undefined
     : documents;
 }
 
-/** A plan reads the same files for several questions, and parsing them is most of its work. */
+/** Caches parsed files. A plan reads the same files several times, and parsing is most of its work. */
 const parsed = new LRUCache<string, { readonly plain: readonly unknown[] | undefined }>({
   maxSize: 500_000,
   sizeCalculation: (_, text) => text.length + 1,
 });
 
-/** The plain values of all documents, to check that an edit did what it should and nothing else. Don't change them. */
+/**
+ * Returns each document as a plain value, or undefined if the text is invalid. Used to verify that an edit changed
+ * only what it should. The values are cached, so callers must not modify them.
+ */
 export function plainDocuments(text: string): readonly unknown[] | undefined {
   const known = parsed.get(text) ?? { plain: parseDocuments(text) };
   parsed.set(text, known);
@@ -54,7 +59,7 @@ function parseDocuments(text: string): readonly unknown[] | undefined {
   }
 }
 
-/** Whether a node holds anchors, aliases or tags: then its text is not all that it means. */
+/** Whether a node contains anchors, aliases or tags, in which case its meaning depends on more than its own text. */
 export function isIndirect(node: unknown): boolean {
   let found = false;
   if (isAlias(node)) return true;
@@ -104,14 +109,14 @@ export function nodeStart(node: unknown): number {
   return (node as { readonly range?: readonly number[] | null } | null | undefined)?.range?.[0] ?? 0;
 }
 
-/** Replaces what is between start and end. */
+/** Replaces the text from `start` to `end`. */
 export interface Edit {
   readonly start: number;
   readonly end: number;
   readonly text: string;
 }
 
-/** Leaves every other byte as it is. Edits must not overlap. */
+/** Applies edits, leaving every other byte unchanged. The edits must not overlap. */
 export function applyEdits(text: string, edits: readonly Edit[]): string {
   return edits
     .toSorted((one, other) => other.start - one.start)
@@ -137,13 +142,13 @@ export function lineStartAfter(text: string, end: number): number {
   return end > 0 && text[end - 1] === '\n' ? end : nextLineStart(text, end);
 }
 
-/** Decided by the first line. */
+/** Returns the line ending of the first line. */
 export function detectEol(text: string): '\n' | '\r\n' {
   return /\r\n/.test(text.slice(0, text.indexOf('\n') + 1)) ? '\r\n' : '\n';
 }
 
 /**
- * Inserts whole lines at the start of a line. After a last line without a line break, the inserted lines have none
+ * Inserts whole lines at the start of a line. If the text has no final line break, lines appended to it don't get one
  * either.
  */
 export function insertLines(text: string, at: number, lines: readonly string[]): Edit {
@@ -153,7 +158,7 @@ export function insertLines(text: string, at: number, lines: readonly string[]):
   return { start: at, end: at, text: isOpenEnd ? `${eol}${joined}` : `${joined}${eol}` };
 }
 
-/** Removes whole lines. If the last one goes and has no line break, the one before it loses its own. */
+/** Removes whole lines. If the text has no final line break, the result has none either. */
 export function removeLines(text: string, start: number, end: number): Edit {
   const isOpenEnd = end === text.length && !text.endsWith('\n');
   if (!isOpenEnd) return { start, end, text: '' };
@@ -173,8 +178,8 @@ export interface ListInText {
 }
 
 /**
- * Inserts an item of one or more lines before the item at index `at`, or at the end. Comments stay with what is below
- * them. The list must have items, or be in brackets.
+ * Inserts an item of one or more lines before index `at`, or at the end. Comments stay attached to the item below
+ * them. The list must be non-empty or in flow style.
  */
 export function insertItem(location: ListInText, at: number, lines: readonly string[]): Edit {
   const { text, list, keyAt } = location;
@@ -186,7 +191,7 @@ export function insertItem(location: ListInText, at: number, lines: readonly str
   return insertLines(text, place, written);
 }
 
-/** Removes an item. Undefined if anything else would go with it. */
+/** Removes an item. Returns undefined if that would also remove other text. */
 export function removeItem(location: ListInText, at: number): Edit | undefined {
   const { text, list } = location;
   if (list.flow === true) return removeFromFlow(location, at);
@@ -221,7 +226,7 @@ function insertInFlow({ text, list }: ListInText, at: number, item: string): Edi
   return insertion(nodeStart(list) + 1, item);
 }
 
-/** A line break and indent like those before this position, if it starts a line; otherwise a space. */
+/** Returns the line break and indentation before this position if it starts a line, and otherwise a space. */
 function separatorLike(text: string, at: number): string {
   const blank = /\r?\n[ \t]*$/.exec(text.slice(0, at));
   return blank === null ? ' ' : blank[0];

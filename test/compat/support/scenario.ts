@@ -74,7 +74,10 @@ export async function startWork(installation: Installation): Promise<string> {
   const link = await requestLink(installation, 'network/cloudflared tunnel-token');
   slack.openHome(ada);
   vault.seal('vault-2');
-  await eventually('the alert', () => installation.messages().some(({ text }) => text.includes('vault-2')));
+  await eventually('the alert to be posted and recorded', () => {
+    const alert = installation.messages().find(({ text }) => text.includes('vault-2'));
+    return alert !== undefined && JSON.stringify(installation.leases()).includes(alert.ts);
+  });
   return link;
 }
 

@@ -51,7 +51,15 @@ const troubles: Readonly<Record<string, Trouble>> = {
     await asRoot('PUT', path, { policy: 'path "nothing" { capabilities = ["read"] }' });
     return () => asRoot('PUT', path, { policy });
   },
-  undecodable: async () => nothing,
+  // External Secrets fails to decode the new value and reports that in an Event. The strategy changes during the
+  // write, because the bot refuses a rotation that it knows can't be decoded.
+  undecodable: onNextWrite('received', () =>
+    cluster().adminApi.patch(
+      'json',
+      '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/undecodable',
+      [{ op: 'replace', path: '/spec/data/0/remoteRef/decodingStrategy', value: 'Base64' }],
+    ),
+  ),
   sealed: async () => {
     const { log } = cluster().vault;
     const key = /^Unseal Key: (\S+)$/m.exec(await readFile(log, 'utf8'))?.[1];
@@ -165,12 +173,6 @@ describe('on real servers', () => {
     const allSynced = async (): Promise<boolean> =>
       (await Promise.all(names.map((name) => appSynced(cluster(), name)))).every(Boolean);
     await until(allSynced, { what: 'the first syncs' });
-    // A value that is no base64: External Secrets chokes on it, and says so in an Event.
-    await cluster().adminApi.patch(
-      'json',
-      '/apis/external-secrets.io/v1/namespaces/media/externalsecrets/undecodable',
-      [{ op: 'replace', path: '/spec/data/0/remoteRef/decodingStrategy', value: 'Base64' }],
-    );
   });
   afterAll(async () => {
     await site?.close();

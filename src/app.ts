@@ -246,6 +246,7 @@ async function assemble(
       kubernetes,
       git,
       records,
+      kinds,
       connectionCount,
     }),
     peopleInVault: configuration.vault.people,

@@ -14,12 +14,15 @@ import type { Call } from './core/call.ts';
 import { isFault } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
-import { createRecordInspector, RecordStore } from './engine/records.ts';
+import { createStoredRecordInspector } from './engine/inspect-records.ts';
+import type { Operation } from './engine/operation.ts';
+import { RecordStore } from './engine/records.ts';
 import { createOldRecordInspector } from './migration/inspect.ts';
 import { permissionsFrom } from './permissions/permissions.ts';
 import type { Area, Finding, Inspector } from './ports/inspector.ts';
 import { findingsFor, inspectAll } from './ports/inspector.ts';
 import { proposalRecords, secretsAwaitingValues } from './proposals/proposal.ts';
+import { recordChecks } from './record-checks.ts';
 import { createSlackInspector } from './slack/inspect.ts';
 import type { CliContext } from './terminal/cli.ts';
 import { exitCodes, print } from './terminal/cli.ts';
@@ -145,6 +148,8 @@ async function connectOrReport<Part>(
 }
 
 export interface Adapters {
+  /** The operations that a running bot can resume. */
+  readonly kinds?: readonly Operation[];
   /** Absent if the configuration doesn't say how to reach it. */
   readonly vault?: VaultAdapter | undefined;
   readonly kubernetes?: KubernetesAdapter | undefined;
@@ -195,7 +200,7 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
       awaitingValues,
       ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
     }) ?? []),
-    ...(records === undefined ? [] : [createRecordInspector(records)]),
+    ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
       : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.cluster))]),

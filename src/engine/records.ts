@@ -5,7 +5,6 @@ import { ChatelaineError, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import type { Lease, Leases, NewLease } from '../ports/cluster.ts';
-import { findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
 import {
   firstFormat,
   formatRecordText,
@@ -456,26 +455,3 @@ export class Records<T> {
 
 /** Where a request was made, or the message about it. */
 export const KeptPlace = z.record(z.string().max(40), z.string().max(200));
-
-/** Reports records that are ignored because somebody else wrote them. */
-export function createRecordInspector(records: RecordStore): Inspector {
-  const findings = findingsFor('Kubernetes');
-  return {
-    area: 'Kubernetes',
-    async inspect(call) {
-      try {
-        const names = await records.findUnsigned(call);
-        if (names.length === 0)
-          return [findings.ok('records in Leases are signed', 'each by a key of this installation')];
-        const what =
-          'Leases hold records that this bot did not sign; they are ignored, and a freeze among them stops every write';
-        const fix =
-          'Somebody else may write Leases there, an older version left them, or a key was taken away too early. Find out which, then delete them.';
-        return [findings.error(what, listSome(names), fix)];
-      } catch (error) {
-        if (!isFault(error)) throw error;
-        return [findings.fromError('unknown', error)];
-      }
-    },
-  };
-}

@@ -13,6 +13,7 @@ import {
   type Operations,
   type StepContext,
 } from '../engine/operation.ts';
+import { parseStored } from '../engine/unknown-fields.ts';
 import { type Secret, secretsVisibleTo, singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata, SecretValues } from '../ports/vault.ts';
 import { versionCard } from './card.ts';
@@ -257,7 +258,7 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
     const id = writingId(request);
-    const setOptions = SetRequest.parse(request.state);
+    const setOptions = parseStored(SetRequest, request.state);
     const secrets = secretsVisibleTo({ actor, cluster, permissions, mount: vault.mount });
     const state = await planSet({ ...options, actor, call, secrets }, { ...setOptions, values });
     for (const approved of await options.approved(call)) {

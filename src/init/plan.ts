@@ -2,8 +2,8 @@
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { Document, isCollection, isMap, isSeq, YAMLSeq } from 'yaml';
-import type { Layout } from '../proposals/manifests/habits.ts';
-import { readLayout as readStyle, writeManifest, writeYaml } from '../proposals/manifests/habits.ts';
+import type { Layout } from '../proposals/manifests/formatting.ts';
+import { readLayout as readStyle, writeManifest, writeYaml } from '../proposals/manifests/formatting.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { addResource, kustomizationNames } from '../proposals/manifests/kustomization.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';

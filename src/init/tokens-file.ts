@@ -6,7 +6,7 @@ import type { PropertyName } from '../core/names.ts';
 import { Namespace } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import type { Encrypter, EncryptionRule, SopsRules } from '../ports/encrypter.ts';
-import { encryptionProblem } from '../proposals/manifests/check.ts';
+import { encryptionProblem } from '../proposals/manifests/check-encrypted.ts';
 import type { Checkout, NewFile } from './checkout.ts';
 import { tokensSecretName } from './release.ts';
 

@@ -10,7 +10,7 @@ import {
 } from '../core/names.ts';
 import type { Database, ExternalSecret } from '../ports/cluster.ts';
 import { assertEditKeepsValues } from '../secrets/regeneration.ts';
-import { propertyTemplate } from './manifests/build.ts';
+import { propertyTemplate } from './manifests/build-external-secret.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { type ProposalContext, requireGitOps } from './proposal.ts';
 import { assertNameIsFree, assertSecretIsFree, withPlanned } from './repository.ts';

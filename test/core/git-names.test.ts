@@ -8,7 +8,7 @@ import {
   RepoPath,
   RepositoryName,
 } from '../../src/core/names.ts';
-import { withTrailers } from '../../src/proposals/manifests/describe.ts';
+import { withTrailers } from '../../src/proposals/manifests/trailers.ts';
 
 describe('names of a repository', () => {
   test.each([

@@ -1,7 +1,9 @@
 /** Writes the description of a proposed change for the Git host. */
 
 import { formatObjectName } from '../../core/names.ts';
+import { defuse, escapeMarkdown, inCode, toOneLine } from './escape.ts';
 import type { Category, ProposalFacts, ProposalText } from './manifests.ts';
+import { withTrailers } from './trailers.ts';
 
 /** Returns the pull request's title and body, and the commit message. The result is deterministic. */
 export function describeProposal(facts: ProposalFacts): ProposalText {
@@ -61,50 +63,6 @@ const valueWords: Readonly<Record<ProposalFacts['change'], string>> = {
   overlap: ' The database stays as it is; apps get the first of the two users at their next restart.',
   remove: '',
 };
-
-const entities: Readonly<Record<string, string>> = { '&': '&amp;', '<': '&lt;', '>': '&gt;' };
-
-/**
- * Escapes user input as one line of Markdown that renders literally. Threats: images and links that load or lead to
- * other sites, HTML or comments that hide the following text, headings or tables that imitate the bot's own text,
- * line breaks that start any of these, and everything that `defuse` prevents.
- */
-export function escapeMarkdown(text: string, maxLength = 300): string {
-  return defuse(text, maxLength)
-    .replace(/[&<>]/g, (character) => entities[character] ?? character)
-    .replace(/[\\`*_{}[\]()#+\-.!|~^$:=]/g, String.raw`\$&`);
-}
-
-/**
- * Returns one line of text that triggers nothing on a Git host. Threats: a mention notifies people, keywords like
- * `Closes #1` close issues on merge, and `[skip ci]` disables checks. Inserting a zero-width space disables these
- * without changing how the text looks.
- */
-export function defuse(text: string, maxLength = 300): string {
-  return truncate(toOneLine(text), maxLength)
-    .replace(/[@#[]/g, '$&\u200b')
-    .replace(/\b(GH)-(?=\d)/gi, '$1-\u200b')
-    .replace(/:\/\//g, ':\u200b//')
-    .replace(/\bwww\./gi, (prefix) => `${prefix.slice(0, 3)}\u200b.`);
-}
-
-function truncate(text: string, maxLength: number): string {
-  const characters = Array.from(text);
-  return characters.length > maxLength ? `${characters.slice(0, maxLength - 1).join('')}…` : text;
-}
-
-/** Replaces line breaks, control characters and invisible characters with a space. */
-export function toOneLine(text: string): string {
-  return text.replace(/[\p{C}\p{Zl}\p{Zp}\s]+/gu, ' ').trim();
-}
-
-/**
- * Formats a validated name as inline code, so that it isn't interpreted as Markdown. Backticks are replaced, because
- * they would end the code span.
- */
-export function inCode(name: string): string {
-  return `\`${toOneLine(name).replaceAll('`', "'")}\``;
-}
 
 function factTable({ category, plan, path, readers, dnsNames, requestId }: ProposalFacts): string {
   const { object } = plan;
@@ -176,40 +134,4 @@ function reviewList({ change, category }: ProposalFacts): string {
     change === 'remove' ? checksByChange.remove : (byCategory[category] ?? checksByChange[change]);
   const list = [...categoryChecks, 'only the files named above change, and you know why it was asked for'];
   return `Before you approve, see that\n${list.map((each) => `- ${each}`).join('\n')}`;
-}
-
-const trailerName = /^[A-Z][A-Za-z-]{1,40}$/;
-
-/**
- * Builds a commit message with trailers (`Requested-by: …`) in the format of `git interpret-trailers`, omitting empty
- * ones. Threat: user input that forges a trailer. Line breaks in the subject and the trailers therefore become
- * spaces.
- */
-export function withTrailers(
-  { subject, body }: { readonly subject: string; readonly body?: string },
-  trailers: Readonly<Record<string, string>>,
-): string {
-  const lines = Object.entries(trailers)
-    .filter(([name, text]) => trailerName.test(name) && foldWhitespace(text) !== '')
-    .map(([name, text]) => `${name}: ${foldWhitespace(text)}`);
-  const paragraphs = [
-    foldWhitespace(subject),
-    ...bodyParagraphs(body),
-    ...(lines.length === 0 ? [] : [lines.join('\n')]),
-  ];
-  return `${paragraphs.join('\n\n')}\n`;
-}
-
-/** Unlike `toOneLine`, this keeps the zero-width spaces that `defuse` adds. */
-function foldWhitespace(text: string): string {
-  // eslint-disable-next-line no-control-regex
-  return text.replace(/[\u0000-\u001f\u007f-\u009f\u2028\u2029\s]+/g, ' ').trim();
-}
-
-/** Splits the body into paragraphs, and quotes with `>` any line that looks like a trailer. */
-function bodyParagraphs(body: string | undefined): readonly string[] {
-  return (body ?? '')
-    .split(/\n\s*\n/)
-    .map((paragraph) => paragraph.trim().replace(/^(?=[A-Za-z-]+\s*:)/gm, '> '))
-    .filter((paragraph) => paragraph !== '');
 }

@@ -7,49 +7,23 @@
  */
 
 import { isSeq } from 'yaml';
-import { activeLogin } from '../../ports/cluster.ts';
-import { propertyTemplate } from './build.ts';
+import { propertyTemplate } from './build-external-secret.ts';
+import type { EditTarget, OpenExternalSecret } from './edit-external-secret.ts';
 import {
   addTemplateLine,
-  appendDataEntry,
-  applyChecked,
-  type EditTarget,
   extractedNames,
   hasReplacingTemplate,
   keyTaken,
-  type ObjectInFile,
-  type OpenExternalSecret,
-  type OpenObject,
-  openObject,
   readsProperty,
-  removeEntryAt,
-  requireMap,
-  usesName,
   usesOnlyName,
-  withTemplateData,
 } from './edit-external-secret.ts';
-import { readLayout, writeYaml } from './habits.ts';
-import {
-  type AdoptedPassword,
-  notEditable,
-  planRefused,
-  type UserInTurn,
-  type UsersInTurn,
-} from './manifests.ts';
-import {
-  detectEol,
-  findPair,
-  insertItem,
-  insertPair,
-  isRecord,
-  mapsIn,
-  nodeAt,
-  nodeEnd,
-  nodeStart,
-  type PlainMap,
-  removePair,
-  textOf,
-} from './yaml.ts';
+import type { ObjectInFile } from './edit-object.ts';
+import { addAt, applyChecked, isFilled, openObject, recordAt, requireMap } from './edit-object.ts';
+import { notEditable, planRefused } from './errors.ts';
+import { readLayout, writeYaml } from './formatting.ts';
+import type { AdoptedPassword } from './manifests.ts';
+import type { PlainMap } from './yaml.ts';
+import { findPair, insertItem, insertPair, isRecord, mapsIn, nodeAt, nodeStart, textOf } from './yaml.ts';
 
 type Login = Pick<AdoptedPassword, 'property' | 'user' | 'label'>;
 
@@ -152,7 +126,7 @@ function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
  * Copies the ExternalSecret's labels and annotations into a new template. External Secrets copies them to the Secret
  * only while there is no template.
  */
-function beginTemplate(opened: OpenExternalSecret): string {
+export function beginTemplate(opened: OpenExternalSecret): string {
   const { text, metadata, spec } = opened;
   const copied = Object.fromEntries(
     Object.entries(metadata).filter(([key, own]) => ['annotations', 'labels'].includes(key) && isFilled(own)),
@@ -171,50 +145,6 @@ function addLabel(opened: OpenExternalSecret, label: string): string {
     : addAt(openObject(beginTemplate(opened), target), ['target', 'template', 'metadata', 'labels'], {
         [label]: 'true',
       });
-}
-
-/** Adds keys to a map under `spec`, creating any missing parent maps. Throws manifest-not-editable. */
-function addAt(opened: OpenObject, path: readonly string[], added: PlainMap): string {
-  const { text, target, doc, spec } = opened;
-  const isThere = (depth: number): boolean => isFilled(recordAt(spec, ...path.slice(0, depth)));
-  let depth = path.length;
-  while (depth > 0 && !isThere(depth)) depth -= 1;
-  const [key, ...below] = path.slice(depth);
-  const nested = below.reduceRight<PlainMap>((inner, each) => ({ [each]: inner }), added);
-  const layout = readLayout([{ path: target.file, text }]);
-  const lines = writeYaml(key === undefined ? added : { [key]: nested }, layout);
-  const map = requireMap(target, nodeAt(doc.contents, 'spec', ...path.slice(0, depth)));
-  const insertion = insertPair(text, map, lines);
-  // An empty map such as `metadata: {}` is replaced in place.
-  const empty = key === undefined ? undefined : removePair(text, map, key);
-  const indent = ' '.repeat(columnOf(text, nodeStart(map.items[0]?.key)));
-  const eol = detectEol(text);
-  const edit =
-    empty === undefined
-      ? insertion
-      : { ...empty, text: lines.map((line) => `${indent}${line}${eol}`).join('') };
-  return applyChecked(opened, edit, withAdded(spec, path, added));
-}
-
-function columnOf(text: string, at: number): number {
-  return at - (text.lastIndexOf('\n', at - 1) + 1);
-}
-
-/** Returns the map at a path, or an empty map if there is none. */
-function recordAt(map: PlainMap, ...path: readonly string[]): PlainMap {
-  return path.reduce<PlainMap>((outer, key) => {
-    const inner = outer[key];
-    return isRecord(inner) ? inner : {};
-  }, map);
-}
-
-function isFilled(value: unknown): boolean {
-  return isRecord(value) && Object.keys(value).length > 0;
-}
-
-function withAdded(map: PlainMap, [key, ...below]: readonly string[], added: PlainMap): PlainMap {
-  if (key === undefined) return { ...map, ...added };
-  return { ...map, [key]: withAdded(recordAt(map, key), below, added) };
 }
 
 interface Role {
@@ -264,137 +194,4 @@ function otherSecret({ file }: ObjectInFile, user: string, secret: string): Erro
     wrong: `the password of ${user} comes from the Secret ${secret} there`,
     next: 'Change what makes that Secret, or have its role name another one, in a pull request of your own.',
   });
-}
-
-interface Turns extends Pick<UsersInTurn, 'role' | 'users' | 'path'> {
-  /** The secret store that can read `path`. */
-  readonly store: { readonly kind: string; readonly name: string };
-}
-
-/**
- * Edits an ExternalSecret that reads one Vault static role, so that it reads two and its template selects the active
- * one. Throws manifest-missing, manifest-exists if a key is already in use, or manifest-not-editable.
- */
-export function takeTurns(text: string, target: EditTarget, { role, users, path, store }: Turns): string {
-  const opened = openObject(text, target);
-  const entries = mapsIn(opened.spec['data']);
-  const old = entries.filter((each) => readsRole(each, role));
-  const password = old.find((each) => recordAt(each, 'remoteRef')['property'] === 'password');
-  if (password === undefined) {
-    throw planRefused({
-      code: 'manifest-missing',
-      doing: `looking for the password of ${role} in ${target.file}`,
-      wrong: 'the ExternalSecret doesn’t read it there by name',
-      next: 'Write it as docs/databases.md has it, in a pull request of your own.',
-    });
-  }
-  const taken = entries.map(({ secretKey }) => textOf(secretKey));
-  for (const key of [...users.map((each) => each.key), activeLogin]) {
-    if (taken.includes(key)) throw keyTaken(target, key);
-  }
-  const added = [
-    ...users.map((user) => entryLike(password, user)),
-    {
-      secretKey: activeLogin,
-      // When fetching metadata, External Secrets doesn't accept a key that is prefixed with the mount.
-      remoteRef: { key: path, metadataPolicy: 'Fetch', property: activeLogin },
-      sourceRef: { storeRef: store },
-    },
-  ];
-  const templated = chooseInTemplate(opened, old, users);
-  const withBoth = added.reduce(
-    (current, entry) => appendDataEntry(openObject(current, target), entry),
-    templated,
-  );
-  return old.reduce((current) => {
-    const next = openObject(current, target);
-    return removeEntryAt(
-      next,
-      mapsIn(next.spec['data']).findIndex((each) => readsRole(each, role)),
-    );
-  }, withBoth);
-}
-
-/** Matches a key such as `static-creds/paperless`, with or without the engine's mount as a prefix. */
-function readsRole(entry: PlainMap, role: string): boolean {
-  return (
-    textOf(recordAt(entry, 'remoteRef')['key']).split('/').slice(-2).join('/') === `static-creds/${role}`
-  );
-}
-
-function entryLike(password: PlainMap, { key, role }: UserInTurn): PlainMap {
-  const remoteRef = recordAt(password, 'remoteRef');
-  const path = [...textOf(remoteRef['key']).split('/').slice(0, -1), role].join('/');
-  return { ...password, secretKey: key, remoteRef: { ...remoteRef, key: path } };
-}
-
-/**
- * Rewrites the template to select the active login wherever it used the old one. If there is no template, creates one
- * that keeps each fetched value under its own key.
- */
-function chooseInTemplate(
-  opened: OpenExternalSecret,
-  old: readonly PlainMap[],
-  users: UsersInTurn['users'],
-): string {
-  const { text, target, spec } = opened;
-  const { data, templateFrom, mergePolicy } = recordAt(spec, 'target', 'template');
-  if (
-    mapsIn(templateFrom).length > 0 ||
-    mergePolicy === 'Merge' ||
-    (data === undefined && 'dataFrom' in spec)
-  )
-    throw notEditable(
-      target.file,
-      'its Secret gets more than a template names, so it would have both passwords',
-    );
-  const keys = mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey));
-  const templates = isRecord(data)
-    ? data
-    : Object.fromEntries(keys.map((key) => [key, propertyTemplate(key)]));
-  const chosen = Object.fromEntries(
-    Object.entries(templates).map(([key, template]) => [
-      key,
-      inTurn(target, textOf(template), { old, users }),
-    ]),
-  );
-  if (!isRecord(data)) {
-    const begun = openObject(beginTemplate(opened), target);
-    return addAt(begun, ['target', 'template', 'data'], chosen);
-  }
-  return Object.entries(chosen)
-    .filter(([key, template]) => template !== data[key])
-    .reduce((current, [key, template]) => replaceTemplate(openObject(current, target), key, template), text);
-}
-
-/** Matches a template action that reads a single field, optionally piped through functions. */
-const field = /\{\{-? *(?:\.([A-Za-z_]\w*)|index \. "([^"]+)") *(\|[^{}]*)?\}\}/g;
-
-function inTurn(
-  { file }: ObjectInFile,
-  template: string,
-  { old, users: [one, other] }: { readonly old: readonly PlainMap[] } & Pick<UsersInTurn, 'users'>,
-): string {
-  const choose = (first: string, second: string): string =>
-    `{{ if eq .${activeLogin} "${one.key}" }}${first}{{ else }}${second}{{ end }}`;
-  const chosen = template.replace(field, (whole, dotted?: string, indexed?: string, pipe = '') => {
-    const entry = old.find(({ secretKey }) => secretKey === (dotted ?? indexed));
-    const property = entry && recordAt(entry, 'remoteRef')['property'];
-    if (property === 'password') {
-      const end = pipe === '' ? ' }}' : ` ${pipe.trim()} }}`;
-      return choose(`{{ .${one.key}${end}`, `{{ .${other.key}${end}`);
-    }
-    return property === 'username' && pipe === '' ? choose(one.name, other.name) : whole;
-  });
-  const left = old.find(({ secretKey }) => usesName(chosen, textOf(secretKey)));
-  if (left === undefined) return chosen;
-  throw notEditable(file, `its template does more with ${textOf(left['secretKey'])} than to name it`);
-}
-
-function replaceTemplate(opened: OpenExternalSecret, key: string, template: string): string {
-  const { doc, spec } = opened;
-  const data = recordAt(spec, 'target', 'template', 'data');
-  const node = nodeAt(doc.contents, 'spec', 'target', 'template', 'data', key);
-  const edit = { start: nodeStart(node), end: nodeEnd(node), text: `'${template.replaceAll("'", "''")}'` };
-  return applyChecked(opened, edit, withTemplateData(spec, { ...data, [key]: template }));
 }

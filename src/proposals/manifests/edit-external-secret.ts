@@ -1,36 +1,29 @@
 /** Changes which keys an existing ExternalSecret syncs, preserving the file's formatting. */
 
-import { isMap, isSeq, type YAMLMap, type YAMLSeq } from 'yaml';
+import type { YAMLSeq } from 'yaml';
+import { isSeq } from 'yaml';
 import { replaceAllAsGo, templateActions } from '../../core/text.ts';
-import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build.ts';
-import { defaultLayout, readLayout, spellsDefaults, writeYaml } from './habits.ts';
-import { notEditable, planRefused, type RequestedProperty } from './manifests.ts';
+import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build-external-secret.ts';
+import { spellsDefaults } from './conventions.ts';
+import type { ObjectInFile, OpenObject } from './edit-object.ts';
+import { applyChecked, hasAnchorOrTag, openObject, requireMap } from './edit-object.ts';
+import { notEditable, planRefused } from './errors.ts';
+import { defaultLayout, readLayout, writeYaml } from './formatting.ts';
+import type { RequestedProperty } from './manifests.ts';
+import type { ListInText, PlainMap } from './yaml.ts';
 import {
-  applyEdits,
-  type Edit,
   findPair,
   insertItem,
   insertPair,
   isIndirect,
   isRecord,
-  type ListInText,
   mapsIn,
   nodeAt,
   nodeStart,
-  type PlainMap,
-  parsesTo,
-  plainDocuments,
-  readDocuments,
   removeItem,
   removePair,
   textOf,
-  type YamlDocument,
 } from './yaml.ts';
-
-export interface ObjectInFile {
-  readonly file: string;
-  readonly documentIndex: number;
-}
 
 /** One ExternalSecret in a file, together with the Vault path that an edit concerns. */
 export interface EditTarget extends ObjectInFile {
@@ -84,26 +77,7 @@ export function addProperty(text: string, target: EditTarget, requested: Request
   };
 }
 
-export interface OpenObject<Target extends ObjectInFile = ObjectInFile> {
-  readonly text: string;
-  readonly target: Target;
-  readonly doc: YamlDocument;
-  readonly metadata: PlainMap;
-  readonly spec: PlainMap;
-}
-
 export type OpenExternalSecret = OpenObject<EditTarget>;
-
-/** Parses one object of a file for editing. Throws manifest-not-editable. */
-export function openObject<Target extends ObjectInFile>(text: string, target: Target): OpenObject<Target> {
-  const doc = readDocuments(text)?.[target.documentIndex];
-  const plain = plainDocuments(text)?.[target.documentIndex];
-  if (doc === undefined || !isRecord(plain) || !isRecord(plain['spec'])) {
-    throw notEditable(target.file, 'it is not YAML that can be read without doubt');
-  }
-  const { metadata, spec } = plain;
-  return { text, target, doc, metadata: isRecord(metadata) ? metadata : {}, spec };
-}
 
 /**
  * Returns the names that a Vault key gets through `dataFrom.extract`, after rewrites. Empty if the path isn't read
@@ -227,35 +201,11 @@ function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { rea
   );
 }
 
-/** An anchored node may be reused elsewhere in the file, so editing it could change more than intended. */
-export function hasAnchorOrTag(node: { readonly anchor?: string; readonly tag?: string }): boolean {
-  return node.anchor !== undefined || node.tag?.startsWith('!') === true;
-}
-
-/**
- * Applies an edit, and verifies that the result parses to the new `spec` with everything else unchanged. Throws
- * manifest-not-editable otherwise.
- */
-export function applyChecked({ text, target }: OpenObject, edit: Edit, spec: PlainMap): string {
-  const result = applyEdits(text, [edit]);
-  const expected = (plainDocuments(text) ?? []).map((each, index) =>
-    index === target.documentIndex && isRecord(each) ? { ...each, spec } : each,
-  );
-  if (parsesTo(result, expected)) return result;
-  throw notEditable(target.file, 'an edit of it would change more than was asked');
-}
-
 function addDataList(opened: OpenExternalSecret, entry: object): string {
   const { text, target, doc, spec } = opened;
   const lines = writeYaml({ data: [entry] }, readLayout([{ path: target.file, text }]));
   const map = requireMap(target, nodeAt(doc.contents, 'spec'));
   return applyChecked(opened, insertPair(text, map, lines), { ...spec, data: [entry] });
-}
-
-/** Returns the node if it is a non-empty block map without an anchor or tag. Throws manifest-not-editable otherwise. */
-export function requireMap({ file }: ObjectInFile, map: unknown): YAMLMap {
-  if (isMap(map) && map.flow !== true && map.items.length > 0 && !hasAnchorOrTag(map)) return map;
-  throw notEditable(file, 'what should change in it isn’t written one key a line, or holds anchors');
 }
 
 /** Whether the Secret receives only the keys that its template lists. */

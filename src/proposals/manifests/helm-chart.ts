@@ -4,7 +4,8 @@
  */
 
 import { quote } from '../../core/text.ts';
-import { notEditable, type RepositoryView } from './manifests.ts';
+import { notEditable } from './errors.ts';
+import type { RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
 /** Whether Helm renders this file: it is somewhere under a `templates/` directory next to a Chart.yaml. */

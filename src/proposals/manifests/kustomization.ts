@@ -1,22 +1,21 @@
 /** Edits the `resources` list of a kustomization file, preserving its formatting. */
 
-import { isMap, isScalar, isSeq, Scalar, type YAMLSeq } from 'yaml';
-import { notEditable } from './manifests.ts';
+import type { YAMLSeq } from 'yaml';
+import { isMap, isScalar, isSeq, Scalar } from 'yaml';
+import { notEditable } from './errors.ts';
+import type { Edit, ListInText, PlainMap, YamlDocument } from './yaml.ts';
 import {
   applyEdits,
-  type Edit,
   findPair,
   insertItem,
   insertLines,
   isIndirect,
   isRecord,
-  type ListInText,
   lineStart,
   lineStartAfter,
   nextLineStart,
   nodeEnd,
   nodeStart,
-  type PlainMap,
   parsesTo,
   plainDocuments,
   readDocuments,
@@ -24,7 +23,6 @@ import {
   removeLines,
   stringItems,
   textOf,
-  type YamlDocument,
 } from './yaml.ts';
 
 export const kustomizationNames = ['kustomization.yaml', 'kustomization.yml', 'Kustomization'];

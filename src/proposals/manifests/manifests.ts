@@ -1,16 +1,15 @@
 /** Defines `Manifests`, the interface for planning changes to files in the repository. */
 
-import { ChatelaineError, type ErrorCode } from '../../core/errors.ts';
-import {
-  fillPath,
-  type Namespace,
-  type ObjectName,
-  type PathTemplate,
-  type PropertyName,
-  type ResourceName,
-  type VaultMount,
-  type VaultPath,
+import type {
+  Namespace,
+  ObjectName,
+  PathTemplate,
+  PropertyName,
+  ResourceName,
+  VaultMount,
+  VaultPath,
 } from '../../core/names.ts';
+import { fillPath } from '../../core/names.ts';
 import type { AppliedObject } from '../../ports/flux.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
 import type { ProposedProperty } from '../../secrets/sources.ts';
@@ -335,27 +334,4 @@ export function configuredPath(
   target: ObjectName,
 ): string {
   return fillPath(paths[category], target);
-}
-
-/** The error for a file that can't be edited without changing more than requested. */
-export function notEditable(path: string, wrong: string): ChatelaineError {
-  return planRefused({
-    code: 'manifest-not-editable',
-    doing: `changing ${path}`,
-    wrong: `${path} can’t be changed by program: ${wrong}`,
-    next: 'Make this change in a pull request of your own.',
-  });
-}
-
-interface Refusal {
-  readonly code: Extract<ErrorCode, `manifest-${string}` | 'bad-argument'>;
-  readonly doing: string;
-  readonly wrong: string;
-  readonly next: string;
-  readonly argument?: string;
-}
-
-/** Creates a planning error. Planning writes nothing, so the error always says that nothing was proposed. */
-export function planRefused(fault: Refusal): ChatelaineError {
-  return new ChatelaineError({ ...fault, state: 'Nothing was proposed.' });
 }

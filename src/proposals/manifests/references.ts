@@ -3,11 +3,12 @@
 import { basename, dirname, join } from 'node:path/posix';
 import { isFault } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
-import { plural, trimEndSlashes } from '../../core/text.ts';
-import { parseKey } from './habits.ts';
-import { kustomizationNames, type TextFile } from './kustomization.ts';
-import type { ManifestSettings, References, RepositorySnapshot, RepositoryView } from './manifests.ts';
-import { isRecord, plainDocuments, textOf } from './yaml.ts';
+import { trimEndSlashes } from '../../core/text.ts';
+import { parseKey } from './conventions.ts';
+import type { TextFile } from './kustomization.ts';
+import { kustomizationNames } from './kustomization.ts';
+import type { ManifestSettings, References, RepositoryView } from './manifests.ts';
+import { isRecord, plainDocuments } from './yaml.ts';
 
 /** The maximum number of files to search. */
 const maxFilesSearched = 2_000;
@@ -87,7 +88,7 @@ export function mentions(text: string, name: string): boolean {
 /**
  * Returns undefined if the file can't be fetched: it is too large, isn't text, or has a name that is unsafe in a URL.
  */
-async function readText(repository: RepositoryView, path: string): Promise<string | undefined> {
+export async function readText(repository: RepositoryView, path: string): Promise<string | undefined> {
   try {
     return await repository.readFile(path);
   } catch (error) {
@@ -125,74 +126,11 @@ export function namesFile(kustomization: TextFile, path: string): boolean {
   return (plainDocuments(kustomization.text) ?? []).some(isNamed);
 }
 
-/** The maximum number of files outside this cluster's paths to search for other clusters' Kustomizations. */
-const maxFilesElsewhere = 200;
-
-/**
- * Warns if files outside this cluster's paths also build the path. Threat: someone who approves a change for one
- * cluster unknowingly changes another.
- */
-export async function otherClusterNotes(
-  snapshot: RepositorySnapshot,
-  path: string,
-): Promise<readonly string[]> {
-  const { repository } = snapshot;
-  const isElsewhere = async (folder: string): Promise<boolean> =>
-    (await snapshot.covering(folder)) === undefined;
-  const { files } = await yamlFiles(repository, isElsewhere);
-  const found = await Promise.all(
-    files.slice(0, maxFilesElsewhere).map(async (file) => {
-      const text = await readText(repository, file);
-      const builders = readKustomizations(text ?? '').filter((each) => buildsPath(file, each, path));
-      const own = await Promise.all(builders.map((each) => isAppliedByHand(snapshot, each)));
-      return own.includes(false) ? [file] : [];
-    }),
-  );
-  const others = found.flat();
-  if (others.length === 0) return [];
-  const names = others.slice(0, 5).join(', ');
-  return [
-    `${names} ${plural(others.length, 'builds', 'build')} ${path} as well: this changes ${plural(others.length, 'that cluster', 'those clusters')} too.`,
-  ];
-}
-
-/**
- * Parses a file only if it could contain a Kustomization: it has either that word, or a backslash that could be an
- * escape within the word.
- */
-function readKustomizations(text: string): readonly unknown[] {
-  return /Kustomization|\\/.test(text) ? (plainDocuments(text) ?? []) : [];
-}
-
-/** Whether a Flux Kustomization or a kustomization file references a directory that contains the path. */
-function buildsPath(file: string, manifest: unknown, path: string): boolean {
-  const isAbove = (folder: string): boolean => path.startsWith(`${trimEndSlashes(folder)}/`);
-  if (!isRecord(manifest) || manifest['kind'] !== 'Kustomization') return false;
-  const { spec, resources, components } = manifest;
-  if (isRecord(spec)) return typeof spec['path'] === 'string' && isAbove(join(spec['path']));
-  return [resources, components].flat().some((entry) => {
-    return typeof entry === 'string' && isAbove(join(dirname(file), entry));
-  });
-}
-
-/**
- * Whether a manifest is one of this cluster's own Flux Kustomizations that was applied manually. Its file lies
- * outside the directories that this cluster builds, but it doesn't belong to another cluster.
- */
-async function isAppliedByHand(snapshot: RepositorySnapshot, manifest: unknown): Promise<boolean> {
-  if (!isRecord(manifest) || !isRecord(manifest['metadata']) || !isRecord(manifest['spec'])) return false;
-  const [name, namespace] = [textOf(manifest['metadata']['name']), textOf(manifest['metadata']['namespace'])];
-  const builders = await snapshot.buildersOf(join(textOf(manifest['spec']['path'])));
-  if (!builders.includes(`${namespace}/${name}`)) return false;
-  const object = { namespace, name, group: 'kustomize.toolkit.fluxcd.io', kind: 'Kustomization' };
-  return (await snapshot.appliedBy(object)) === undefined;
-}
-
 /**
  * Lists YAML files breadth-first, reading all directories of a level concurrently. Also returns the directories that
  * couldn't be read. Skips directories for which `isWanted` is false.
  */
-async function yamlFiles(
+export async function yamlFiles(
   repository: RepositoryView,
   isWanted: (folder: string) => Promise<boolean> = () => Promise.resolve(true),
 ): Promise<{ readonly files: readonly string[]; readonly unreadable: readonly string[] }> {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { certificateSchema, externalSecretSchema } from '../../../playground/kubernetes/api/openapi.ts';
-import { checkAgainstCluster } from '../../../src/proposals/manifests/check.ts';
+import { checkAgainstCluster } from '../../../src/proposals/manifests/check-schema.ts';
 
 const schemaOf = () => Promise.resolve(externalSecretSchema);
 const small = {

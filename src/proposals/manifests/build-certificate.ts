@@ -1,0 +1,88 @@
+/** Builds a new cert-manager Certificate object. */
+
+import { quote } from '../../core/text.ts';
+import { planRefused } from './errors.ts';
+import type { IssuerReference } from './manifests.ts';
+
+/** Throws bad-argument, quoting the first invalid name. */
+export function checkDnsNames(names: readonly string[]): void {
+  const wrong = dnsNamesProblem(names);
+  if (wrong === undefined) return;
+  throw planRefused({
+    code: 'bad-argument',
+    doing: 'looking at the DNS names',
+    wrong,
+    next: 'Give names as `jellyfin.example.org` or `*.example.org`, each once.',
+    argument: 'dns',
+  });
+}
+
+/** The most names that certificate authorities accept in one certificate. */
+const maxDnsNames = 100;
+
+function dnsNamesProblem(names: readonly string[]): string | undefined {
+  if (names.length === 0) return 'none was given';
+  if (names.length > maxDnsNames)
+    return `${names.length} are more than the ${maxDnsNames} that authorities take`;
+  const at = names.findIndex(
+    (each, index) => dnsNameProblem(each) !== undefined || names.indexOf(each) !== index,
+  );
+  if (at === -1) return undefined;
+  const name = names[at] ?? '';
+  return `${quote(name)} ${dnsNameProblem(name) ?? 'is there twice'}`;
+}
+
+type Check = (name: string, labels: readonly string[]) => boolean;
+
+const dnsLabel = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
+
+/** Only the first problem that matches is reported. */
+const dnsNameFaults: readonly (readonly [Check, string])[] = [
+  [(name) => name.length > 253, 'is longer than 253 characters'],
+  [(name) => name !== name.toLowerCase(), 'has upper-case letters: DNS makes no difference, authorities do'],
+  [(_, labels) => labels.length < 2, 'has no dot'],
+  [(name) => name.replace(/^\*\./, '').includes('*'), 'has a * elsewhere than alone in front'],
+  [([first], labels) => first === '*' && labels.length < 3, 'is a wildcard for a whole top-level domain'],
+  [
+    ([first], labels) => !labels.slice(first === '*' ? 1 : 0).every((each) => dnsLabel.test(each)),
+    'has a part that is empty, longer than 63 characters, or holds other than letters, digits and -',
+  ],
+  [(_, labels) => /^[0-9]+$/.test(labels.at(-1) ?? ''), 'is an IP address'],
+];
+
+function dnsNameProblem(name: string): string | undefined {
+  const labels = name.split('.');
+  return dnsNameFaults.find(([holds]) => holds(name, labels))?.[1];
+}
+
+export interface CertificateParts {
+  readonly name: string;
+  readonly namespace?: string;
+  readonly secret: string;
+  readonly dnsNames: readonly string[];
+  readonly issuer: IssuerReference;
+}
+
+/**
+ * Builds the Certificate with every default written out. The private key is replaced at each renewal, which limits
+ * how long a leaked key is useful.
+ */
+export function buildCertificate(parts: CertificateParts): Readonly<Record<string, unknown>> {
+  const { name, namespace, secret, dnsNames, issuer } = parts;
+  return {
+    apiVersion: 'cert-manager.io/v1',
+    kind: 'Certificate',
+    metadata: { name, ...(namespace !== undefined && { namespace }) },
+    spec: {
+      secretName: secret,
+      dnsNames: [...dnsNames],
+      issuerRef: { group: 'cert-manager.io', kind: issuer.kind, name: issuer.name },
+      duration: '2160h0m0s',
+      renewBefore: '720h0m0s',
+      isCA: false,
+      revisionHistoryLimit: 1,
+      privateKey: { algorithm: 'ECDSA', encoding: 'PKCS1', rotationPolicy: 'Always', size: 256 },
+      usages: ['digital signature', 'key encipherment'],
+    },
+  };
+}

@@ -1,0 +1,141 @@
+/** Looks up objects among the files of a survey. */
+
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { cleanPath } from './built-paths.ts';
+import { planRefused } from './errors.ts';
+import { unescapeHelm } from './helm-chart.ts';
+import type { ManifestKind, ObjectInGit, RepositorySnapshot } from './manifests.ts';
+import { kustomizationsNaming } from './references.ts';
+import type { FoundObject, ManifestFile, Survey } from './survey.ts';
+import { isRecord } from './yaml.ts';
+
+export interface LocatedObject {
+  readonly file: ManifestFile;
+  readonly object: FoundObject;
+}
+
+/**
+ * Finds an object in the surveyed files. Throws manifest-missing, or manifest-not-editable if several files define
+ * it.
+ */
+export function requireObject(survey: Survey, { kind, target }: ObjectInGit): LocatedObject {
+  const found = allObjects(survey).filter(({ object }) => isSameObject(survey, object, kind, target));
+  const [first] = found;
+  if (first !== undefined && found.length === 1) return first;
+  if (first === undefined) assertNotInHelmTemplate(survey, { kind, target });
+  const others = found.map(({ file }) => file.path).join(', ');
+  throw planRefused({
+    code: first === undefined ? 'manifest-missing' : 'manifest-not-editable',
+    doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
+    wrong:
+      first === undefined
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : `, nor in what Flux builds with it`}`
+        : `several files make the ${kind} ${formatObjectName(target)}: ${others}`,
+    next:
+      first === undefined
+        ? 'If the cluster has it, see who made it: the annotation meta.helm.sh/release-name is that of a chart.'
+        : 'See which of them makes it, and change it by hand in a pull request of your own.',
+  });
+}
+
+/** Throws manifest-missing if a Helm template that the bot can't evaluate may produce the object. */
+function assertNotInHelmTemplate({ files }: Survey, { kind, target }: ObjectInGit): void {
+  const templates = files.filter(
+    ({ isInChart, text }) =>
+      isInChart && text.includes(`kind: ${kind}`) && unescapeHelm(text).expressions.length > 0,
+  );
+  if (templates.length === 0) return;
+  throw planRefused({
+    code: 'manifest-missing',
+    doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
+    wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${templates.map(({ path }) => path).join(', ')}`,
+    next: 'Edit the template in your own pull request.',
+  });
+}
+
+/**
+ * Returns a phrase that describes what else uses a file, or undefined if it isn't known to be shared. Threat: a
+ * change approved for one app also affects others.
+ */
+export async function sharedWith(
+  snapshot: RepositorySnapshot,
+  { covering, built }: Survey,
+  { path, component }: ManifestFile,
+): Promise<string | undefined> {
+  if (component !== undefined) {
+    const users = await Promise.all([
+      kustomizationsNaming(snapshot.repository, component),
+      snapshot.buildersOf(component),
+    ]);
+    const count = users.flat().length;
+    return count > 1 ? `it belongs to the component ${component}, which is used ${count} times` : undefined;
+  }
+  if (built.filter((each) => each.path === path).length > 1) return 'it is built for several namespaces';
+  const builders = covering === undefined ? [] : await snapshot.buildersOf(cleanPath(covering.path));
+  return builders.length > 1 ? `${builders.join(' and ')} build it` : undefined;
+}
+
+function allObjects({ files }: Survey): readonly LocatedObject[] {
+  return files.flatMap((file) => file.objects.map((object) => ({ file, object })));
+}
+
+/** Compares an object with a target, using the object's effective namespace and substituting Flux variables. */
+export function isSameObject(survey: Survey, object: FoundObject, kind: string, target: ObjectName): boolean {
+  const filled = (text: string): string => fillVariables(text, survey.covering?.substitute);
+  const namespace = object.namespace === undefined ? target.namespace : filled(object.namespace);
+  return object.kind === kind && filled(object.name) === target.name && namespace === target.namespace;
+}
+
+/** Substitutes `${NAME}` and `${NAME:-default}`. Unknown variables without a default are left unchanged. */
+export function fillVariables(text: string, variables: Readonly<Record<string, string>> | undefined): string {
+  if (variables === undefined) return text;
+  return text.replace(
+    /\$\{(\w+)(?::?[-=]([^${}]*))?\}/g,
+    (whole, name: string, otherwise: string | undefined) => variables[name] ?? otherwise ?? whole,
+  );
+}
+
+/** Throws manifest-exists if the object already exists, or if another object already produces its Secret. */
+export function checkNameIsFree(
+  survey: Survey,
+  kind: ManifestKind,
+  target: ObjectName,
+  secret: string,
+): void {
+  const taken = allObjects(survey).find(
+    ({ object }) =>
+      isSameObject(survey, object, kind, target) ||
+      (isInNamespace(survey, object, target) && secretNameOf(survey, object) === secret),
+  );
+  if (taken === undefined) return;
+  const { file, object } = taken;
+  const isSame = isSameObject(survey, object, kind, target);
+  throw planRefused({
+    code: 'manifest-exists',
+    doing: `proposing the ${kind} ${formatObjectName(target)}`,
+    wrong: isSame
+      ? `${file.path} has one of this name already`
+      : `the Secret ${secret} is made already, by the ${object.kind} of ${file.path}`,
+    next: 'Choose another name, or add a property to the one that is there.',
+  });
+}
+
+function isInNamespace(survey: Survey, object: FoundObject, target: ObjectName): boolean {
+  return isSameObject(survey, { ...object, name: target.name }, object.kind, target);
+}
+
+/** The Secret that an object produces, if any. */
+export function secretNameOf(survey: Survey, { kind, name, plain }: FoundObject): string | undefined {
+  const spec = isRecord(plain['spec']) ? plain['spec'] : {};
+  const named = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined);
+  const target = isRecord(spec['target']) ? spec['target'] : {};
+  const secrets: Readonly<Record<string, () => string | undefined>> = {
+    Secret: () => name,
+    ExternalSecret: () =>
+      target['creationPolicy'] === 'Merge' ? undefined : (named(target['name']) ?? name),
+    Certificate: () => named(spec['secretName']),
+  };
+  const secret = Object.hasOwn(secrets, kind) ? secrets[kind]?.() : undefined;
+  return secret === undefined ? undefined : fillVariables(secret, survey.covering?.substitute);
+}

@@ -1,0 +1,61 @@
+/** Writes YAML in the same format as the repository's existing files. */
+
+import { stringify } from 'yaml';
+import type { TextFile } from './kustomization.ts';
+import { detectEol } from './yaml.ts';
+
+/** How files of one kind are formatted. */
+export interface Layout {
+  readonly marker: boolean;
+  /** The `# yaml-language-server: …` line. */
+  readonly schemaComment?: string;
+  readonly indent: number;
+  /** Whether list items are indented deeper than their key. */
+  readonly indentLists: boolean;
+  readonly eol: '\n' | '\r\n';
+}
+
+export const defaultLayout: Layout = { marker: true, indent: 2, indentLists: true, eol: '\n' };
+
+/** Infers the formatting from the nearest neighbour. */
+export function readLayout(neighbours: readonly TextFile[]): Layout {
+  const [first] = neighbours;
+  if (first === undefined) return defaultLayout;
+  const { text } = first;
+  const comment = neighbours.map((each) => schemaComment(each.text)).find((each) => each !== undefined);
+  const list = /^([ ]*)[\w.-]+:[ \t]*\r?\n([ ]*)- /m.exec(text);
+  return {
+    marker: /^(?:#.*\r?\n)*---/.test(text),
+    ...(comment !== undefined && { schemaComment: comment }),
+    indent: /^metadata:[ \t]*\r?\n([ ]+)\S/m.exec(text)?.[1]?.length ?? defaultLayout.indent,
+    indentLists: list === null || (list[2] ?? '').length > (list[1] ?? '').length,
+    eol: detectEol(text),
+  };
+}
+
+function schemaComment(text: string): string | undefined {
+  return /^# yaml-language-server: \$schema=\S+/m.exec(text)?.[0];
+}
+
+/** The text of a new file, formatted like its neighbours. */
+export function writeManifest(manifest: Readonly<Record<string, unknown>>, layout: Layout): string {
+  const header = [
+    ...(layout.marker ? ['---'] : []),
+    ...(layout.schemaComment === undefined ? [] : [layout.schemaComment]),
+  ];
+  const lines = [...header, ...writeYaml(manifest, layout)];
+  return `${lines.join(layout.eol)}${layout.eol}`;
+}
+
+/**
+ * Serialises a value as lines of YAML 1.1, the version that kustomize reads. Strings such as `no`, `on` and dates are
+ * therefore quoted.
+ */
+export function writeYaml(
+  value: unknown,
+  { indent, indentLists }: Pick<Layout, 'indent' | 'indentLists'>,
+): readonly string[] {
+  return stringify(value, { version: '1.1', lineWidth: 0, indent, indentSeq: indentLists })
+    .trimEnd()
+    .split('\n');
+}

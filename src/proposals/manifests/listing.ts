@@ -1,0 +1,92 @@
+/** Keeps the kustomization file consistent with a file that a plan adds or removes. */
+
+import { dirname, relative } from 'node:path/posix';
+import { notEditable } from './errors.ts';
+import type { TextFile } from './kustomization.ts';
+import { addResource, openKustomization, removeResource } from './kustomization.ts';
+import type { PlannedFile } from './manifests.ts';
+import type { Survey } from './survey.ts';
+
+export interface Listing {
+  readonly files: readonly PlannedFile[];
+  readonly notes: readonly string[];
+}
+
+/** Ensures that Flux builds a new file, by adding it to the kustomization file if there is one. */
+export function listFile(survey: Survey, path: string): Listing {
+  const { kustomization, covering, folder, isInChart } = survey;
+  if (isInChart) return { files: [], notes: [chartNote] };
+  if (kustomization !== undefined) {
+    const text = addResource(kustomization, resourceEntry(kustomization, path));
+    return {
+      files: text === kustomization.text ? [] : [{ path: kustomization.path, text }],
+      notes: dirname(kustomization.path) === folder ? [] : [listedAboveNote(survey, kustomization)],
+    };
+  }
+  if (covering !== undefined) return { files: [], notes: [] };
+  return {
+    files: [],
+    notes: [
+      `No Kustomization of Flux is known to build ${folder}, and nothing there lists files: see that it is applied.`,
+    ],
+  };
+}
+
+const chartNote =
+  'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
+
+/**
+ * Threat: if the directory later gets its own Flux Kustomization, both would apply the same object and keep
+ * overwriting each other.
+ */
+function listedAboveNote({ folder }: Survey, { path }: TextFile): string {
+  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. There is nothing to do about that now; only if the folder gets its own Flux Kustomization one day, remove that line first.`;
+}
+
+/** Returns a file's path relative to the kustomization file's directory. */
+export function resourceEntry(kustomization: TextFile, path: string): string {
+  return relative(dirname(kustomization.path), path);
+}
+
+/** The kustomization fields, besides `resources`, that produce objects. */
+const otherSources = [
+  'components',
+  'configMapGenerator',
+  'secretGenerator',
+  'helmCharts',
+  'generators',
+  'bases',
+  'crds',
+];
+
+/**
+ * Removes a file from its kustomization file. Refuses if nothing would be left to build, because Flux would then fail
+ * without deleting anything.
+ */
+export function unlistFile(survey: Survey, path: string): Listing {
+  const { kustomization, files } = survey;
+  if (kustomization === undefined) {
+    const others = files.filter((each) => each.path !== path && each.objects.length > 0);
+    if (others.length === 0) throw lastFileRefused(path, survey.folder);
+    return { files: [], notes: [] };
+  }
+  const { entries, plain } = openKustomization(kustomization);
+  const text = removeResource(kustomization, resourceEntry(kustomization, path));
+  if (text === kustomization.text) {
+    return {
+      files: [],
+      notes: [`${kustomization.path} doesn’t list ${path}: see whether something else does.`],
+    };
+  }
+  if (entries.length === 1 && !otherSources.some((each) => each in plain)) {
+    throw lastFileRefused(path, kustomization.path);
+  }
+  return { files: [{ path: kustomization.path, text }], notes: [] };
+}
+
+function lastFileRefused(path: string, where: string): Error {
+  return notEditable(
+    path,
+    `it is the last thing that ${where} builds, and Flux refuses to build nothing: it would never be taken out`,
+  );
+}

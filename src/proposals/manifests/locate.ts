@@ -1,0 +1,161 @@
+/** Finds the file that defines an existing object. */
+
+import { join } from 'node:path/posix';
+import { isFault } from '../../core/errors.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName, ResourceName } from '../../core/names.ts';
+import { cleanPath } from './built-paths.ts';
+import { planRefused } from './errors.ts';
+import type { LocatedObject } from './find-object.ts';
+import { requireObject, secretNameOf, sharedWith } from './find-object.ts';
+import type {
+  ApplyingKustomization,
+  Category,
+  FoundManifest,
+  ManifestKind,
+  ManifestName,
+  ManifestSettings,
+  ObjectInGit,
+  Plan,
+  RepositorySnapshot,
+} from './manifests.ts';
+import { appliedObject, bootstrapFolder, configuredPath } from './manifests.ts';
+import type { Survey } from './survey.ts';
+import { surveyAround } from './survey.ts';
+import { isRecord, plainDocuments } from './yaml.ts';
+
+export interface Located {
+  readonly survey: Survey;
+  readonly found: LocatedObject;
+}
+
+const categoriesByKind: Readonly<Record<ObjectInGit['kind'], readonly Category[]>> = {
+  Cluster: ['application', 'infrastructure'],
+  ExternalSecret: ['application', 'infrastructure'],
+  Certificate: ['certificate'],
+  Secret: ['bootstrap'],
+  File: [],
+};
+
+/**
+ * Finds the file of an existing object. It searches the Flux Kustomization that applied the object before the
+ * configured paths, because few objects are named after their directory. Throws manifest-missing, with the reason.
+ */
+export async function locate(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  name: ObjectInGit,
+): Promise<Located> {
+  const { kind, target, path: known } = name;
+  const applied = await snapshot.appliedBy(appliedObject(name));
+  const configured = new Set(categoriesByKind[kind].map((each) => configuredPath(settings, each, target)));
+  if (kind === 'Secret') configured.add(join(bootstrapFolder, '_'));
+  const searches = [
+    ...(known === undefined ? [] : [() => surveyAround(snapshot, known, target)]),
+    ...(applied?.covering === undefined
+      ? []
+      : [() => surveyAround(snapshot, join(applied.covering?.path ?? '', '_'), target, applied.covering)]),
+    ...[...configured].map((path) => () => surveyAround(snapshot, path, target)),
+  ];
+  let missing: unknown;
+  for (const search of searches) {
+    const survey = await search();
+    try {
+      return { survey, found: requireObject(survey, name) };
+    } catch (error) {
+      if (!isFault(error, 'manifest-missing')) throw error;
+      missing ??= error;
+    }
+  }
+  throw applied === undefined ? missing : madeElsewhere(name, applied);
+}
+
+/** Like `locate`, but throws manifest-not-editable if the file is shared, because an edit would affect other apps. */
+export async function locateOwn(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  name: ObjectInGit,
+): Promise<Located> {
+  const located = await locate(settings, snapshot, name);
+  const { file } = located.found;
+  const shared = await sharedWith(snapshot, located.survey, file);
+  if (shared === undefined) return located;
+  throw planRefused({
+    code: 'manifest-not-editable',
+    doing: `changing ${file.path}`,
+    wrong: `${shared}, and each would change`,
+    next: `Change it in a pull request of your own, if all of them should. Otherwise give ${formatObjectName(name.target)} a secret of its own with /secret new.`,
+  });
+}
+
+/**
+ * Finds an encrypted file that isn't a Kubernetes object: the name `talos/talsecret` maps to
+ * `talos/talsecret.sops.yaml`.
+ */
+export async function findEncryptedFile(
+  { repository }: RepositorySnapshot,
+  { namespace, name }: ObjectName,
+): Promise<string | undefined> {
+  const path = `${namespace}/${name}.sops.yaml`;
+  const text = await repository.readFile(path);
+  const [file] = text === undefined ? [] : (plainDocuments(text) ?? []);
+  return isRecord(file) && isRecord(file['sops']) && !('kind' in file) ? path : undefined;
+}
+
+function madeElsewhere({ kind, target }: ObjectInGit, applied: ApplyingKustomization): Error {
+  const { source, covering } = applied;
+  const kustomization = `the Kustomization ${formatObjectName(applied)} applies it`;
+  const [wrong, next] =
+    covering === undefined
+      ? [
+          `${kustomization} from ${source ?? 'elsewhere'}, which doesn’t follow this branch of this repository`,
+          source?.startsWith('OCIRepository ') === true
+            ? 'If that is packed from this repository, git.artifacts of the configuration says so. Otherwise change it where it is kept.'
+            : 'Change it where that is kept.',
+        ]
+      : [
+          `${kustomization}, and no file that it builds has this name: a generator, a patch or a variable makes it`,
+          `Look for those in ${cleanPath(covering.path) || 'the root'}, and change it by hand, in a pull request of your own.`,
+        ];
+  return planRefused({
+    code: 'manifest-missing',
+    doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
+    wrong,
+    next,
+  });
+}
+
+export function plannedObject(
+  survey: Survey,
+  { file, object }: LocatedObject,
+  kind: ManifestKind,
+  target: ObjectName,
+): Plan['object'] {
+  const secret = ResourceName.safeParse(secretNameOf(survey, object));
+  return {
+    kind,
+    target,
+    path: file.path,
+    secret: secret.success ? secret.data : target.name,
+    builtBy: survey.covering?.kustomization,
+  };
+}
+
+export async function findManifest(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  name: ManifestName,
+): Promise<FoundManifest | undefined> {
+  const { kind, target } = name;
+  try {
+    const { survey, found } = await locate(settings, snapshot, name);
+    return {
+      ...plannedObject(survey, found, kind, target),
+      sharedWith: await sharedWith(snapshot, survey, found.file),
+    };
+  } catch (error) {
+    if (!isFault(error, 'manifest-missing')) throw error;
+  }
+  const path = kind === 'Secret' ? await findEncryptedFile(snapshot, target) : undefined;
+  return path === undefined ? undefined : { kind: 'File', target, path, secret: target.name };
+}

@@ -1,0 +1,70 @@
+/** Detects when a changed file is also deployed to another cluster. */
+
+import { dirname, join } from 'node:path/posix';
+import { plural, trimEndSlashes } from '../../core/text.ts';
+import type { RepositorySnapshot } from './manifests.ts';
+import { readText, yamlFiles } from './references.ts';
+import { isRecord, plainDocuments, textOf } from './yaml.ts';
+
+/** The maximum number of files outside this cluster's paths to search for other clusters' Kustomizations. */
+const maxFilesElsewhere = 200;
+
+/**
+ * Warns if files outside this cluster's paths also build the path. Threat: someone who approves a change for one
+ * cluster unknowingly changes another.
+ */
+export async function otherClusterNotes(
+  snapshot: RepositorySnapshot,
+  path: string,
+): Promise<readonly string[]> {
+  const { repository } = snapshot;
+  const isElsewhere = async (folder: string): Promise<boolean> =>
+    (await snapshot.covering(folder)) === undefined;
+  const { files } = await yamlFiles(repository, isElsewhere);
+  const found = await Promise.all(
+    files.slice(0, maxFilesElsewhere).map(async (file) => {
+      const text = await readText(repository, file);
+      const builders = readKustomizations(text ?? '').filter((each) => buildsPath(file, each, path));
+      const own = await Promise.all(builders.map((each) => isAppliedByHand(snapshot, each)));
+      return own.includes(false) ? [file] : [];
+    }),
+  );
+  const others = found.flat();
+  if (others.length === 0) return [];
+  const names = others.slice(0, 5).join(', ');
+  return [
+    `${names} ${plural(others.length, 'builds', 'build')} ${path} as well: this changes ${plural(others.length, 'that cluster', 'those clusters')} too.`,
+  ];
+}
+
+/**
+ * Parses a file only if it could contain a Kustomization: it has either that word, or a backslash that could be an
+ * escape within the word.
+ */
+function readKustomizations(text: string): readonly unknown[] {
+  return /Kustomization|\\/.test(text) ? (plainDocuments(text) ?? []) : [];
+}
+
+/** Whether a Flux Kustomization or a kustomization file references a directory that contains the path. */
+function buildsPath(file: string, manifest: unknown, path: string): boolean {
+  const isAbove = (folder: string): boolean => path.startsWith(`${trimEndSlashes(folder)}/`);
+  if (!isRecord(manifest) || manifest['kind'] !== 'Kustomization') return false;
+  const { spec, resources, components } = manifest;
+  if (isRecord(spec)) return typeof spec['path'] === 'string' && isAbove(join(spec['path']));
+  return [resources, components].flat().some((entry) => {
+    return typeof entry === 'string' && isAbove(join(dirname(file), entry));
+  });
+}
+
+/**
+ * Whether a manifest is one of this cluster's own Flux Kustomizations that was applied manually. Its file lies
+ * outside the directories that this cluster builds, but it doesn't belong to another cluster.
+ */
+async function isAppliedByHand(snapshot: RepositorySnapshot, manifest: unknown): Promise<boolean> {
+  if (!isRecord(manifest) || !isRecord(manifest['metadata']) || !isRecord(manifest['spec'])) return false;
+  const [name, namespace] = [textOf(manifest['metadata']['name']), textOf(manifest['metadata']['namespace'])];
+  const builders = await snapshot.buildersOf(join(textOf(manifest['spec']['path'])));
+  if (!builders.includes(`${namespace}/${name}`)) return false;
+  const object = { namespace, name, group: 'kustomize.toolkit.fluxcd.io', kind: 'Kustomization' };
+  return (await snapshot.appliedBy(object)) === undefined;
+}

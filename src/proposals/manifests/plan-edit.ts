@@ -1,0 +1,166 @@
+/** Plans edits to an existing ExternalSecret. */
+
+import { checkProperties } from './build-external-secret.ts';
+import { formatKey, parseKey, readHabits } from './conventions.ts';
+import { addLogin, addRole } from './edit-database-login.ts';
+import { takeTurns } from './edit-dual-login.ts';
+import type { EditResult, EditTarget } from './edit-external-secret.ts';
+import { addProperty, removeProperty } from './edit-external-secret.ts';
+import type { LocatedObject } from './find-object.ts';
+import { editChartTemplate } from './helm-chart.ts';
+import type { Located } from './locate.ts';
+import { locateOwn, plannedObject } from './locate.ts';
+import type {
+  AdoptedPassword,
+  ManifestSettings,
+  Plan,
+  PropertyChange,
+  RepositorySnapshot,
+  RequestedProperty,
+  UsersInTurn,
+} from './manifests.ts';
+import { otherClusterNotes } from './other-clusters.ts';
+import type { Survey } from './survey.ts';
+
+export function planAddedProperties(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  change: PropertyChange,
+): Promise<Plan> {
+  return planPropertyEdits(settings, snapshot, change, (text, target, property) =>
+    addProperty(text, target, property),
+  );
+}
+
+type PropertyEdit = (
+  text: string,
+  target: EditTarget,
+  property: PropertyChange['properties'][number],
+) => EditResult;
+
+async function planPropertyEdits(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  change: PropertyChange,
+  editProperty: PropertyEdit,
+): Promise<Plan> {
+  checkProperties(change.properties);
+  const { survey, found, target } = await locateToEdit(settings, snapshot, change);
+  const { file } = found;
+  const notes: string[] = [];
+  const text = editFile(found, (before) =>
+    change.properties.reduce((current, each) => {
+      const edited = editProperty(current, target, each);
+      notes.push(...edited.notes);
+      return edited.text;
+    }, before),
+  );
+  const files = text === file.text ? [] : [{ path: file.path, text }];
+  const allNotes =
+    files.length === 0
+      ? notes
+      : [
+          ...notes,
+          ...(await otherClusterNotes(snapshot, file.path)),
+          ...holdUpNotes(survey, change.properties),
+        ];
+  return { files, notes: allNotes, object: plannedObject(survey, found, 'ExternalSecret', change.target) };
+}
+
+/** Returns the file's text after an edit. In a Helm chart, the edit sees the text without Helm's escapes. */
+function editFile({ file, object }: LocatedObject, edit: (text: string) => string): string {
+  return file.isInChart ? editChartTemplate(file, object.documentIndex, edit) : edit(file.text);
+}
+
+/** Finds an ExternalSecret's file, and builds the `EditTarget` for one Vault path. */
+async function locateToEdit(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  change: Omit<PropertyChange, 'properties'> & { readonly file?: string | undefined },
+): Promise<Located & { readonly target: EditTarget }> {
+  const name = { kind: 'ExternalSecret' as const, target: change.target, path: change.file };
+  const located = await locateOwn(settings, snapshot, name);
+  const { file, object } = located.found;
+  const spelling = readHabits([file], settings).key ?? settings.key;
+  const target = {
+    file: file.path,
+    documentIndex: object.documentIndex,
+    readsPath: (key: string) => parseKey(key, settings.mount) === change.path,
+    propertiesAt: (key: string) => change.existing?.get(parseKey(key, settings.mount)) ?? [],
+    substituted: located.survey.covering?.substitute !== undefined,
+    key: formatKey(spelling, settings.mount, change.path),
+  };
+  return { ...located, target };
+}
+
+export async function planAdoptedPassword(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  request: AdoptedPassword,
+): Promise<Plan> {
+  const { survey, found, target } = await locateToEdit(settings, snapshot, request);
+  const object = plannedObject(survey, found, 'ExternalSecret', request.target);
+  const texts = new Map([[found.file.path, found.file.text]]);
+  const before = new Map(texts);
+  texts.set(
+    found.file.path,
+    editFile(found, (text) => addLogin(text, target, request)),
+  );
+  if (request.cluster !== undefined) {
+    // Search next to the ExternalSecret first, because many apps keep their own Cluster there.
+    const name = { kind: 'Cluster' as const, target: request.cluster, path: found.file.path };
+    const cluster = await locateOwn(settings, snapshot, name);
+    const { path, text } = cluster.found.file;
+    before.set(path, text);
+    const at = { file: path, documentIndex: cluster.found.object.documentIndex };
+    // The Cluster may be in the same file as the ExternalSecret, so continue from the edited text.
+    const role = { user: request.user, secret: object.secret };
+    const file = { ...cluster.found.file, text: texts.get(path) ?? text };
+    texts.set(
+      path,
+      editFile({ ...cluster.found, file }, (current) => addRole(current, at, role)),
+    );
+  }
+  const files = [...texts].flatMap(([path, text]) => (text === before.get(path) ? [] : [{ path, text }]));
+  const others = await Promise.all(files.map(({ path }) => otherClusterNotes(snapshot, path)));
+  return { files, notes: [...new Set(others.flat())], object };
+}
+
+export async function planUsersInTurn(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  request: UsersInTurn,
+): Promise<Plan> {
+  const { survey, found, target } = await locateToEdit(settings, snapshot, request);
+  const { path } = found.file;
+  const store = { kind: settings.store.kind, name: settings.store.name };
+  return {
+    files: [{ path, text: editFile(found, (text) => takeTurns(text, target, { ...request, store })) }],
+    notes: await otherClusterNotes(snapshot, path),
+    object: plannedObject(survey, found, 'ExternalSecret', request.target),
+  };
+}
+
+export function planRemovalOfProperties(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  change: PropertyChange,
+): Promise<Plan> {
+  return planPropertyEdits(settings, snapshot, change, (text, target, { property }) =>
+    removeProperty(text, target, property),
+  );
+}
+
+/** Warns about the Kustomizations that will be blocked from the merge until someone enters the value. */
+export function holdUpNotes(
+  { covering }: Survey,
+  properties: readonly RequestedProperty[],
+): readonly string[] {
+  const pending = properties.filter(({ isValuePending }) => isValuePending === true);
+  const { holdsUp = [] } = covering ?? {};
+  if (pending.length === 0 || holdsUp.length === 0) return [];
+  const names = pending.map(({ property }) => property).join(', ');
+  return [
+    `Have ${names} at hand when this is merged: until it is entered, Flux applies nothing new of ${holdsUp.join(', ')}.`,
+  ];
+}

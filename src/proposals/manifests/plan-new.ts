@@ -1,0 +1,224 @@
+/** Plans the file for a new ExternalSecret, encrypted Secret or Certificate. */
+
+import { dirname } from 'node:path/posix';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName, ResourceName } from '../../core/names.ts';
+import type { FetchSchema } from '../../ports/cluster.ts';
+import { buildCertificate, checkDnsNames } from './build-certificate.ts';
+import type { ExternalSecretParts } from './build-external-secret.ts';
+import { buildExternalSecret, buildShortExternalSecret, checkProperties } from './build-external-secret.ts';
+import { checkEncrypted } from './check-encrypted.ts';
+import { checkAgainstCluster } from './check-schema.ts';
+import { formatKey, readHabits } from './conventions.ts';
+import { emptyValueNotes } from './edit-external-secret.ts';
+import { notEditable, planRefused } from './errors.ts';
+import { checkNameIsFree, secretNameOf } from './find-object.ts';
+import { readLayout, writeManifest } from './formatting.ts';
+import { escapeForHelm, unescapeHelm } from './helm-chart.ts';
+import type { TextFile } from './kustomization.ts';
+import { listFile } from './listing.ts';
+import type {
+  Category,
+  ManifestKind,
+  ManifestSettings,
+  NewCertificate,
+  NewEncryptedSecret,
+  NewExternalSecret,
+  Plan,
+  RepositorySnapshot,
+  WrittenObject,
+} from './manifests.ts';
+import { bootstrapFolder } from './manifests.ts';
+import { findNeighbours } from './neighbours.ts';
+import type { Site } from './place.ts';
+import { findSite } from './place.ts';
+import { holdUpNotes } from './plan-edit.ts';
+import type { Survey } from './survey.ts';
+import { checkPlace, objectsIn, surveyAround } from './survey.ts';
+import { parsesTo } from './yaml.ts';
+
+/** Plans a new ExternalSecret that reads its values with `data`, or with `extract` and a template. */
+export async function planExternalSecret(
+  settings: ManifestSettings,
+  schemaOf: FetchSchema,
+  snapshot: RepositorySnapshot,
+  request: NewExternalSecret,
+): Promise<Plan> {
+  checkProperties(request.properties);
+  const site = await findSite(settings, snapshot, request);
+  const neighbours = await neighboursFor(settings, site, 'ExternalSecret', request);
+  const habits = readHabits(neighbours, settings);
+  const { name } = request.target;
+  const suffix = name.endsWith('-secret') ? '' : (habits.secretSuffix ?? '-secret');
+  const secret = `${name}${suffix}`;
+  checkNameIsFree(site.survey, 'ExternalSecret', request.target, secret);
+  const parts = {
+    ...metadataFor(site.survey, request.target),
+    secret,
+    key: formatKey(habits.key ?? settings.key, settings.mount, request.path),
+    how: request.how ?? habits.read ?? settings.read,
+    properties: request.properties,
+  };
+  const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
+  const manifest =
+    habits.spellsDefaults === false
+      ? buildShortExternalSecret(parts, settings, habits.hasInterval === true)
+      : whole;
+  const plan = planFile('ExternalSecret', site, { manifest, neighbours, secret, request });
+  return {
+    ...plan,
+    notes: [...plan.notes, ...missingValueNotes(parts), ...holdUpNotes(site.survey, request.properties)],
+  };
+}
+
+/** Warns about empty values: once the Vault path exists, a template renders a missing key as an empty string. */
+function missingValueNotes({
+  how,
+  properties,
+}: Pick<ExternalSecretParts, 'how' | 'properties'>): readonly string[] {
+  const isPathMissing = properties.every(({ isValuePending }) => isValuePending === true);
+  if (how === 'data' || isPathMissing) return [];
+  return properties.flatMap((each) => emptyValueNotes(each, each.property));
+}
+
+/**
+ * Returns example files, nearest first: those of the same kind that Flux builds with the new file, then those of
+ * other apps.
+ */
+async function neighboursFor(
+  { paths }: ManifestSettings,
+  { survey }: Site,
+  kind: ManifestKind,
+  { category, target }: { readonly category: Category; readonly target: ObjectName },
+): Promise<readonly TextFile[]> {
+  const sameFolder = survey.files.filter(({ objects }) => objects.some((each) => each.kind === kind));
+  return [...sameFolder, ...(await findNeighbours(survey.repository, paths[category], target))];
+}
+
+function metadataFor(
+  survey: Survey,
+  { namespace, name }: ObjectName,
+): Pick<ObjectName, 'name'> & Partial<ObjectName> {
+  return { name, ...((survey.namespace === undefined || survey.isInChart) && { namespace }) };
+}
+
+interface Content {
+  readonly manifest: Manifest;
+  readonly neighbours: readonly TextFile[];
+  readonly secret: string;
+  readonly request: { readonly target: ObjectName };
+}
+
+type Manifest = Readonly<Record<string, unknown>>;
+
+function planFile(kind: ManifestKind, { survey, path, notes }: Site, content: Content): Plan {
+  const { manifest, neighbours, secret, request } = content;
+  const text = writeManifest(manifest, readLayout(neighbours));
+  if (!parsesTo(text, [manifest])) throw new Error('a new manifest reads otherwise than it was built');
+  const listing = listFile(survey, path);
+  return {
+    files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],
+    notes: [...notes, ...(survey.isComplete ? [] : [incompleteNote(survey)]), ...listing.notes],
+    object: {
+      kind,
+      target: request.target,
+      path,
+      secret: ResourceName.parse(secret),
+      builtBy: survey.covering?.kustomization,
+    },
+  };
+}
+
+export async function planWrittenFile(
+  snapshot: RepositorySnapshot,
+  { kind, target, path }: WrittenObject,
+  text: string,
+): Promise<Plan> {
+  const survey = await surveyAround(snapshot, path, target);
+  checkPlace(survey, target);
+  const [object] = objectsIn(text);
+  const secret = object && ResourceName.safeParse(secretNameOf(survey, object)).data;
+  if (secret === undefined || (await snapshot.repository.readFile(path)) !== undefined)
+    throw notEditable(path, 'it has changed since');
+  if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
+    throw notEditable(path, 'it is now part of a Helm chart, and its template expressions aren’t escaped');
+  checkNameIsFree(survey, kind, target, secret);
+  const listing = listFile(survey, path);
+  return {
+    files: [{ path, text }, ...listing.files],
+    notes: listing.notes,
+    object: { kind, target, path, secret, builtBy: survey.covering?.kustomization },
+  };
+}
+
+function incompleteNote({ folder, covering }: Survey): string {
+  return covering === undefined
+    ? `Only ${folder} was looked through for the same names.`
+    : `${covering.path} builds more files than were looked through for the same names.`;
+}
+
+/** Chooses the file's path and kustomization entry. The caller supplies the encrypted text. */
+export async function planEncryptedSecret(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  request: NewEncryptedSecret,
+): Promise<Plan> {
+  const { survey, path, notes: placeNotes } = await findSite(settings, snapshot, request);
+  checkDecryption(survey, path);
+  checkNameIsFree(survey, 'Secret', request.target, request.target.name);
+  const substituted = survey.covering?.substitute !== undefined;
+  const text = await request.encrypted(path, { ...metadataFor(survey, request.target), substituted });
+  const notes = checkEncrypted({ path, text }, request.target, substituted);
+  const isByHand = dirname(path) === bootstrapFolder && survey.covering === undefined;
+  const listing = isByHand ? { files: [], notes: [] } : listFile(survey, path);
+  return {
+    files: [{ path, text }, ...listing.files],
+    notes: [...placeNotes, ...notes, ...listing.notes],
+    object: {
+      kind: 'Secret',
+      target: request.target,
+      path,
+      secret: request.target.name,
+      builtBy: survey.covering?.kustomization,
+    },
+  };
+}
+
+/** Threat: one encrypted file that Flux can't decrypt stops the whole Kustomization from being applied. */
+function checkDecryption({ covering }: Survey, path: string): void {
+  if (covering?.decrypts !== false) return;
+  throw planRefused({
+    code: 'manifest-refused',
+    doing: `looking for a place for ${path}`,
+    wrong: `the Kustomization of ${covering.path === '' ? 'the root' : covering.path} doesn’t decrypt files, and would fail on one`,
+    next: 'Give it spec.decryption with provider: sops and the secret of the age key, then ask again.',
+  });
+}
+
+export async function planCertificate(
+  settings: ManifestSettings,
+  schemaOf: FetchSchema,
+  snapshot: RepositorySnapshot,
+  request: NewCertificate,
+): Promise<Plan> {
+  checkDnsNames(request.dnsNames);
+  const issuer = request.issuer ?? settings.issuer;
+  if (issuer === undefined) throw noIssuer(request.target);
+  const site = await findSite(settings, snapshot, request);
+  const { name } = request.target;
+  const secret = name.endsWith('-tls') ? name : `${name}-tls`;
+  checkNameIsFree(site.survey, 'Certificate', request.target, secret);
+  const parts = { ...metadataFor(site.survey, request.target), secret, dnsNames: request.dnsNames, issuer };
+  const manifest = await checkAgainstCluster(buildCertificate(parts), schemaOf);
+  const neighbours = await neighboursFor(settings, site, 'Certificate', request);
+  return planFile('Certificate', site, { manifest, neighbours, secret, request });
+}
+
+function noIssuer(target: ObjectName): Error {
+  return planRefused({
+    code: 'bad-argument',
+    doing: `proposing the Certificate ${formatObjectName(target)}`,
+    wrong: 'no issuer was named, and none is configured',
+    next: 'Name one, or set gitops.issuer of the configuration.',
+  });
+}

@@ -1,0 +1,95 @@
+/** Plans the removal of a whole object from the repository. */
+
+import { notEditable, planRefused } from './errors.ts';
+import type { LocatedObject } from './find-object.ts';
+import type { Listing } from './listing.ts';
+import { unlistFile } from './listing.ts';
+import { locateOwn, plannedObject } from './locate.ts';
+import type { ManifestName, ManifestSettings, Plan, RepositorySnapshot } from './manifests.ts';
+import { otherClusterNotes } from './other-clusters.ts';
+import { kustomizationsNaming, namesFile } from './references.ts';
+import type { Survey } from './survey.ts';
+import { surveyAround } from './survey.ts';
+import { parsesTo, plainDocuments, readDocuments } from './yaml.ts';
+
+/** Removes the object's file and the entry that lists it, or only its document if others share the file. */
+export async function planRemovedObject(
+  settings: ManifestSettings,
+  snapshot: RepositorySnapshot,
+  name: ManifestName,
+): Promise<Plan> {
+  const located = await locateOwn(settings, snapshot, name);
+  const { file, object } = located.found;
+  // Survey again around the file, which may not be in the directory that was searched. Its kustomization file is near
+  // it.
+  const survey = await surveyAround(snapshot, file.path, name.target, located.survey.covering);
+  const planned = plannedObject(survey, located.found, name.kind, name.target);
+  await assertFluxCanDoWithout(snapshot, planned);
+  const notes = [
+    ...(await otherClusterNotes(snapshot, file.path)),
+    ...mentionNotes(survey, file.path, planned.secret),
+  ];
+  const remainingText = withoutDocument(file, object.documentIndex);
+  if (remainingText !== undefined)
+    return { files: [{ path: file.path, text: remainingText }], notes, object: planned };
+  const listing = unlistFile(survey, file.path);
+  await assertNobodyElseNames(survey, file.path, listing);
+  return {
+    files: [{ path: file.path, remove: true }, ...listing.files],
+    notes: [...notes, ...listing.notes],
+    object: planned,
+  };
+}
+
+/** Threat: without its deploy key or age key, Flux can't apply anything, including a revert of this change. */
+async function assertFluxCanDoWithout(
+  snapshot: RepositorySnapshot,
+  { target, secret }: Plan['object'],
+): Promise<void> {
+  const users = await snapshot.neededBy({ namespace: target.namespace, name: secret });
+  if (users.length === 0) return;
+  throw planRefused({
+    code: 'manifest-refused',
+    doing: `taking out the Secret ${target.namespace}/${secret}`,
+    wrong: `${users.join(', ')} can’t work without it`,
+    next: 'Switch Flux to another one first.',
+  });
+}
+
+async function assertNobodyElseNames(survey: Survey, path: string, { files }: Listing): Promise<void> {
+  const changed = files.flatMap((file) => ('text' in file ? [file] : []));
+  const others = (await kustomizationsNaming(survey.repository, path)).filter((each) => {
+    const after = changed.find((file) => file.path === each);
+    return after === undefined || namesFile(after, path);
+  });
+  if (others.length > 0)
+    throw notEditable(path, `${others.join(', ')} would still name it, and could build nothing then`);
+}
+
+/** Warns about files that still mention a Secret that is being removed. */
+function mentionNotes({ files }: Survey, ownPath: string, secret: string): readonly string[] {
+  const pattern = new RegExp(`(?<![\\w.-])${secret.replaceAll('.', '\\.')}(?![\\w.-])`);
+  const users = files
+    .filter(({ path, text }) => path !== ownPath && pattern.test(text))
+    .map(({ path }) => path);
+  return users.length === 0
+    ? []
+    : [
+        `${users.join(', ')} still refers to the Secret ${secret}: remove that reference before you merge the pull request.`,
+      ];
+}
+
+/** Removes one document from a file's text. Returns undefined if it was the only one. */
+function withoutDocument({ path, text }: LocatedObject['file'], documentIndex: number): string | undefined {
+  const documents = readDocuments(text) ?? [];
+  const plain = plainDocuments(text);
+  if (plain === undefined) throw notEditable(path, 'it is only valid YAML after Helm has rendered it');
+  const others = plain.filter((each, index) => index !== documentIndex && each !== null);
+  if (others.length === 0) return undefined;
+  const start = documents[documentIndex]?.range[0] ?? 0;
+  const end = documents[documentIndex + 1]?.range[0] ?? text.length;
+  const result = text.slice(0, start) + text.slice(end);
+  if (!parsesTo(result, plain.toSpliced(documentIndex, 1)))
+    throw notEditable(path, 'its documents can’t be told apart safely');
+  return result;
+}

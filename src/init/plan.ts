@@ -2,8 +2,8 @@
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { Document, isCollection, isMap, isSeq, YAMLSeq } from 'yaml';
-import type { Layout } from '../proposals/manifests/formatting.ts';
-import { readLayout as readStyle, writeManifest, writeYaml } from '../proposals/manifests/formatting.ts';
+import type { Formatting } from '../proposals/manifests/formatting.ts';
+import { inferFormatting, writeManifest, writeYaml } from '../proposals/manifests/formatting.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { addResource, kustomizationNames } from '../proposals/manifests/kustomization.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
@@ -60,8 +60,8 @@ function secretChange(secret: NewFile): PlannedChange {
 }
 
 /** Infers how this repository formats files of a kind: `---`, the schema comment and the indentation. */
-function styleOf({ files }: AppLayout, kind: string): Layout {
-  return readStyle(files.filter((each) => each.kind === kind));
+function styleOf({ files }: AppLayout, kind: string): Formatting {
+  return inferFormatting(files.filter((each) => each.kind === kind));
 }
 
 function isFluxKustomization({ manifest }: AppFile): boolean {
@@ -222,8 +222,8 @@ function ownKustomization(options: PlanOptions, names: readonly string[]): reado
   return [{ path, text: writeManifest(manifest, kustomizationStyle(layout)), why: 'lists them' }];
 }
 
-function kustomizationStyle({ files }: AppLayout): Layout {
-  return readStyle(files.filter((file) => file.kind === 'Kustomization' && !isFluxKustomization(file)));
+function kustomizationStyle({ files }: AppLayout): Formatting {
+  return inferFormatting(files.filter((file) => file.kind === 'Kustomization' && !isFluxKustomization(file)));
 }
 
 function kustomizationIn({ files }: Checkout, folder: string): TextFile | undefined {
@@ -324,7 +324,7 @@ function fluxKustomization({ layout, location }: PlanOptions, path: string): Pla
   };
   return {
     path,
-    text: writeManifest(manifest, readStyle(neighbours)),
+    text: writeManifest(manifest, inferFormatting(neighbours)),
     why: 'has Flux apply the folder beside it',
   };
 }
@@ -350,7 +350,7 @@ function namespaceKustomization(options: PlanOptions, entry: string): PlannedCha
   };
   return {
     path: join(folder, 'kustomization.yaml'),
-    text: writeManifest(manifest, readStyle(lists)),
+    text: writeManifest(manifest, inferFormatting(lists)),
     why: 'lists it, as your other namespaces have it',
   };
 }
@@ -407,7 +407,7 @@ function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, fo
   };
   return {
     path: join(folder, 'namespace.yaml'),
-    text: writeManifest(manifest, readStyle(others)),
+    text: writeManifest(manifest, inferFormatting(others)),
     why: 'its own namespace: whoever may write Leases there could disturb its work',
   };
 }
@@ -421,7 +421,7 @@ function extendRelease(
   if (missing.length === 0) return [];
   const map = nodeAt(readDocuments(text)?.[0]?.contents, 'spec', 'values', 'config');
   if (!isMap(map) || map.flow === true || map.items.length === 0) return [];
-  const lines = writeYaml(compactStyle(Object.fromEntries(missing)), readStyle([{ path, text }]));
+  const lines = writeYaml(compactStyle(Object.fromEntries(missing)), inferFormatting([{ path, text }]));
   const extended = applyEdits(text, [insertPair(text, map, lines)]);
   return [
     {

@@ -7,7 +7,7 @@ import { readersForDatabases } from '../secrets/databases.ts';
 import { assertEditKeepsValues } from '../secrets/regeneration.ts';
 import { existingProperties } from '../secrets/write.ts';
 import { findCluster, type Login, loginRefused, planLogin } from './database-login.ts';
-import type { ProposalFacts, UserInTurn, UsersInTurn } from './manifests/manifests.ts';
+import type { DualLoginRequest, DualLoginUser, ProposalFacts } from './manifests/manifests.ts';
 import { propertiesRead, proposalText, stateForChange } from './plan-addition.ts';
 import { type ProposalContext, type ProposeState, requireGitOps } from './proposal.ts';
 import { readBase } from './repository.ts';
@@ -100,7 +100,7 @@ export async function planUsersInTurn(
   assertEditKeepsValues(reader, `adding a second login to ${name}`);
   const users = await findUsers(context, name, { role, path });
   const { commit, snapshot } = await readBase(context, gitops, target);
-  const plan = await gitops.manifests.takeTurns(snapshot, { target, path, role: role.name, users });
+  const plan = await gitops.manifests.convertToDualLogin(snapshot, { target, path, role: role.name, users });
   const facts = { change: 'overlap', target, category: 'application', plan, path, reason } as const;
   return {
     ...stateForChange(context, { facts, commit, progress: { where: `${vault.mount}/${path}` } }),
@@ -114,7 +114,7 @@ async function findUsers(
   { vault, call }: Pick<ProposalContext, 'vault' | 'call'>,
   target: string,
   { role, path }: { readonly role: StaticRole; readonly path: VaultPath },
-): Promise<UsersInTurn['users']> {
+): Promise<DualLoginRequest['users']> {
   const missing: string[] = [];
   const look = async <T>(what: string, asked: Promise<T>): Promise<T | undefined> => {
     try {
@@ -125,7 +125,7 @@ async function findUsers(
       return undefined;
     }
   };
-  const find = async (key: string): Promise<UserInTurn> => {
+  const find = async (key: string): Promise<DualLoginUser> => {
     const name = RoleName.parse(`${role.name}-${key}`);
     const found = await look(`the role ${name}`, vault.staticRole({ ...role, name }, call));
     return { key, role: name, name: found?.user ?? '' };

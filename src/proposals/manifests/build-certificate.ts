@@ -37,7 +37,7 @@ type Check = (name: string, labels: readonly string[]) => boolean;
 const dnsLabel = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 
 /** Only the first problem that matches is reported. */
-const dnsNameFaults: readonly (readonly [Check, string])[] = [
+const dnsNameChecks: readonly (readonly [Check, string])[] = [
   [(name) => name.length > 253, 'is longer than 253 characters'],
   [(name) => name !== name.toLowerCase(), 'has upper-case letters: DNS makes no difference, authorities do'],
   [(_, labels) => labels.length < 2, 'has no dot'],
@@ -52,7 +52,7 @@ const dnsNameFaults: readonly (readonly [Check, string])[] = [
 
 function dnsNameProblem(name: string): string | undefined {
   const labels = name.split('.');
-  return dnsNameFaults.find(([holds]) => holds(name, labels))?.[1];
+  return dnsNameChecks.find(([applies]) => applies(name, labels))?.[1];
 }
 
 export interface CertificateParts {

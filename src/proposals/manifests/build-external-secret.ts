@@ -106,11 +106,11 @@ export function isGoIdentifier(property: string): boolean {
 export function dataEntry(
   key: string,
   { property, secretKey }: RequestedProperty,
-  spellsDefaults = true,
+  writesDefaults = true,
 ): Readonly<Record<string, unknown>> {
   return {
     secretKey: secretKey ?? property,
-    remoteRef: spellsDefaults ? remoteRef(key, property) : { key, property },
+    remoteRef: writesDefaults ? remoteRef(key, property) : { key, property },
   };
 }
 

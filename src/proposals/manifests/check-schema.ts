@@ -16,16 +16,16 @@ export async function checkAgainstCluster(manifest: PlainMap, schemaOf: FetchSch
   const schema = await schemaOf(kind);
   if (schema === undefined) throw schemaMismatch(kind, [`the cluster has no kind ${kind} of this version`]);
   const whole = withDefaults(schema, manifest) as PlainMap;
-  const faults = await findFaults(schema, whole);
-  if (faults.length > 0) throw schemaMismatch(kind, faults);
+  const violations = await findViolations(schema, whole);
+  if (violations.length > 0) throw schemaMismatch(kind, violations);
   return whole;
 }
 
-function schemaMismatch(kind: string, faults: readonly string[]): Error {
+function schemaMismatch(kind: string, violations: readonly string[]): Error {
   return planRefused({
     code: 'manifest-refused',
     doing: `checking the new ${kind} against the cluster’s own schema`,
-    wrong: faults.join('; '),
+    wrong: violations.join('; '),
     next: 'This version of Chatelaine may not know the operator’s version in the cluster.',
   });
 }
@@ -52,11 +52,11 @@ function defaultOf(field: unknown): unknown {
   return isRecord(field) ? structuredClone(field['default']) : undefined;
 }
 
-async function findFaults(schema: PlainMap, manifest: PlainMap): Promise<readonly string[]> {
+async function findViolations(schema: PlainMap, manifest: PlainMap): Promise<readonly string[]> {
   const validate = validators.get(schema) ?? (await compile(schema));
   validators.set(schema, validate);
   validate(manifest);
-  return [...new Set((validate.errors ?? []).map(describeFault))].slice(0, 5);
+  return [...new Set((validate.errors ?? []).map(describeViolation))].slice(0, 5);
 }
 
 /** Compiled validators, cached for the lifetime of their schema. Compiling takes longer than all the rest of a plan. */
@@ -74,35 +74,33 @@ async function compile(schema: PlainMap): Promise<ValidateFunction> {
     meta: false,
     validateSchema: false,
   });
-  return ajv.compile(withoutUnknownFields(schema) as object);
+  return ajv.compile(strictSchema(schema) as object);
 }
 
 /**
  * Makes a schema reject unknown fields, so that typos are caught. Schemas that list no fields, or that preserve
  * unknown fields, stay open.
  */
-function withoutUnknownFields(schema: unknown): unknown {
-  if (Array.isArray(schema)) return schema.map(withoutUnknownFields);
+function strictSchema(schema: unknown): unknown {
+  if (Array.isArray(schema)) return schema.map(strictSchema);
   if (!isRecord(schema)) return schema;
   const inner = Object.fromEntries(
-    Object.entries(schema).map(([key, value]) => [key, closeKeyword(key, value)]),
+    Object.entries(schema).map(([key, value]) => [key, strictKeyword(key, value)]),
   );
   const isOpen = !isRecord(schema['properties']) || schema['x-kubernetes-preserve-unknown-fields'] === true;
   return isOpen || 'additionalProperties' in schema ? inner : { ...inner, additionalProperties: false };
 }
 
-function closeKeyword(key: string, value: unknown): unknown {
+function strictKeyword(key: string, value: unknown): unknown {
   if (key === 'properties' && isRecord(value)) {
-    return Object.fromEntries(
-      Object.entries(value).map(([name, each]) => [name, withoutUnknownFields(each)]),
-    );
+    return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, strictSchema(each)]));
   }
   // Leave other keywords unchanged: `allOf` and similar only narrow the enclosing schema, and defaults and enums are
   // data.
-  return key === 'items' || key === 'additionalProperties' ? withoutUnknownFields(value) : value;
+  return key === 'items' || key === 'additionalProperties' ? strictSchema(value) : value;
 }
 
-function describeFault({ instancePath, keyword, params, message }: ErrorObject): string {
+function describeViolation({ instancePath, keyword, params, message }: ErrorObject): string {
   const where =
     instancePath
       .slice(1)

@@ -7,13 +7,13 @@ import type { PlainMap } from './yaml.ts';
 import { isRecord, mapsIn, plainDocuments, textOf } from './yaml.ts';
 
 /** Conventions of neighbouring ExternalSecrets. */
-export interface Habits {
+export interface Conventions {
   /** The format of their remote keys. */
   readonly key?: KeyFormat;
   /** Whether they use `data` or `dataFrom.extract`. */
   readonly read?: ManifestSettings['read'];
   /** Whether they write out fields that have default values. Undefined if no neighbour reads from this store. */
-  readonly spellsDefaults?: boolean;
+  readonly writesDefaults?: boolean;
   readonly hasInterval?: boolean;
   /**
    * The suffix that turns an ExternalSecret's name into its Secret's name: `-secret`, or '' if the names are the
@@ -23,21 +23,24 @@ export interface Habits {
 }
 
 /** Each convention is taken from the nearest neighbour that shows it. */
-export function readHabits(neighbours: readonly TextFile[], { mount, store }: ManifestSettings): Habits {
+export function inferConventions(
+  neighbours: readonly TextFile[],
+  { mount, store }: ManifestSettings,
+): Conventions {
   const specs = neighbours
     .flatMap(({ text }) => plainDocuments(text) ?? [])
     .filter((each) => isRecord(each) && each['kind'] === 'ExternalSecret' && isRecord(each['spec']))
     .map((each) => each as { metadata?: unknown; spec: Readonly<Record<string, unknown>> });
-  const ofStore = specs.map(({ spec }) => spec).filter((spec) => usesStore(spec, store));
-  const references = ofStore.flatMap(remoteReferences);
+  const sameStoreSpecs = specs.map(({ spec }) => spec).filter((spec) => usesStore(spec, store));
+  const references = sameStoreSpecs.flatMap(remoteReferences);
   const [key] = references.map((each) => textOf(each['key']));
-  const [nearest] = ofStore.filter((spec) => remoteReferences(spec).length > 0);
+  const [nearest] = sameStoreSpecs.filter((spec) => remoteReferences(spec).length > 0);
   const suffixes = specs.flatMap(({ metadata, spec }) => secretNameSuffix(metadata, spec['target']) ?? []);
   return {
     ...(key !== undefined && { key: keyFormat(key, mount) }),
     ...(nearest !== undefined && {
       read: mapsIn(nearest['data']).length > 0 ? 'data' : 'extract',
-      spellsDefaults: spellsDefaults(nearest),
+      writesDefaults: writesDefaults(nearest),
       hasInterval: 'refreshInterval' in nearest,
     }),
     ...(suffixes[0] !== undefined && { secretSuffix: suffixes[0] }),
@@ -60,7 +63,7 @@ function remoteReferences(spec: PlainMap): readonly PlainMap[] {
  * Whether an ExternalSecret's remote references write out defaults such as `conversionStrategy`. True if it has no
  * references.
  */
-export function spellsDefaults(spec: PlainMap): boolean {
+export function writesDefaults(spec: PlainMap): boolean {
   const references = remoteReferences(spec);
   return references.length === 0 || references.some((each) => 'conversionStrategy' in each);
 }
@@ -78,9 +81,9 @@ function keyFormat(key: string, mount: VaultMount): KeyFormat {
   return key.startsWith(`${mount}/`) ? 'mount/path' : 'path';
 }
 
-export function formatKey(spelling: KeyFormat, mount: VaultMount, path: string): string {
-  if (spelling === 'path') return path;
-  return spelling === 'mount/path' ? `${mount}/${path}` : `${mount}/data/${path}`;
+export function formatKey(format: KeyFormat, mount: VaultMount, path: string): string {
+  if (format === 'path') return path;
+  return format === 'mount/path' ? `${mount}/${path}` : `${mount}/data/${path}`;
 }
 
 /** Returns the Vault path that a remote key refers to, whichever format the key has. */

@@ -50,15 +50,15 @@ function opening({ requestedBy, reason, path, change }: ProposalFacts): string {
     reason === undefined || toOneLine(reason) === ''
       ? 'No reason was given.'
       : `Why, in their words: ${escapeMarkdown(reason)}`;
-  return `${requester} ${why}\n\nNo value is in here, nor in any file of it.${path === undefined ? '' : valueWords[change]}`;
+  return `${requester} ${why}\n\nNo value is in here, nor in any file of it.${path === undefined ? '' : valueSentences[change]}`;
 }
 
-const madeAfterMerge = ' Its values are made after the merge; closing this leaves nothing behind.';
+const generatedAfterMerge = ' Its values are made after the merge; closing this leaves nothing behind.';
 
 /** For each kind of change, the sentence that explains what happens to the values in Vault. */
-const valueWords: Readonly<Record<ProposalFacts['change'], string>> = {
-  new: madeAfterMerge,
-  add: madeAfterMerge,
+const valueSentences: Readonly<Record<ProposalFacts['change'], string>> = {
+  new: generatedAfterMerge,
+  add: generatedAfterMerge,
   adopt: ' The password stays as it is; from then on it can be rotated on both sides at once.',
   overlap: ' The database stays as it is; apps get the first of the two users at their next restart.',
   remove: '',

@@ -18,9 +18,9 @@ import {
   usesOnlyName,
 } from './edit-external-secret.ts';
 import type { ObjectInFile } from './edit-object.ts';
-import { addAt, applyChecked, isFilled, openObject, recordAt, requireMap } from './edit-object.ts';
+import { addAt, applyChecked, isNonEmptyMap, openObject, recordAt, requireMap } from './edit-object.ts';
 import { notEditable, planRefused } from './errors.ts';
-import { readLayout, writeYaml } from './formatting.ts';
+import { inferFormatting, writeYaml } from './formatting.ts';
 import type { AdoptedPassword } from './manifests.ts';
 import type { PlainMap } from './yaml.ts';
 import { findPair, insertItem, insertPair, isRecord, mapsIn, nodeAt, nodeStart, textOf } from './yaml.ts';
@@ -33,7 +33,7 @@ type Login = Pick<AdoptedPassword, 'property' | 'user' | 'label'>;
  */
 export function addLogin(text: string, target: EditTarget, { property, user, label }: Login): string {
   const opened = openObject(text, target);
-  const name = nameOf(opened, property);
+  const name = templateNameOf(opened, property);
   const withKeys = hasReplacingTemplate(opened.spec)
     ? addKeys(opened, { name, user })
     : addCopiedKeys(opened, { name, user });
@@ -41,7 +41,7 @@ export function addLogin(text: string, target: EditTarget, { property, user, lab
 }
 
 /** Returns the name by which the template refers to a Vault key. */
-function nameOf({ spec, target }: OpenExternalSecret, property: string): string {
+function templateNameOf({ spec, target }: OpenExternalSecret, property: string): string {
   const entry = mapsIn(spec['data']).find((each) => readsProperty(each, target, property));
   const name = entry === undefined ? extractedNames(spec, target, property)[0] : textOf(entry['secretKey']);
   if (name !== undefined) return name;
@@ -102,9 +102,9 @@ function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string
   };
   if (Object.keys(missing).length === 0) return text;
   if ('password' in missing && keys.includes('password')) throw keyTaken(target, 'password');
-  const begun = openObject(beginTemplate(opened), target);
-  const isMerged = recordAt(begun.spec, 'target', 'template')['mergePolicy'] === 'Merge';
-  const merged = isMerged ? begun.text : addAt(begun, ['target', 'template'], { mergePolicy: 'Merge' });
+  const started = openObject(startTemplate(opened), target);
+  const isMerged = recordAt(started.spec, 'target', 'template')['mergePolicy'] === 'Merge';
+  const merged = isMerged ? started.text : addAt(started, ['target', 'template'], { mergePolicy: 'Merge' });
   return addAt(openObject(merged, target), ['target', 'template', 'data'], missing);
 }
 
@@ -126,12 +126,14 @@ function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
  * Copies the ExternalSecret's labels and annotations into a new template. External Secrets copies them to the Secret
  * only while there is no template.
  */
-export function beginTemplate(opened: OpenExternalSecret): string {
+export function startTemplate(opened: OpenExternalSecret): string {
   const { text, metadata, spec } = opened;
   const copied = Object.fromEntries(
-    Object.entries(metadata).filter(([key, own]) => ['annotations', 'labels'].includes(key) && isFilled(own)),
+    Object.entries(metadata).filter(
+      ([key, own]) => ['annotations', 'labels'].includes(key) && isNonEmptyMap(own),
+    ),
   );
-  return isFilled(recordAt(spec, 'target', 'template')) || !isFilled(copied)
+  return isNonEmptyMap(recordAt(spec, 'target', 'template')) || !isNonEmptyMap(copied)
     ? text
     : addAt(opened, ['target', 'template', 'metadata'], copied);
 }
@@ -139,10 +141,12 @@ export function beginTemplate(opened: OpenExternalSecret): string {
 function addLabel(opened: OpenExternalSecret, label: string): string {
   const { text, target, metadata, spec } = opened;
   const template = recordAt(spec, 'target', 'template');
-  const labels = isFilled(template) ? recordAt(template, 'metadata', 'labels') : recordAt(metadata, 'labels');
+  const labels = isNonEmptyMap(template)
+    ? recordAt(template, 'metadata', 'labels')
+    : recordAt(metadata, 'labels');
   return label in labels
     ? text
-    : addAt(openObject(beginTemplate(opened), target), ['target', 'template', 'metadata', 'labels'], {
+    : addAt(openObject(startTemplate(opened), target), ['target', 'template', 'metadata', 'labels'], {
         [label]: 'true',
       });
 }
@@ -171,9 +175,9 @@ export function addRole(text: string, target: ObjectInFile, { user, secret }: Ro
     const role = roles[at] ?? {};
     const named = isRecord(role['passwordSecret']) ? textOf(role['passwordSecret']['name']) : undefined;
     if (named === secret) return text;
-    if (named !== undefined) throw otherSecret(target, user, named);
+    if (named !== undefined) throw otherSecretError(target, user, named);
     const map = requireMap(target, nodeAt(doc.contents, 'spec', 'managed', 'roles', at));
-    const lines = writeYaml({ passwordSecret }, readLayout([{ path: target.file, text }]));
+    const lines = writeYaml({ passwordSecret }, inferFormatting([{ path: target.file, text }]));
     const changed = withRoles(roles.with(at, { ...role, passwordSecret }));
     return applyChecked(opened, insertPair(text, map, lines), changed);
   }
@@ -182,12 +186,12 @@ export function addRole(text: string, target: ObjectInFile, { user, secret }: Ro
   const pair = findPair(nodeAt(doc.contents, 'spec', 'managed'), 'roles');
   if (!isSeq(pair?.value)) throw notEditable(target.file, 'its list of roles can’t be told apart safely');
   const location = { text, list: pair.value, keyAt: nodeStart(pair.key) };
-  const lines = writeYaml(role, readLayout([{ path: target.file, text }]));
+  const lines = writeYaml(role, inferFormatting([{ path: target.file, text }]));
   const edit = insertItem(location, roles.length, lines);
   return applyChecked(opened, edit, withRoles([...roles, role]));
 }
 
-function otherSecret({ file }: ObjectInFile, user: string, secret: string): Error {
+function otherSecretError({ file }: ObjectInFile, user: string, secret: string): Error {
   return planRefused({
     code: 'manifest-exists',
     doing: `changing ${file}`,

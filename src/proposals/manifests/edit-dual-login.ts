@@ -2,7 +2,7 @@
 
 import { activeLogin } from '../../ports/cluster.ts';
 import { propertyTemplate } from './build-external-secret.ts';
-import { beginTemplate } from './edit-database-login.ts';
+import { startTemplate } from './edit-database-login.ts';
 import type { EditTarget, OpenExternalSecret } from './edit-external-secret.ts';
 import {
   appendDataEntry,
@@ -14,11 +14,11 @@ import {
 import type { ObjectInFile } from './edit-object.ts';
 import { addAt, applyChecked, openObject, recordAt } from './edit-object.ts';
 import { notEditable, planRefused } from './errors.ts';
-import type { UserInTurn, UsersInTurn } from './manifests.ts';
+import type { DualLoginRequest, DualLoginUser } from './manifests.ts';
 import type { PlainMap } from './yaml.ts';
 import { isRecord, mapsIn, nodeAt, nodeEnd, nodeStart, textOf } from './yaml.ts';
 
-interface Turns extends Pick<UsersInTurn, 'role' | 'users' | 'path'> {
+interface DualLoginEdit extends Pick<DualLoginRequest, 'role' | 'users' | 'path'> {
   /** The secret store that can read `path`. */
   readonly store: { readonly kind: string; readonly name: string };
 }
@@ -27,7 +27,11 @@ interface Turns extends Pick<UsersInTurn, 'role' | 'users' | 'path'> {
  * Edits an ExternalSecret that reads one Vault static role, so that it reads two and its template selects the active
  * one. Throws manifest-missing, manifest-exists if a key is already in use, or manifest-not-editable.
  */
-export function takeTurns(text: string, target: EditTarget, { role, users, path, store }: Turns): string {
+export function convertToDualLogin(
+  text: string,
+  target: EditTarget,
+  { role, users, path, store }: DualLoginEdit,
+): string {
   const opened = openObject(text, target);
   const entries = mapsIn(opened.spec['data']);
   const old = entries.filter((each) => readsRole(each, role));
@@ -53,7 +57,7 @@ export function takeTurns(text: string, target: EditTarget, { role, users, path,
       sourceRef: { storeRef: store },
     },
   ];
-  const templated = chooseInTemplate(opened, old, users);
+  const templated = selectLoginInTemplates(opened, old, users);
   const withBoth = added.reduce(
     (current, entry) => appendDataEntry(openObject(current, target), entry),
     templated,
@@ -74,7 +78,7 @@ function readsRole(entry: PlainMap, role: string): boolean {
   );
 }
 
-function entryLike(password: PlainMap, { key, role }: UserInTurn): PlainMap {
+function entryLike(password: PlainMap, { key, role }: DualLoginUser): PlainMap {
   const remoteRef = recordAt(password, 'remoteRef');
   const path = [...textOf(remoteRef['key']).split('/').slice(0, -1), role].join('/');
   return { ...password, secretKey: key, remoteRef: { ...remoteRef, key: path } };
@@ -84,10 +88,10 @@ function entryLike(password: PlainMap, { key, role }: UserInTurn): PlainMap {
  * Rewrites the template to select the active login wherever it used the old one. If there is no template, creates one
  * that keeps each fetched value under its own key.
  */
-function chooseInTemplate(
+function selectLoginInTemplates(
   opened: OpenExternalSecret,
   old: readonly PlainMap[],
-  users: UsersInTurn['users'],
+  users: DualLoginRequest['users'],
 ): string {
   const { text, target, spec } = opened;
   const { data, templateFrom, mergePolicy } = recordAt(spec, 'target', 'template');
@@ -107,12 +111,12 @@ function chooseInTemplate(
   const chosen = Object.fromEntries(
     Object.entries(templates).map(([key, template]) => [
       key,
-      inTurn(target, textOf(template), { old, users }),
+      withLoginSelection(target, textOf(template), { old, users }),
     ]),
   );
   if (!isRecord(data)) {
-    const begun = openObject(beginTemplate(opened), target);
-    return addAt(begun, ['target', 'template', 'data'], chosen);
+    const started = openObject(startTemplate(opened), target);
+    return addAt(started, ['target', 'template', 'data'], chosen);
   }
   return Object.entries(chosen)
     .filter(([key, template]) => template !== data[key])
@@ -120,16 +124,16 @@ function chooseInTemplate(
 }
 
 /** Matches a template action that reads a single field, optionally piped through functions. */
-const field = /\{\{-? *(?:\.([A-Za-z_]\w*)|index \. "([^"]+)") *(\|[^{}]*)?\}\}/g;
+const fieldAction = /\{\{-? *(?:\.([A-Za-z_]\w*)|index \. "([^"]+)") *(\|[^{}]*)?\}\}/g;
 
-function inTurn(
+function withLoginSelection(
   { file }: ObjectInFile,
   template: string,
-  { old, users: [one, other] }: { readonly old: readonly PlainMap[] } & Pick<UsersInTurn, 'users'>,
+  { old, users: [one, other] }: { readonly old: readonly PlainMap[] } & Pick<DualLoginRequest, 'users'>,
 ): string {
   const choose = (first: string, second: string): string =>
     `{{ if eq .${activeLogin} "${one.key}" }}${first}{{ else }}${second}{{ end }}`;
-  const chosen = template.replace(field, (whole, dotted?: string, indexed?: string, pipe = '') => {
+  const chosen = template.replace(fieldAction, (whole, dotted?: string, indexed?: string, pipe = '') => {
     const entry = old.find(({ secretKey }) => secretKey === (dotted ?? indexed));
     const property = entry && recordAt(entry, 'remoteRef')['property'];
     if (property === 'password') {

@@ -4,18 +4,18 @@ import type { YAMLSeq } from 'yaml';
 import { isSeq } from 'yaml';
 import { replaceAllAsGo, templateActions } from '../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build-external-secret.ts';
-import { spellsDefaults } from './conventions.ts';
+import { writesDefaults } from './conventions.ts';
 import type { ObjectInFile, OpenObject } from './edit-object.ts';
 import { applyChecked, hasAnchorOrTag, openObject, requireMap } from './edit-object.ts';
 import { notEditable, planRefused } from './errors.ts';
-import { defaultLayout, readLayout, writeYaml } from './formatting.ts';
+import { defaultFormatting, inferFormatting, writeYaml } from './formatting.ts';
 import type { RequestedProperty } from './manifests.ts';
 import type { ListInText, PlainMap } from './yaml.ts';
 import {
   findPair,
+  hasAnchorsOrTags,
   insertItem,
   insertPair,
-  isIndirect,
   isRecord,
   mapsIn,
   nodeAt,
@@ -120,7 +120,7 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
         `what its rewrite (${Object.keys(step).join(', ')}) makes of a new name can’t be told`,
       );
     const [source, replacement] = [regexp['source'], regexp['target']].map((each) =>
-      substituted(target, textOf(each)),
+      afterSubstitution(target, textOf(each)),
     );
     const renamed = replaceAllAsGo(name, source ?? '', replacement ?? '');
     if (renamed !== undefined && isSecretKey(renamed)) return renamed;
@@ -132,7 +132,7 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
  * Returns the text as it is after Flux's variable substitution. Throws manifest-not-editable if it contains a
  * variable, because their values aren't known here.
  */
-function substituted(target: EditTarget, text: string): string {
+function afterSubstitution(target: EditTarget, text: string): string {
   if (!target.substituted) return text;
   return text.replace(/\$\$|\$\{/g, (found) => {
     if (found === '$$') return '$';
@@ -148,12 +148,12 @@ export function addDataEntry(opened: OpenExternalSecret, requested: RequestedPro
   const existing = entries.find((each) => each['secretKey'] === secretKey);
   if (existing !== undefined && readsProperty(existing, target, requested.property)) return text;
   if (existing !== undefined) throw keyTaken(target, secretKey);
-  const like = entries.find(
+  const sibling = entries.find(
     ({ remoteRef }) => isRecord(remoteRef) && target.readsPath(textOf(remoteRef['key'])),
   );
   // Copy the store of the existing entry for this path, because the ExternalSecret's default store may not be Vault.
-  const source = like !== undefined && 'sourceRef' in like ? { sourceRef: like['sourceRef'] } : {};
-  const entry = { ...dataEntry(remoteKey(like, target), requested, spellsDefaults(spec)), ...source };
+  const source = sibling !== undefined && 'sourceRef' in sibling ? { sourceRef: sibling['sourceRef'] } : {};
+  const entry = { ...dataEntry(remoteKey(sibling, target), requested, writesDefaults(spec)), ...source };
   return 'data' in spec ? appendDataEntry(opened, entry) : addDataList(opened, entry);
 }
 
@@ -177,14 +177,14 @@ export function keyTaken({ file }: EditTarget, key: string): Error {
 }
 
 /** Spells the remote key the same way as an existing entry for the path, if there is one. */
-function remoteKey(like: PlainMap | undefined, { key }: EditTarget): string {
-  return isRecord(like?.['remoteRef']) ? textOf(like['remoteRef']['key']) : key;
+function remoteKey(sibling: PlainMap | undefined, { key }: EditTarget): string {
+  return isRecord(sibling?.['remoteRef']) ? textOf(sibling['remoteRef']['key']) : key;
 }
 
 export function appendDataEntry(opened: OpenExternalSecret, entry: object): string {
   const location = dataList(opened);
   const { list } = location;
-  const lines = writeYaml(entry, readLayout([{ path: opened.target.file, text: opened.text }]));
+  const lines = writeYaml(entry, inferFormatting([{ path: opened.target.file, text: opened.text }]));
   const data = [...mapsIn(opened.spec['data']), entry];
   return applyChecked(opened, insertItem(location, list.items.length, lines), { ...opened.spec, data });
 }
@@ -203,7 +203,7 @@ function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { rea
 
 function addDataList(opened: OpenExternalSecret, entry: object): string {
   const { text, target, doc, spec } = opened;
-  const lines = writeYaml({ data: [entry] }, readLayout([{ path: target.file, text }]));
+  const lines = writeYaml({ data: [entry] }, inferFormatting([{ path: target.file, text }]));
   const map = requireMap(target, nodeAt(doc.contents, 'spec'));
   return applyChecked(opened, insertPair(text, map, lines), { ...spec, data: [entry] });
 }
@@ -229,7 +229,7 @@ export function addTemplateLine(opened: OpenExternalSecret, key: string, value: 
   if (data[key] === value) return text;
   if (key in data) throw keyTaken(target, key);
   const map = requireMap(target, nodeAt(doc.contents, 'spec', 'target', 'template', 'data'));
-  const [name = key] = writeYaml(key, defaultLayout);
+  const [name = key] = writeYaml(key, defaultFormatting);
   const line = `${name}: ${quoteTemplate(value, text)}`;
   return applyChecked(
     opened,
@@ -371,7 +371,9 @@ export function removeEntryAt(opened: OpenExternalSecret, index: number): string
   const entries = mapsIn(spec['data']);
   const location = dataList(opened);
   const edit =
-    entries.length === 1 || isIndirect(location.list.items[index]) ? undefined : removeItem(location, index);
+    entries.length === 1 || hasAnchorsOrTags(location.list.items[index])
+      ? undefined
+      : removeItem(location, index);
   if (edit === undefined) {
     const { secretKey } = entries[index] ?? {};
     throw notEditable(target.file, `the entry of ${textOf(secretKey)} doesn’t stand by itself`);

@@ -3,7 +3,7 @@
 import type { YAMLMap } from 'yaml';
 import { isMap } from 'yaml';
 import { notEditable } from './errors.ts';
-import { readLayout, writeYaml } from './formatting.ts';
+import { inferFormatting, writeYaml } from './formatting.ts';
 import type { Edit, PlainMap, YamlDocument } from './yaml.ts';
 import {
   applyEdits,
@@ -69,13 +69,13 @@ export function requireMap({ file }: ObjectInFile, map: unknown): YAMLMap {
 /** Adds keys to a map under `spec`, creating any missing parent maps. Throws manifest-not-editable. */
 export function addAt(opened: OpenObject, path: readonly string[], added: PlainMap): string {
   const { text, target, doc, spec } = opened;
-  const isThere = (depth: number): boolean => isFilled(recordAt(spec, ...path.slice(0, depth)));
+  const isThere = (depth: number): boolean => isNonEmptyMap(recordAt(spec, ...path.slice(0, depth)));
   let depth = path.length;
   while (depth > 0 && !isThere(depth)) depth -= 1;
   const [key, ...below] = path.slice(depth);
   const nested = below.reduceRight<PlainMap>((inner, each) => ({ [each]: inner }), added);
-  const layout = readLayout([{ path: target.file, text }]);
-  const lines = writeYaml(key === undefined ? added : { [key]: nested }, layout);
+  const formatting = inferFormatting([{ path: target.file, text }]);
+  const lines = writeYaml(key === undefined ? added : { [key]: nested }, formatting);
   const map = requireMap(target, nodeAt(doc.contents, 'spec', ...path.slice(0, depth)));
   const insertion = insertPair(text, map, lines);
   // An empty map such as `metadata: {}` is replaced in place.
@@ -101,7 +101,7 @@ export function recordAt(map: PlainMap, ...path: readonly string[]): PlainMap {
   }, map);
 }
 
-export function isFilled(value: unknown): boolean {
+export function isNonEmptyMap(value: unknown): boolean {
   return isRecord(value) && Object.keys(value).length > 0;
 }
 

@@ -6,7 +6,7 @@ import { cleanPath } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import { unescapeHelm } from './helm-chart.ts';
 import type { ManifestKind, ObjectInGit, RepositorySnapshot } from './manifests.ts';
-import { kustomizationsNaming } from './references.ts';
+import { kustomizationsReferencing } from './references.ts';
 import type { FoundObject, ManifestFile, Survey } from './survey.ts';
 import { isRecord } from './yaml.ts';
 
@@ -65,7 +65,7 @@ export async function sharedWith(
 ): Promise<string | undefined> {
   if (component !== undefined) {
     const users = await Promise.all([
-      kustomizationsNaming(snapshot.repository, component),
+      kustomizationsReferencing(snapshot.repository, component),
       snapshot.buildersOf(component),
     ]);
     const count = users.flat().length;
@@ -82,13 +82,16 @@ function allObjects({ files }: Survey): readonly LocatedObject[] {
 
 /** Compares an object with a target, using the object's effective namespace and substituting Flux variables. */
 export function isSameObject(survey: Survey, object: FoundObject, kind: string, target: ObjectName): boolean {
-  const filled = (text: string): string => fillVariables(text, survey.covering?.substitute);
+  const filled = (text: string): string => substituteVariables(text, survey.covering?.substitute);
   const namespace = object.namespace === undefined ? target.namespace : filled(object.namespace);
   return object.kind === kind && filled(object.name) === target.name && namespace === target.namespace;
 }
 
 /** Substitutes `${NAME}` and `${NAME:-default}`. Unknown variables without a default are left unchanged. */
-export function fillVariables(text: string, variables: Readonly<Record<string, string>> | undefined): string {
+export function substituteVariables(
+  text: string,
+  variables: Readonly<Record<string, string>> | undefined,
+): string {
   if (variables === undefined) return text;
   return text.replace(
     /\$\{(\w+)(?::?[-=]([^${}]*))?\}/g,
@@ -137,5 +140,5 @@ export function secretNameOf(survey: Survey, { kind, name, plain }: FoundObject)
     Certificate: () => named(spec['secretName']),
   };
   const secret = Object.hasOwn(secrets, kind) ? secrets[kind]?.() : undefined;
-  return secret === undefined ? undefined : fillVariables(secret, survey.covering?.substitute);
+  return secret === undefined ? undefined : substituteVariables(secret, survey.covering?.substitute);
 }

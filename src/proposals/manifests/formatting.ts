@@ -5,7 +5,7 @@ import type { TextFile } from './kustomization.ts';
 import { detectEol } from './yaml.ts';
 
 /** How files of one kind are formatted. */
-export interface Layout {
+export interface Formatting {
   readonly marker: boolean;
   /** The `# yaml-language-server: …` line. */
   readonly schemaComment?: string;
@@ -15,19 +15,19 @@ export interface Layout {
   readonly eol: '\n' | '\r\n';
 }
 
-export const defaultLayout: Layout = { marker: true, indent: 2, indentLists: true, eol: '\n' };
+export const defaultFormatting: Formatting = { marker: true, indent: 2, indentLists: true, eol: '\n' };
 
 /** Infers the formatting from the nearest neighbour. */
-export function readLayout(neighbours: readonly TextFile[]): Layout {
+export function inferFormatting(neighbours: readonly TextFile[]): Formatting {
   const [first] = neighbours;
-  if (first === undefined) return defaultLayout;
+  if (first === undefined) return defaultFormatting;
   const { text } = first;
   const comment = neighbours.map((each) => schemaComment(each.text)).find((each) => each !== undefined);
   const list = /^([ ]*)[\w.-]+:[ \t]*\r?\n([ ]*)- /m.exec(text);
   return {
     marker: /^(?:#.*\r?\n)*---/.test(text),
     ...(comment !== undefined && { schemaComment: comment }),
-    indent: /^metadata:[ \t]*\r?\n([ ]+)\S/m.exec(text)?.[1]?.length ?? defaultLayout.indent,
+    indent: /^metadata:[ \t]*\r?\n([ ]+)\S/m.exec(text)?.[1]?.length ?? defaultFormatting.indent,
     indentLists: list === null || (list[2] ?? '').length > (list[1] ?? '').length,
     eol: detectEol(text),
   };
@@ -38,13 +38,13 @@ function schemaComment(text: string): string | undefined {
 }
 
 /** The text of a new file, formatted like its neighbours. */
-export function writeManifest(manifest: Readonly<Record<string, unknown>>, layout: Layout): string {
+export function writeManifest(manifest: Readonly<Record<string, unknown>>, formatting: Formatting): string {
   const header = [
-    ...(layout.marker ? ['---'] : []),
-    ...(layout.schemaComment === undefined ? [] : [layout.schemaComment]),
+    ...(formatting.marker ? ['---'] : []),
+    ...(formatting.schemaComment === undefined ? [] : [formatting.schemaComment]),
   ];
-  const lines = [...header, ...writeYaml(manifest, layout)];
-  return `${lines.join(layout.eol)}${layout.eol}`;
+  const lines = [...header, ...writeYaml(manifest, formatting)];
+  return `${lines.join(formatting.eol)}${formatting.eol}`;
 }
 
 /**
@@ -53,7 +53,7 @@ export function writeManifest(manifest: Readonly<Record<string, unknown>>, layou
  */
 export function writeYaml(
   value: unknown,
-  { indent, indentLists }: Pick<Layout, 'indent' | 'indentLists'>,
+  { indent, indentLists }: Pick<Formatting, 'indent' | 'indentLists'>,
 ): readonly string[] {
   return stringify(value, { version: '1.1', lineWidth: 0, indent, indentSeq: indentLists })
     .trimEnd()

@@ -7,9 +7,9 @@ import type { Edit, ListInText, PlainMap, YamlDocument } from './yaml.ts';
 import {
   applyEdits,
   findPair,
+  hasAnchorsOrTags,
   insertItem,
   insertLines,
-  isIndirect,
   isRecord,
   lineStart,
   lineStartAfter,
@@ -119,7 +119,8 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
   const list: unknown = pair?.value ?? undefined;
   if (pair === undefined || list === undefined || isEmptyValue(list)) return undefined;
   if (!isSeq(list)) throw notEditable(path, 'its resources are not a list');
-  if (isIndirect(list)) throw notEditable(path, 'its list of resources holds an anchor, an alias or a tag');
+  if (hasAnchorsOrTags(list))
+    throw notEditable(path, 'its list of resources holds an anchor, an alias or a tag');
   if (stringItems(list) === undefined) {
     throw notEditable(path, 'its list of resources holds more than names of files');
   }

@@ -67,11 +67,11 @@ export async function locate(
       missing ??= error;
     }
   }
-  throw applied === undefined ? missing : madeElsewhere(name, applied);
+  throw applied === undefined ? missing : notInRepositoryError(name, applied);
 }
 
 /** Like `locate`, but throws manifest-not-editable if the file is shared, because an edit would affect other apps. */
-export async function locateOwn(
+export async function locateUnshared(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
   name: ObjectInGit,
@@ -102,7 +102,7 @@ export async function findEncryptedFile(
   return isRecord(file) && isRecord(file['sops']) && !('kind' in file) ? path : undefined;
 }
 
-function madeElsewhere({ kind, target }: ObjectInGit, applied: ApplyingKustomization): Error {
+function notInRepositoryError({ kind, target }: ObjectInGit, applied: ApplyingKustomization): Error {
   const { source, covering } = applied;
   const kustomization = `the Kustomization ${formatObjectName(applied)} applies it`;
   const [wrong, next] =

@@ -64,7 +64,7 @@ export interface Manifests {
    */
   adoptPassword(snapshot: RepositorySnapshot, request: AdoptedPassword): Promise<Plan>;
   /** Changes an ExternalSecret from a single database user to two users, of which one is active at a time. */
-  takeTurns(snapshot: RepositorySnapshot, request: UsersInTurn): Promise<Plan>;
+  convertToDualLogin(snapshot: RepositorySnapshot, request: DualLoginRequest): Promise<Plan>;
   newEncryptedSecret(snapshot: RepositorySnapshot, request: NewEncryptedSecret): Promise<Plan>;
   newCertificate(snapshot: RepositorySnapshot, request: NewCertificate): Promise<Plan>;
   /** Plans a new object again on this commit, reusing the file text that was generated for an earlier commit. */
@@ -248,14 +248,14 @@ export interface AdoptedPassword extends Omit<PropertyChange, 'properties'> {
   readonly file?: string | undefined;
 }
 
-export interface UsersInTurn extends Pick<PropertyChange, 'target' | 'path'> {
+export interface DualLoginRequest extends Pick<PropertyChange, 'target' | 'path'> {
   /** The static role whose password the ExternalSecret currently reads. */
   readonly role: string;
   /** Each user's `key` is the value stored in the path's metadata while that user is active. */
-  readonly users: readonly [UserInTurn, UserInTurn];
+  readonly users: readonly [DualLoginUser, DualLoginUser];
 }
 
-export interface UserInTurn {
+export interface DualLoginUser {
   readonly key: string;
   readonly role: string;
   /** The database username. */

@@ -25,7 +25,7 @@ export async function otherClusterNotes(
     files.slice(0, maxFilesElsewhere).map(async (file) => {
       const text = await readText(repository, file);
       const builders = readKustomizations(text ?? '').filter((each) => buildsPath(file, each, path));
-      const own = await Promise.all(builders.map((each) => isAppliedByHand(snapshot, each)));
+      const own = await Promise.all(builders.map((each) => isAppliedManually(snapshot, each)));
       return own.includes(false) ? [file] : [];
     }),
   );
@@ -60,7 +60,7 @@ function buildsPath(file: string, manifest: unknown, path: string): boolean {
  * Whether a manifest is one of this cluster's own Flux Kustomizations that was applied manually. Its file lies
  * outside the directories that this cluster builds, but it doesn't belong to another cluster.
  */
-async function isAppliedByHand(snapshot: RepositorySnapshot, manifest: unknown): Promise<boolean> {
+async function isAppliedManually(snapshot: RepositorySnapshot, manifest: unknown): Promise<boolean> {
   if (!isRecord(manifest) || !isRecord(manifest['metadata']) || !isRecord(manifest['spec'])) return false;
   const [name, namespace] = [textOf(manifest['metadata']['name']), textOf(manifest['metadata']['namespace'])];
   const builders = await snapshot.buildersOf(join(textOf(manifest['spec']['path'])));

@@ -15,7 +15,7 @@ import { checkPlace, surveyAround } from './survey.ts';
  * The location chosen for a new object's file.
  */
 
-export interface Site {
+export interface Placement {
   readonly survey: Survey;
   readonly path: string;
   readonly notes: readonly string[];
@@ -25,11 +25,11 @@ export interface Site {
  * Chooses the location for a new object. Throws manifest-refused if the object would get a different name or
  * namespace there.
  */
-export async function findSite(
+export async function choosePlacement(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
   { category, target }: { readonly category: Category; readonly target: ObjectName },
-): Promise<Site> {
+): Promise<Placement> {
   const isForFlux = category === 'bootstrap' && (await isNeededByFlux(snapshot, target));
   const { folder, builtBy, notes } = isForFlux
     ? { folder: bootstrapFolder, notes: [appliedByHandNote] }
@@ -46,10 +46,10 @@ const appliedByHandNote =
   'Flux needs this Secret before it can apply anything, so a person applies the file. How is shown after the merge.';
 
 /** The names that `flux bootstrap` and common cluster templates give to the keys that Flux needs to start. */
-const firstKeys = /^(?:.+-)?(?:deploy-key|sops-age|sops-gpg)$/;
+const fluxKeyNames = /^(?:.+-)?(?:deploy-key|sops-age|sops-gpg)$/;
 
 async function isNeededByFlux(snapshot: RepositorySnapshot, target: ObjectName): Promise<boolean> {
-  if (target.namespace === 'flux-system' && firstKeys.test(target.name)) return true;
+  if (target.namespace === 'flux-system' && fluxKeyNames.test(target.name)) return true;
   return (await snapshot.neededBy(target)).length > 0;
 }
 
@@ -62,7 +62,7 @@ async function chooseFolder(
   snapshot: RepositorySnapshot,
   { category, target }: { readonly category: Category; readonly target: ObjectName },
 ): Promise<AppFolder & { readonly notes: readonly string[] }> {
-  for (const app of beginningsOf(target)) {
+  for (const app of namePrefixes(target)) {
     const configured = dirname(configuredPath(settings, category, app));
     const isThere = (await snapshot.repository.listFolder(configured)) !== undefined;
     const found = isThere ? { folder: configured } : await folderOfApp(snapshot, app);
@@ -79,7 +79,7 @@ async function chooseFolder(
 }
 
 /** Returns a name's prefixes, longest first: `jellyfin-db-backup`, `jellyfin-db`, `jellyfin`. */
-function beginningsOf({ namespace, name }: ObjectName): readonly ObjectName[] {
+function namePrefixes({ namespace, name }: ObjectName): readonly ObjectName[] {
   const parts = name.split('-');
   return parts
     .map((_, at) => ResourceName.safeParse(parts.slice(0, parts.length - at).join('-')).data)

@@ -1,23 +1,23 @@
 /** Plans edits to an existing ExternalSecret. */
 
 import { checkProperties } from './build-external-secret.ts';
-import { formatKey, parseKey, readHabits } from './conventions.ts';
+import { formatKey, inferConventions, parseKey } from './conventions.ts';
 import { addLogin, addRole } from './edit-database-login.ts';
-import { takeTurns } from './edit-dual-login.ts';
+import { convertToDualLogin } from './edit-dual-login.ts';
 import type { EditResult, EditTarget } from './edit-external-secret.ts';
 import { addProperty, removeProperty } from './edit-external-secret.ts';
 import type { LocatedObject } from './find-object.ts';
 import { editChartTemplate } from './helm-chart.ts';
 import type { Located } from './locate.ts';
-import { locateOwn, plannedObject } from './locate.ts';
+import { locateUnshared, plannedObject } from './locate.ts';
 import type {
   AdoptedPassword,
+  DualLoginRequest,
   ManifestSettings,
   Plan,
   PropertyChange,
   RepositorySnapshot,
   RequestedProperty,
-  UsersInTurn,
 } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import type { Survey } from './survey.ts';
@@ -62,7 +62,7 @@ async function planPropertyEdits(
       : [
           ...notes,
           ...(await otherClusterNotes(snapshot, file.path)),
-          ...holdUpNotes(survey, change.properties),
+          ...blockedKustomizationNotes(survey, change.properties),
         ];
   return { files, notes: allNotes, object: plannedObject(survey, found, 'ExternalSecret', change.target) };
 }
@@ -79,16 +79,16 @@ async function locateToEdit(
   change: Omit<PropertyChange, 'properties'> & { readonly file?: string | undefined },
 ): Promise<Located & { readonly target: EditTarget }> {
   const name = { kind: 'ExternalSecret' as const, target: change.target, path: change.file };
-  const located = await locateOwn(settings, snapshot, name);
+  const located = await locateUnshared(settings, snapshot, name);
   const { file, object } = located.found;
-  const spelling = readHabits([file], settings).key ?? settings.key;
+  const format = inferConventions([file], settings).key ?? settings.key;
   const target = {
     file: file.path,
     documentIndex: object.documentIndex,
     readsPath: (key: string) => parseKey(key, settings.mount) === change.path,
     propertiesAt: (key: string) => change.existing?.get(parseKey(key, settings.mount)) ?? [],
     substituted: located.survey.covering?.substitute !== undefined,
-    key: formatKey(spelling, settings.mount, change.path),
+    key: formatKey(format, settings.mount, change.path),
   };
   return { ...located, target };
 }
@@ -109,7 +109,7 @@ export async function planAdoptedPassword(
   if (request.cluster !== undefined) {
     // Search next to the ExternalSecret first, because many apps keep their own Cluster there.
     const name = { kind: 'Cluster' as const, target: request.cluster, path: found.file.path };
-    const cluster = await locateOwn(settings, snapshot, name);
+    const cluster = await locateUnshared(settings, snapshot, name);
     const { path, text } = cluster.found.file;
     before.set(path, text);
     const at = { file: path, documentIndex: cluster.found.object.documentIndex };
@@ -126,22 +126,24 @@ export async function planAdoptedPassword(
   return { files, notes: [...new Set(others.flat())], object };
 }
 
-export async function planUsersInTurn(
+export async function planDualLogin(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
-  request: UsersInTurn,
+  request: DualLoginRequest,
 ): Promise<Plan> {
   const { survey, found, target } = await locateToEdit(settings, snapshot, request);
   const { path } = found.file;
   const store = { kind: settings.store.kind, name: settings.store.name };
   return {
-    files: [{ path, text: editFile(found, (text) => takeTurns(text, target, { ...request, store })) }],
+    files: [
+      { path, text: editFile(found, (text) => convertToDualLogin(text, target, { ...request, store })) },
+    ],
     notes: await otherClusterNotes(snapshot, path),
     object: plannedObject(survey, found, 'ExternalSecret', request.target),
   };
 }
 
-export function planRemovalOfProperties(
+export function planRemovedProperties(
   settings: ManifestSettings,
   snapshot: RepositorySnapshot,
   change: PropertyChange,
@@ -152,7 +154,7 @@ export function planRemovalOfProperties(
 }
 
 /** Warns about the Kustomizations that will be blocked from the merge until someone enters the value. */
-export function holdUpNotes(
+export function blockedKustomizationNotes(
   { covering }: Survey,
   properties: readonly RequestedProperty[],
 ): readonly string[] {

@@ -9,11 +9,11 @@ import type { ExternalSecretParts } from './build-external-secret.ts';
 import { buildExternalSecret, buildShortExternalSecret, checkProperties } from './build-external-secret.ts';
 import { checkEncrypted } from './check-encrypted.ts';
 import { checkAgainstCluster } from './check-schema.ts';
-import { formatKey, readHabits } from './conventions.ts';
+import { formatKey, inferConventions } from './conventions.ts';
 import { emptyValueNotes } from './edit-external-secret.ts';
 import { notEditable, planRefused } from './errors.ts';
 import { checkNameIsFree, secretNameOf } from './find-object.ts';
-import { readLayout, writeManifest } from './formatting.ts';
+import { inferFormatting, writeManifest } from './formatting.ts';
 import { escapeForHelm, unescapeHelm } from './helm-chart.ts';
 import type { TextFile } from './kustomization.ts';
 import { listFile } from './listing.ts';
@@ -30,9 +30,9 @@ import type {
 } from './manifests.ts';
 import { bootstrapFolder } from './manifests.ts';
 import { findNeighbours } from './neighbours.ts';
-import type { Site } from './place.ts';
-import { findSite } from './place.ts';
-import { holdUpNotes } from './plan-edit.ts';
+import type { Placement } from './place.ts';
+import { choosePlacement } from './place.ts';
+import { blockedKustomizationNotes } from './plan-edit.ts';
 import type { Survey } from './survey.ts';
 import { checkPlace, objectsIn, surveyAround } from './survey.ts';
 import { parsesTo } from './yaml.ts';
@@ -45,29 +45,33 @@ export async function planExternalSecret(
   request: NewExternalSecret,
 ): Promise<Plan> {
   checkProperties(request.properties);
-  const site = await findSite(settings, snapshot, request);
-  const neighbours = await neighboursFor(settings, site, 'ExternalSecret', request);
-  const habits = readHabits(neighbours, settings);
+  const placement = await choosePlacement(settings, snapshot, request);
+  const neighbours = await neighboursFor(settings, placement, 'ExternalSecret', request);
+  const conventions = inferConventions(neighbours, settings);
   const { name } = request.target;
-  const suffix = name.endsWith('-secret') ? '' : (habits.secretSuffix ?? '-secret');
+  const suffix = name.endsWith('-secret') ? '' : (conventions.secretSuffix ?? '-secret');
   const secret = `${name}${suffix}`;
-  checkNameIsFree(site.survey, 'ExternalSecret', request.target, secret);
+  checkNameIsFree(placement.survey, 'ExternalSecret', request.target, secret);
   const parts = {
-    ...metadataFor(site.survey, request.target),
+    ...metadataFor(placement.survey, request.target),
     secret,
-    key: formatKey(habits.key ?? settings.key, settings.mount, request.path),
-    how: request.how ?? habits.read ?? settings.read,
+    key: formatKey(conventions.key ?? settings.key, settings.mount, request.path),
+    how: request.how ?? conventions.read ?? settings.read,
     properties: request.properties,
   };
   const whole = await checkAgainstCluster(buildExternalSecret(parts, settings), schemaOf);
   const manifest =
-    habits.spellsDefaults === false
-      ? buildShortExternalSecret(parts, settings, habits.hasInterval === true)
+    conventions.writesDefaults === false
+      ? buildShortExternalSecret(parts, settings, conventions.hasInterval === true)
       : whole;
-  const plan = planFile('ExternalSecret', site, { manifest, neighbours, secret, request });
+  const plan = planFile('ExternalSecret', placement, { manifest, neighbours, secret, request });
   return {
     ...plan,
-    notes: [...plan.notes, ...missingValueNotes(parts), ...holdUpNotes(site.survey, request.properties)],
+    notes: [
+      ...plan.notes,
+      ...missingValueNotes(parts),
+      ...blockedKustomizationNotes(placement.survey, request.properties),
+    ],
   };
 }
 
@@ -87,7 +91,7 @@ function missingValueNotes({
  */
 async function neighboursFor(
   { paths }: ManifestSettings,
-  { survey }: Site,
+  { survey }: Placement,
   kind: ManifestKind,
   { category, target }: { readonly category: Category; readonly target: ObjectName },
 ): Promise<readonly TextFile[]> {
@@ -111,9 +115,9 @@ interface Content {
 
 type Manifest = Readonly<Record<string, unknown>>;
 
-function planFile(kind: ManifestKind, { survey, path, notes }: Site, content: Content): Plan {
+function planFile(kind: ManifestKind, { survey, path, notes }: Placement, content: Content): Plan {
   const { manifest, neighbours, secret, request } = content;
-  const text = writeManifest(manifest, readLayout(neighbours));
+  const text = writeManifest(manifest, inferFormatting(neighbours));
   if (!parsesTo(text, [manifest])) throw new Error('a new manifest reads otherwise than it was built');
   const listing = listFile(survey, path);
   return {
@@ -163,7 +167,7 @@ export async function planEncryptedSecret(
   snapshot: RepositorySnapshot,
   request: NewEncryptedSecret,
 ): Promise<Plan> {
-  const { survey, path, notes: placeNotes } = await findSite(settings, snapshot, request);
+  const { survey, path, notes: placeNotes } = await choosePlacement(settings, snapshot, request);
   checkDecryption(survey, path);
   checkNameIsFree(survey, 'Secret', request.target, request.target.name);
   const substituted = survey.covering?.substitute !== undefined;
@@ -204,14 +208,19 @@ export async function planCertificate(
   checkDnsNames(request.dnsNames);
   const issuer = request.issuer ?? settings.issuer;
   if (issuer === undefined) throw noIssuer(request.target);
-  const site = await findSite(settings, snapshot, request);
+  const placement = await choosePlacement(settings, snapshot, request);
   const { name } = request.target;
   const secret = name.endsWith('-tls') ? name : `${name}-tls`;
-  checkNameIsFree(site.survey, 'Certificate', request.target, secret);
-  const parts = { ...metadataFor(site.survey, request.target), secret, dnsNames: request.dnsNames, issuer };
+  checkNameIsFree(placement.survey, 'Certificate', request.target, secret);
+  const parts = {
+    ...metadataFor(placement.survey, request.target),
+    secret,
+    dnsNames: request.dnsNames,
+    issuer,
+  };
   const manifest = await checkAgainstCluster(buildCertificate(parts), schemaOf);
-  const neighbours = await neighboursFor(settings, site, 'Certificate', request);
-  return planFile('Certificate', site, { manifest, neighbours, secret, request });
+  const neighbours = await neighboursFor(settings, placement, 'Certificate', request);
+  return planFile('Certificate', placement, { manifest, neighbours, secret, request });
 }
 
 function noIssuer(target: ObjectName): Error {

@@ -4,10 +4,10 @@ import { notEditable, planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
 import type { Listing } from './listing.ts';
 import { unlistFile } from './listing.ts';
-import { locateOwn, plannedObject } from './locate.ts';
+import { locateUnshared, plannedObject } from './locate.ts';
 import type { ManifestName, ManifestSettings, Plan, RepositorySnapshot } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
-import { kustomizationsNaming, namesFile } from './references.ts';
+import { kustomizationsReferencing, referencesFile } from './references.ts';
 import type { Survey } from './survey.ts';
 import { surveyAround } from './survey.ts';
 import { parsesTo, plainDocuments, readDocuments } from './yaml.ts';
@@ -18,13 +18,13 @@ export async function planRemovedObject(
   snapshot: RepositorySnapshot,
   name: ManifestName,
 ): Promise<Plan> {
-  const located = await locateOwn(settings, snapshot, name);
+  const located = await locateUnshared(settings, snapshot, name);
   const { file, object } = located.found;
   // Survey again around the file, which may not be in the directory that was searched. Its kustomization file is near
   // it.
   const survey = await surveyAround(snapshot, file.path, name.target, located.survey.covering);
   const planned = plannedObject(survey, located.found, name.kind, name.target);
-  await assertFluxCanDoWithout(snapshot, planned);
+  await assertNotNeededByFlux(snapshot, planned);
   const notes = [
     ...(await otherClusterNotes(snapshot, file.path)),
     ...mentionNotes(survey, file.path, planned.secret),
@@ -33,7 +33,7 @@ export async function planRemovedObject(
   if (remainingText !== undefined)
     return { files: [{ path: file.path, text: remainingText }], notes, object: planned };
   const listing = unlistFile(survey, file.path);
-  await assertNobodyElseNames(survey, file.path, listing);
+  await assertNoOtherReferences(survey, file.path, listing);
   return {
     files: [{ path: file.path, remove: true }, ...listing.files],
     notes: [...notes, ...listing.notes],
@@ -42,7 +42,7 @@ export async function planRemovedObject(
 }
 
 /** Threat: without its deploy key or age key, Flux can't apply anything, including a revert of this change. */
-async function assertFluxCanDoWithout(
+async function assertNotNeededByFlux(
   snapshot: RepositorySnapshot,
   { target, secret }: Plan['object'],
 ): Promise<void> {
@@ -56,11 +56,11 @@ async function assertFluxCanDoWithout(
   });
 }
 
-async function assertNobodyElseNames(survey: Survey, path: string, { files }: Listing): Promise<void> {
+async function assertNoOtherReferences(survey: Survey, path: string, { files }: Listing): Promise<void> {
   const changed = files.flatMap((file) => ('text' in file ? [file] : []));
-  const others = (await kustomizationsNaming(survey.repository, path)).filter((each) => {
+  const others = (await kustomizationsReferencing(survey.repository, path)).filter((each) => {
     const after = changed.find((file) => file.path === each);
-    return after === undefined || namesFile(after, path);
+    return after === undefined || referencesFile(after, path);
   });
   if (others.length > 0)
     throw notEditable(path, `${others.join(', ')} would still name it, and could build nothing then`);

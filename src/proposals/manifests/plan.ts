@@ -9,8 +9,8 @@ import { configuredPath } from './manifests.ts';
 import {
   planAddedProperties,
   planAdoptedPassword,
-  planRemovalOfProperties,
-  planUsersInTurn,
+  planDualLogin,
+  planRemovedProperties,
 } from './plan-edit.ts';
 import { planCertificate, planEncryptedSecret, planExternalSecret, planWrittenFile } from './plan-new.ts';
 import { planRemovedObject } from './plan-removal.ts';
@@ -22,9 +22,9 @@ export function createManifests(settings: ManifestSettings, schemaOf: FetchSchem
   return {
     newExternalSecret: (snapshot, request) => planExternalSecret(settings, schemaOf, snapshot, request),
     addProperties: (snapshot, change) => planAddedProperties(settings, snapshot, change),
-    removeProperties: (snapshot, change) => planRemovalOfProperties(settings, snapshot, change),
+    removeProperties: (snapshot, change) => planRemovedProperties(settings, snapshot, change),
     adoptPassword: (snapshot, request) => planAdoptedPassword(settings, snapshot, request),
-    takeTurns: (snapshot, request) => planUsersInTurn(settings, snapshot, request),
+    convertToDualLogin: (snapshot, request) => planDualLogin(settings, snapshot, request),
     newEncryptedSecret: (snapshot, request) => planEncryptedSecret(settings, snapshot, request),
     newCertificate: (snapshot, request) => planCertificate(settings, schemaOf, snapshot, request),
     find: (snapshot, name) => findManifest(settings, snapshot, name),

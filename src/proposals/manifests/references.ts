@@ -101,7 +101,7 @@ export async function readText(repository: RepositoryView, path: string): Promis
  * Finds the kustomization files anywhere in the repository that reference a file or directory, as a resource, a patch
  * or otherwise. Threat: a kustomization that references a deleted file fails to build, so Flux applies none of it.
  */
-export async function kustomizationsNaming(
+export async function kustomizationsReferencing(
   repository: RepositoryView,
   path: string,
 ): Promise<readonly string[]> {
@@ -110,13 +110,13 @@ export async function kustomizationsNaming(
   const found = await Promise.all(
     kustomizations.slice(0, maxFilesSearched).map(async (file) => {
       const text = await readText(repository, file);
-      return text !== undefined && namesFile({ path: file, text }, path) ? [file] : [];
+      return text !== undefined && referencesFile({ path: file, text }, path) ? [file] : [];
     }),
   );
   return found.flat();
 }
 
-export function namesFile(kustomization: TextFile, path: string): boolean {
+export function referencesFile(kustomization: TextFile, path: string): boolean {
   const folder = dirname(kustomization.path);
   const isNamed = (value: unknown): boolean => {
     if (typeof value === 'string')

@@ -60,7 +60,7 @@ function parseDocuments(text: string): readonly unknown[] | undefined {
 }
 
 /** Whether a node contains anchors, aliases or tags, in which case its meaning depends on more than its own text. */
-export function isIndirect(node: unknown): boolean {
+export function hasAnchorsOrTags(node: unknown): boolean {
   let found = false;
   if (isAlias(node)) return true;
   if (!isCollection(node) && !isScalar(node)) return false;

@@ -57,7 +57,7 @@ export const adopt: Change = (planner, snapshot) =>
 const removeKey: Change = (planner, snapshot) => planner.removeProperties(snapshot, requestFor('token'));
 
 const dualLogins: Change = (planner, snapshot) =>
-  planner.takeTurns(snapshot, {
+  planner.convertToDualLogin(snapshot, {
     ...requestFor(),
     role: 'jellyfin',
     users: [

@@ -29,8 +29,8 @@ ${template}  data:
 ${more}`;
 }
 
-async function takeTurns(text: string): Promise<string> {
-  const plan = await manifests().takeTurns(snapshotOf({ [file]: text }), {
+async function convertToDualLogin(text: string): Promise<string> {
+  const plan = await manifests().convertToDualLogin(snapshotOf({ [file]: text }), {
     target: { namespace: 'home' as Namespace, name: 'linkding' as ResourceName },
     path: 'home/linkding' as VaultPath,
     role: 'linkding',
@@ -50,7 +50,7 @@ test('its template chooses wherever it had the login', async () => {
         DATABASE_URL: "postgres://{{ .username }}:{{ .password | urlquery }}@db/linkding"
         OTHER: fixed
 `;
-  expect(await takeTurns(externalSecret(template))).toMatchInlineSnapshot(`
+  expect(await convertToDualLogin(externalSecret(template))).toMatchInlineSnapshot(`
     "apiVersion: external-secrets.io/v1
     kind: ExternalSecret
     metadata:
@@ -89,7 +89,7 @@ test('its template chooses wherever it had the login', async () => {
 });
 
 test('without a template it gets one, so that the Secret has the same keys as before', async () => {
-  expect(await takeTurns(externalSecret(''))).toMatchInlineSnapshot(`
+  expect(await convertToDualLogin(externalSecret(''))).toMatchInlineSnapshot(`
     "apiVersion: external-secrets.io/v1
     kind: ExternalSecret
     metadata:
@@ -131,7 +131,7 @@ test.each([
   ['adds to what is read', `    template:\n      mergePolicy: Merge\n      data:\n        x: y\n`, ''],
   ['leaves room for more', '', `  dataFrom:\n    - extract:\n        key: static-creds/other\n`],
 ])('is left to a person where the template %s', async (_what, template, more) => {
-  await expect(takeTurns(externalSecret(template, more))).rejects.toMatchObject({
+  await expect(convertToDualLogin(externalSecret(template, more))).rejects.toMatchObject({
     code: 'manifest-not-editable',
   });
 });

@@ -33,9 +33,9 @@ export async function startOperator(
   await until(isAlive, { what: 'External Secrets to be alive', check: server.check });
 }
 
-/** Its CRDs without most of its generators: tests make only Vault's. Without the kind of their states it doesn't start. */
+/** Drops the CRDs of the generators that no test uses. The operator doesn't start without GeneratorState. */
 export function withoutGenerators(crds: string): string {
-  const isGenerator = /^ {2}name: (?!generatorstates|vaultdynamicsecrets)\w+\.generators\./m;
+  const isGenerator = /^ {2}name: (?!generatorstates|passwords|vaultdynamicsecrets)\w+\.generators\./m;
   return crds
     .split(/^---$/m)
     .filter((crd) => !isGenerator.test(crd))

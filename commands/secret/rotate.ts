@@ -11,6 +11,7 @@ import {
   secretProperties,
   secretTarget,
 } from '../../src/dispatcher/command.ts';
+import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
 import { findSecretOrCertificate, type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
@@ -152,7 +153,16 @@ async function rotateOne(
     return await start(context, 'rotate', state, state.path);
   } catch (error) {
     if (isFault(error, 'location-unknown'))
-      return { card: askLocation(context, secret, error, properties), facts: () => errorFacts(error) };
+      return {
+        card: askLocation(context, secret, error, {
+          ...recipeOptions,
+          properties,
+          restart,
+          reason,
+          regenerate,
+        }),
+        facts: () => errorFacts(error),
+      };
     throw error;
   }
 }
@@ -286,11 +296,15 @@ function askLocation(
   { cluster, vault }: CommandContext,
   secret: Secret,
   fault: ChatelaineError,
-  properties: readonly string[],
+  { properties, ...flags }: Omit<RotateArguments, 'target'>,
 ): Card {
   const unknown = z.array(PropertyName).parse(fault.candidates ?? properties);
   const names = findSuspectedEncryptionKeys(cluster, singlePath(secret, vault.mount), unknown);
-  if (names.length === 0) return locationQuestion(secret.name, unknown, properties);
+  if (names.length === 0) {
+    const keys = properties.length > 0 ? properties : unknown;
+    const line = typedCommand(rotate, { ...withoutUndefined(flags), target: secret.name, properties: keys });
+    return locationQuestion(secret.name, unknown, line.slice(1));
+  }
   const confirmCommand = `${policyCommand(secret.name, names, 'vault-only')} --confirm`;
   return encryptionKeyQuestion({ target: secret.name, names, isMarked: false, confirmCommand });
 }

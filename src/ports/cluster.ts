@@ -175,8 +175,10 @@ export interface ExternalSecret extends ObjectName {
   readonly dynamicRoles?: readonly DynamicRole[];
   /** The values that every sync replaces. Absent if there are none, or if it has never synced. */
   readonly generated?: readonly GeneratedValue[];
-  /** The names that its template passes through `b64dec`. */
+  /** The names that its template passes through `b64dec`; `anyName` if the bot can't tell which. */
   readonly decodedInTemplate?: readonly string[];
+  /** The values that its template puts into the Secret under another key. */
+  readonly renamedInTemplate?: readonly { readonly from: string; readonly to: string }[];
   /** It applies a decoding strategy to the password of a static role. */
   readonly decodesPassword?: true;
   /** Absent if it has no two logins that take turns. */
@@ -224,6 +226,9 @@ export function describeGenerated(values: readonly GeneratedValue[]): string {
   });
   return [...labels, ...(values.length > labels.length ? ['and others'] : [])].join(', ');
 }
+
+/** Stands for every name in `decodedInTemplate`. */
+export const anyName = '*';
 
 /** A `decodingStrategy` other than None. */
 export type Decoding = 'Auto' | 'Base64' | 'Base64URL' | 'unknown';

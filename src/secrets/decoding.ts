@@ -2,7 +2,13 @@
 import { ChatelaineError } from '../core/errors.ts';
 import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
-import { type Decoding, type ExternalSecret, extractedAs, type SecretRead } from '../ports/cluster.ts';
+import {
+  anyName,
+  type Decoding,
+  type ExternalSecret,
+  extractedAs,
+  type SecretRead,
+} from '../ports/cluster.ts';
 import type { KeyTree } from '../ports/vault.ts';
 import type { KeyPairKind, Recipe } from './generate.ts';
 import { isNestedKey } from './nested-keys.ts';
@@ -30,7 +36,8 @@ export function decodingsOf(
       .filter((read) => read.path === path && read.version === undefined && readsKey(read, key, isNested))
       .map((read) => {
         const [name = key] = read.secretKey === undefined ? extractedAs(read, key) : [read.secretKey];
-        const inTemplate = reader.decodedInTemplate?.includes(name) === true;
+        const inTemplate =
+          reader.decodedInTemplate?.some((each) => each === name || each === anyName) === true;
         return { reader, key, decoding: combine(read.decoding, inTemplate) };
       }),
   );

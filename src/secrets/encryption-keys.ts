@@ -42,6 +42,7 @@ export function findSuspectedEncryptionKeys(
 ): readonly PropertyName[] {
   const readers = cluster.readersOf(path);
   const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
+  const renames = readers.flatMap((reader) => reader.renamedInTemplate ?? []);
   const images = readers
     .flatMap(({ namespace, targetSecret }) => cluster.workloadsUsing(namespace, targetSecret))
     .flatMap((workload) => workload.images ?? []);
@@ -49,7 +50,9 @@ export function findSuspectedEncryptionKeys(
     const secretKeys = reads.flatMap((read) => (read.property === name ? (read.secretKey ?? []) : []));
     // An app sees `laravel.APP_KEY` as `APP_KEY`, whether it extracts the object or parses it.
     const innermost = name.slice(name.lastIndexOf('.') + 1);
-    return [name, innermost, ...secretKeys].some((each) => looksLikeEncryptionKey(each, images));
+    const inputs = [name, innermost, ...secretKeys];
+    const renamed = renames.filter(({ from }) => inputs.includes(from)).map(({ to }) => to);
+    return [...inputs, ...renamed].some((each) => looksLikeEncryptionKey(each, images));
   });
 }
 

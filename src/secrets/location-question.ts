@@ -2,13 +2,8 @@
 import { type Card, capitalise } from '../core/card.ts';
 import { type Location, locations, locationWords } from './locations.ts';
 
-/** `requested`: the keys that the user asked to rotate, if they named any. */
-export function locationQuestion(
-  target: string,
-  unknown: readonly string[],
-  requested: readonly string[],
-): Card {
-  const rotate = `secret rotate ${target} ${(requested.length > 0 ? requested : unknown).join(' ')}`;
+/** `rotate` is the command that the user typed, with its keys and flags. */
+export function locationQuestion(target: string, unknown: readonly string[], rotate: string): Card {
   return {
     state: 'info',
     title: `Before ${target} is rotated: who has ${unknown.join(', ')}?`,

@@ -641,8 +641,15 @@ export async function answerMany(
   { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
 ): Promise<Answer> {
   const state = await planMany(context, request);
-  if (!confirm || state.rotations.length === 0)
-    return { card: previewCard(state), planned: { kind: 'rotate-many', state } };
+  if (!confirm || state.rotations.length === 0) {
+    const card = previewCard(state);
+    // The user asked for a rotation that didn't happen, so a script must not see success.
+    const isRefused = confirm && state.left.length > 0;
+    return {
+      card: isRefused ? { ...card, state: 'warning' } : card,
+      planned: { kind: 'rotate-many', state },
+    };
+  }
   const { actor, requestId, replyTo } = context;
   const start = { id: requestId, kind: 'rotate-many', state, actor, requestId, replyTo, locks: [] };
   return { operationCard: await context.operations.start(start) };

@@ -79,7 +79,7 @@ test('only reads of the key itself decode it', () => {
     reader('Auto', 'a/json', `find:${path}`),
     pinned,
     { ...reader(undefined, 'a/template'), decodedInTemplate: ['api-key'] },
-    { ...reader('Base64', 'a/twice'), decodedInTemplate: ['api-key'] },
+    { ...reader('Base64', 'a/twice'), decodedInTemplate: ['*'] },
   ];
   expect(
     decodingsOf(readers, path, 'api-key').map(({ reader, decoding }) => `${reader.name} ${decoding}`),

@@ -138,3 +138,17 @@ test.each(['secret new media/jellyfin another-key', 'secret remove media/jellyfi
     expect(house.gitHost.did).toEqual([]);
   },
 );
+
+test('`leaked --confirm` warns if it could rotate nothing', async () => {
+  const house = addGenerator(openHouse(), 'media/jellyfin');
+  expect((await house.ask('secret leaked media/jellyfin --confirm')).state).toBe('warning');
+});
+
+test('the location question keeps the flags of the command', async () => {
+  const { actions } = await openHouse().ask(
+    'secret rotate media/sonarr --kind hex --no-restart --regenerate',
+  );
+  expect(actions[0].command).toBe(
+    'secret rotate media/sonarr token --kind hex --no-restart --regenerate --location vault-only',
+  );
+});

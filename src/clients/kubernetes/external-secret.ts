@@ -4,12 +4,13 @@ import { Namespace, type ObjectName, PropertyName, ResourceName, VaultPath } fro
 import { oneLine, templateActions } from '../../core/text.ts';
 import {
   activeLogin,
+  anyName,
   type Decoding,
   type ExternalSecret,
   type GeneratedValue,
   type ReadyCondition,
 } from '../../ports/cluster.ts';
-import { generatedValuesOf } from './generated-values.ts';
+import { generatedValuesOf, templateTexts } from './generated-values.ts';
 
 /** What is cached of an ExternalSecret: everything that doesn't depend on its stores. */
 export interface SecretSummary {
@@ -26,6 +27,7 @@ export interface SecretSummary {
   readonly generated?: readonly GeneratedValue[];
   /** The names that its template passes through `b64dec`. Absent if there are none. */
   readonly decodedInTemplate?: readonly string[];
+  readonly renamedInTemplate?: ExternalSecret['renamedInTemplate'];
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
@@ -286,18 +288,44 @@ function generatorsOf({ dataFrom }: ReadingSpec): Pick<SecretSummary, 'generator
   return names.length === 0 ? {} : { generators: names.slice(0, maxGenerators) };
 }
 
-function valueTransformsOf(spec: Manifest['spec']): Pick<SecretSummary, 'generated' | 'decodedInTemplate'> {
+function valueTransformsOf(
+  spec: Manifest['spec'],
+): Pick<SecretSummary, 'generated' | 'decodedInTemplate' | 'renamedInTemplate'> {
   const generated = generatedValuesOf(spec);
-  const decoded = Object.values(spec.target.template?.data ?? {})
-    .flatMap(templateActions)
-    .filter((action) => /\bb64dec\b/.test(action))
-    .flatMap(namesInAction)
-    .filter(({ length }) => length <= maxNameLength);
-  const decodedInTemplate = [...new Set(decoded)].slice(0, maxReferences).map((name) => intern(copyOf(name)));
+  const isRewritten = spec.dataFrom.some(({ rewrite }) => rewrite.length > 0);
+  const decodedInTemplate = namesDecodedIn(spec.target.template, isRewritten);
+  const renamedInTemplate = namesRenamedIn(spec.target.template);
   return {
     ...(generated.length === 0 ? {} : { generated }),
     ...(decodedInTemplate.length === 0 ? {} : { decodedInTemplate }),
+    ...(renamedInTemplate.length === 0 ? {} : { renamedInTemplate }),
   };
+}
+
+/** If a rewrite or a variable hides which value is decoded, every value counts as decoded. */
+function namesDecodedIn(template: SecretTemplate | undefined, isRewritten: boolean): readonly string[] {
+  const actions = templateTexts(template)
+    .flatMap(templateActions)
+    .filter((action) => /\bb64dec\b/.test(action));
+  if (actions.length === 0) return [];
+  const names = [...new Set(actions.flatMap(namesInAction))].filter(({ length }) => length <= maxNameLength);
+  if (isRewritten || actions.some(mayUseEverything) || names.length > maxReferences) return [anyName];
+  return names.map((name) => intern(copyOf(name)));
+}
+
+/** Finds entries such as `ENCRYPTION_KEY: "{{ .token }}"`. */
+function namesRenamedIn(
+  template: SecretTemplate | undefined,
+): NonNullable<SecretSummary['renamedInTemplate']> {
+  return Object.entries(template?.data ?? {})
+    .slice(0, maxReferences)
+    .flatMap(([key, text]) => {
+      const [action, another] = templateActions(text);
+      const names = action === undefined || another !== undefined ? [] : namesInAction(action).slice(0, 1);
+      return names
+        .filter((name) => name !== key && Math.max(name.length, key.length) <= maxNameLength)
+        .map((name) => ({ from: intern(copyOf(name)), to: intern(key) }));
+    });
 }
 
 /**

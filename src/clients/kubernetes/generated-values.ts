@@ -52,14 +52,15 @@ const randomFunction =
   /(?<![\w.$])(?:rand(?:AlphaNum|Alpha|Ascii|Numeric|Bytes|Int)|uuidv4|shuffle|gen(?:PrivateKey|(?:CA|SelfSignedCert|SignedCert)(?:WithKey)?))\b/g;
 
 function randomFunctionsOf({ target: { template } }: GeneratingSpec): readonly GeneratedValue[] {
-  const texts = [
-    ...Object.values(template?.data ?? {}),
-    ...(template?.templateFrom ?? []).flatMap(literalOf),
-  ];
-  return texts
+  return templateTexts(template)
     .flatMap(templateActions)
     .flatMap((action) => action.replace(/"[^"]*"|`[^`]*`/g, '').match(randomFunction) ?? [])
     .map((name) => ({ by: 'template', name }));
+}
+
+/** The templates that are written in the ExternalSecret itself. */
+export function templateTexts(template: GeneratingSpec['target']['template']): readonly string[] {
+  return [...Object.values(template?.data ?? {}), ...(template?.templateFrom ?? []).flatMap(literalOf)];
 }
 
 function literalOf(source: unknown): readonly string[] {

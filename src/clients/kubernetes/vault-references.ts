@@ -357,6 +357,7 @@ function toExternalSecret(
     targetSecret: summary.targetSecret,
     ...templateFields(summary),
     ...(summary.isPlain ? { isPlain: true } : {}),
+    ...(summary.renamedInTemplate && { renamedInTemplate: summary.renamedInTemplate }),
     ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
     refreshPolicy: summary.refreshPolicy,
     refreshInterval: summary.refreshInterval,

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { SecretIndex } from '../../../src/clients/kubernetes/cache.ts';
 import { readGenerator } from '../../../src/clients/kubernetes/vault-references.ts';
+import { findSuspectedEncryptionKeys } from '../../../src/secrets/encryption-keys.ts';
 import { call, codeOf, manifest, name, startCluster } from './cluster.ts';
 import { data, identity, secretSummary, store } from './manifests.ts';
 
@@ -86,6 +87,28 @@ test('decoding strategies are read from data, extract, templates and static role
   const sourceRef = { storeRef: { kind: 'ClusterSecretStore', name: 'engine' } };
   const role = { secretKey: 'password', sourceRef, remoteRef: remote('Auto', 'static-creds/forum') };
   expect(view({ data: [role] })?.decodesPassword).toBe(true);
+});
+
+test.each([
+  [template({ templateFrom: [{ literal: 'a: {{ b64dec .cert }}' }] }), ['cert']],
+  [template({ data: { a: '{{ $cert := .cert }}{{ $cert | b64dec }}' } }), ['*']],
+  [
+    template(
+      { data: { a: '{{ .x_cert | b64dec }}' } },
+      { dataFrom: [{ extract: { key: 'a' }, rewrite: [{}] }] },
+    ),
+    ['*'],
+  ],
+])('b64dec is found in %j', (spec, names) => {
+  expect(view(spec)?.decodedInTemplate).toEqual(names);
+});
+
+test('a key that a template renames to an encryption key is suspected', () => {
+  const secret = view(
+    template({ data: { N8N_ENCRYPTION_KEY: '{{ .k0 | quote }}', URL: '{{ .host }}:{{ .port }}' } }),
+  );
+  const cluster = { readersOf: () => [secret], workloadsUsing: () => [] };
+  expect(findSuspectedEncryptionKeys(cluster, 'forum/app', ['token', 'host'])).toEqual(['token']);
 });
 
 describe('a forced sync', () => {

@@ -322,7 +322,7 @@ describe('secret leaked', () => {
       const found = await house.ask('secret leaked database/static-creds/linkding');
       expect(shownText(found)).toContain('the database password of media/linkding');
       const refused = await house.ask('secret leaked media/linkding --confirm', mediaPerson);
-      expect(refused.state).toBe('info');
+      expect(refused.state).toBe('warning');
       expect(house.vault.rotations.size).toBe(0);
     });
 

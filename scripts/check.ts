@@ -2,7 +2,8 @@ import { spawn } from 'node:child_process';
 
 /** The checks that every commit passes, run side by side; prints only what fails. Exits 1 if one does. */
 const checks: Record<string, readonly string[]> = {
-  types: ['tsc', '--noEmit'],
+  // Only the source is type-checked. tsconfig.json also includes the tests, because the type-aware lint rules need it.
+  types: ['tsc', '--project', 'tsconfig.source.json'],
   lint: ['oxlint'],
   format: ['biome', 'ci', '.', '--colors=off'],
   'unused code': ['knip'],

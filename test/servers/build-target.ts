@@ -27,10 +27,7 @@ async function build(target: Target, draft: string): Promise<void> {
     // -mod=mod fills in go.mod. Not `go mod tidy`: that also loads tests of dependencies, not all served.
     await go(['build', '-mod=mod', '-buildvcs=false', ...flagsOf(target), '-o', out, program.package], run);
   }
-  for (const { from, to, of } of target.files) {
-    const folder = of === undefined ? module : await download(of, run);
-    await copyWritable(join(folder, from), join(draft, to));
-  }
+  for (const { from, to } of target.files) await copyWritable(join(module, from), join(draft, to));
   await rm(source, { recursive: true });
 }
 

@@ -34,22 +34,15 @@ export interface Target {
   /** It has C in it: without a C compiler it isn't built, and what needs it is skipped with that reason. */
   readonly cgo?: true;
   readonly programs: readonly Program[];
-  /** Files and folders that are needed when it runs, such as its CRDs; of the module, where no other is named. */
-  readonly files: readonly { readonly from: string; readonly to: string; readonly of?: Module }[];
-  /** Names a folder to take these from, for who brings a program of his own. */
+  /** Files and folders from the module that the programs need at run time, such as CRDs. */
+  readonly files: readonly { readonly from: string; readonly to: string }[];
+  /** The variable that names a folder to use instead of these files, and instead of our minimal CRDs (see crds.ts). */
   readonly filesVariable?: string;
   /** Minutes on two cores from nothing, told to whoever waits. */
   readonly minutes: number;
 }
 
 const strip = '-s -w';
-
-/** Only its CRDs are used: one of the modules that its program needs isn't published. */
-const sourceController: Module = {
-  path: 'github.com/fluxcd/source-controller',
-  version: 'v1.9.6',
-  sum: 'h1:nG534/bI6nVpyHra7ONAk6xDB3xPsVT+EOLHZHXPrrc=',
-};
 
 const kubernetes: Module = {
   path: 'k8s.io/kubernetes',
@@ -190,14 +183,8 @@ export const targets: readonly Target[] = [
         variable: 'CHATELAINE_TEST_KUSTOMIZE_CONTROLLER',
       },
     ],
-    // Of the sources it also watches those that no test uses, and waits for ever where their kind is missing.
     files: [
       { from: 'config/crd/bases/kustomize.toolkit.fluxcd.io_kustomizations.yaml', to: 'kustomizations.yaml' },
-      ...['gitrepositories', 'ocirepositories', 'buckets', 'externalartifacts'].map((kind) => ({
-        from: `config/crd/bases/source.toolkit.fluxcd.io_${kind}.yaml`,
-        to: `${kind}.yaml`,
-        of: sourceController,
-      })),
     ],
     filesVariable: 'CHATELAINE_TEST_FLUX_FILES',
     minutes: 5,

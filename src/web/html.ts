@@ -1,3 +1,5 @@
+/** Renders the HTML of the one-time page. */
+
 import { createHash } from 'node:crypto';
 import type { PropertyName } from '../core/names.ts';
 import type { ValueOutcome } from '../secrets/value-request.ts';
@@ -10,7 +12,10 @@ export interface FormView {
   readonly now: number;
 }
 
-/** The form: what will be written, and a field for each value. Never contains anything that was typed. */
+/**
+ * Renders the form: a summary of what will be written, and a field for each value. It never echoes anything that the
+ * user entered.
+ */
 export function renderForm({ token, found, problems, now }: FormView): string {
   const { request, check, expires } = found;
   const { subject, actor, fields } = request;
@@ -42,7 +47,7 @@ ${fields.map((name, index) => renderField(name, index, problems.get(name)))}
   );
 }
 
-/** The style of the pages. Nothing is loaded from elsewhere. */
+/** The inline stylesheet. The pages load no external resources. */
 export const pageStyle = `
 :root { color-scheme: light dark; --ink: #1b1f24; --soft: #57606a; --paper: #fff; --line: #8c959f; --key: #0b57d0; --on-key: #fff; --bad: #b3261e; --warn: #7a4d00; --good: #116329; }
 @media (prefers-color-scheme: dark) { :root { --ink: #e6edf3; --soft: #a3adb8; --paper: #14181d; --line: #6e7781; --key: #8ab4f8; --on-key: #10141a; --bad: #ffb4ab; --warn: #f2c078; --good: #7ee2a0; } }
@@ -76,8 +81,8 @@ button[type=submit] { background: var(--key); border-color: var(--key); color: v
 `;
 
 /**
- * An optional enhancement: shows what was typed on request, and points out what a field would otherwise do
- * silently. It sends and stores nothing, and the form works without it.
+ * Progressive enhancement: adds a Show button, and warns about whitespace and line breaks that would otherwise be
+ * kept or dropped unnoticed. It sends and stores nothing, and the form works without it.
  */
 export const pageScript = `
 'use strict';
@@ -147,7 +152,7 @@ ${body}
 `.text;
 }
 
-/** Text that already is HTML, and is not escaped again. */
+/** Text that is already HTML, and is not escaped again. */
 export class Markup {
   readonly text: string;
 
@@ -158,7 +163,7 @@ export class Markup {
 
 type Part = string | Markup | readonly Markup[];
 
-/** HTML in which everything inserted is escaped, except other markup. */
+/** A template tag that escapes every interpolated value except `Markup`. */
 export function html(strings: TemplateStringsArray, ...parts: readonly Part[]): Markup {
   return new Markup(
     strings
@@ -204,7 +209,7 @@ ${problem === undefined ? html`` : html`<p class="problem" id="problem-${at}">${
 `;
 }
 
-/** The result as of the write. The card shows the rest. */
+/** Renders the result of the write itself. Later progress appears in the Slack message. */
 export function renderOutcome({ state, title, lines }: ValueOutcome): string {
   const mark = { written: '✓', refused: '✗', unknown: '▲' }[state];
   return renderMessage({ title: `${mark} ${title}`, lines, kind: state });
@@ -296,7 +301,7 @@ export const pageTexts = {
   },
 } as const;
 
-/** A page with a message only. */
+/** Renders a page that has only a message. */
 export function renderMessage(words: {
   readonly title: string;
   readonly lines: readonly string[];
@@ -328,7 +333,10 @@ function cspHash(text: string): string {
   return `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
 }
 
-/** Headers of every page: nothing is loaded, stored, framed, or reported to the next site. */
+/**
+ * Returns the security headers for every page. They forbid external resources, caching, framing and the Referer
+ * header.
+ */
 export function pageHeaders(publicUrl: string): Readonly<Record<string, string>> {
   return {
     'content-type': 'text/html; charset=utf-8',

@@ -1,3 +1,11 @@
+/**
+ * Stores the requests behind one-time links.
+ *
+ * Each request is a Lease, so that every bot pod can find it. The Lease never contains the value. A link's token is
+ * 256 random bits, and only its hash is stored. A link works only once across all pods, because the API server
+ * accepts only one of two concurrent updates to the Lease.
+ */
+
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
@@ -11,26 +19,20 @@ import {
 } from '../engine/records.ts';
 import type { ValueRequest, ValueRequests } from '../secrets/value-request.ts';
 
-/*
- * Requests for values. Each is stored in a Lease, without the value, so that every replica finds it. The
- * token of a link is 256 random bits and is stored nowhere: the Lease holds its hash. A link works only once
- * across all replicas, because the API server accepts only one of two concurrent updates of the Lease.
- */
-
 export interface RequestStoreOptions {
   readonly records: RecordStore;
   readonly clock: Clock;
   readonly randomBytes: (size: number) => Buffer;
-  /** Where people reach the page: `https://secrets.example.org`. */
+  /** The page's public URL: `https://secrets.example.org`. */
   readonly publicUrl: string;
 }
 
 export interface RequestStore extends ValueRequests {
-  /** Undefined for an unknown token. Changes nothing, because a preview of the link may cause this call. */
+  /** Returns undefined for an unknown token. It has no side effects, because a link preview can trigger it. */
   find(token: string, call: Call): Promise<FoundRequest | undefined>;
   /**
-   * Uses the link up. Returns false if it was already used, has expired, or another request was faster. Then
-   * nothing may be done with it.
+   * Marks the link as used. Returns false if it was already used, has expired, or a concurrent request won. In that
+   * case the caller must not use the submitted values.
    */
   spend(token: string, call: Call): Promise<boolean>;
 }
@@ -74,7 +76,7 @@ export const valueRequests: RecordKind<StoredRequest> = {
   terminalMaySign: isFromTerminal,
 };
 
-/** Stores requests for values in Leases of the bot's own namespace. */
+/** Creates a store that keeps value requests in Leases in the bot's own namespace. */
 export function createRequestStore({
   records,
   clock,
@@ -123,13 +125,13 @@ export interface KnownNames {
   has(name: string, call: Call): Promise<boolean>;
 }
 
-/** Between two listings of the Leases. */
+/** The minimum time between two listings of the Leases. */
 const minRefreshIntervalMs = 1_000;
 
 /**
- * Knows which requests exist. Threat: with a flood of made-up tokens, each causing a call to the API server,
- * people with a valid token would have to wait. So unknown names are looked up together, at most once a
- * second, and known ones need no lookup.
+ * Caches the names of existing requests. Threat: if every made-up token caused an API server call, a flood of them
+ * would delay users with valid tokens. Unknown names therefore share one listing, at most once a second, and known
+ * names need none.
  */
 export function createKnownNames(options: {
   readonly list: (call: Call) => Promise<readonly { readonly name: string }[]>;
@@ -171,7 +173,7 @@ function sameHash(a: string, b: string): boolean {
   return left.length === right.length && timingSafeEqual(left, right);
 }
 
-/** Used and expired links are kept for a while, so that the page can say what became of them. */
+/** Used and expired links are kept this long, so that the page can explain why they no longer work. */
 const expiredLinkRetentionMs = 60 * 60_000;
 
 async function deleteExpired(requests: Records<StoredRequest>, clock: Clock, call: Call): Promise<void> {
@@ -181,7 +183,10 @@ async function deleteExpired(requests: Records<StoredRequest>, clock: Clock, cal
   }
 }
 
-/** Six characters that the card and the page both show. A fake page doesn't know the token behind them. */
+/**
+ * Derives a six-character code that both the Slack message and the page show. A fake page can't compute it without
+ * the token.
+ */
 function checkCode(token: string): string {
   const letters = 'ABCDEFGHJKLMNPQRSTUVWXYZ23456789';
   const bytes = createHash('sha256').update(`check of ${token}`).digest();

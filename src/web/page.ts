@@ -1,3 +1,5 @@
+/** Serves the one-time page where users enter secret values. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
@@ -18,7 +20,7 @@ export interface ServeOptions extends Omit<PageOptions, 'signal'> {
 export interface PageOptions {
   readonly publicUrl: string;
   readonly store: RequestStore;
-  /** By kind of request: the handler that receives its values. */
+  /** The handler that receives the values, for each kind of request. */
   readonly handlers: ReadonlyMap<string, ValueHandler>;
   readonly clock: Clock;
   readonly log: Log;
@@ -27,16 +29,16 @@ export interface PageOptions {
 
 export interface ServedPage {
   readonly port: number;
-  /** Accepts no more requests, and gives running ones a little time before aborting them. Never throws. */
+  /** Stops accepting requests, and aborts those in progress after a grace period. Never throws. */
   close(): Promise<void>;
 }
 
-/** How long a request may take to arrive. */
+/** The time allowed for receiving a complete request. */
 const requestTimeoutMs = 30_000;
 
 /**
- * Serves the one-time page on a port of its own, because the health port must not be reachable from outside.
- * Throws config-invalid if the port can't be used.
+ * Serves the one-time page on its own port, because the health port must not be exposed. Throws config-invalid if the
+ * port can't be used.
  */
 export async function servePage({ port, ...options }: ServeOptions): Promise<ServedPage> {
   const stop = new AbortController();
@@ -51,7 +53,7 @@ export async function servePage({ port, ...options }: ServeOptions): Promise<Ser
   server.headersTimeout = 10_000;
   server.keepAliveTimeout = 5_000;
   server.maxConnections = 256;
-  // Threat: an answer or a logged error could quote a malformed request.
+  // Threat: a response or a logged error could quote a malformed request, and with it a value.
   server.on('clientError', (_error, socket) => socket.destroy());
   await listen(server, { port, what: 'the one-time page', key: 'web.page.port' });
   return {
@@ -71,8 +73,8 @@ export interface Reply {
 }
 
 /**
- * The one-time page. Opening it changes nothing, so a preview of the link does no harm. Only submitting the
- * form uses the link up, and only if all values are valid.
+ * Creates the page's request handler. Opening the page changes nothing, so link previews are harmless. The link is
+ * used up only when the form is submitted with valid values.
  */
 export function createPage(options: PageOptions): PageHandler {
   const page = new Page(options);
@@ -112,8 +114,8 @@ class Page {
   }
 
   /**
-   * Threat: somebody without any link could keep the page busy with large or slow forms. So the link is
-   * looked up before the first byte of the body is read.
+   * Threat: someone without a link could tie up the server with large or slow uploads. The link is therefore looked
+   * up before any of the body is read.
    */
   async #post(request: IncomingMessage, token: string): Promise<Reply> {
     if (!isFromOurPage(request, this.#options.publicUrl)) return textPage(403, 'elsewhere', true);
@@ -121,7 +123,7 @@ class Page {
     if (found === 'away') return textPage(503, 'away', true);
     if (found === undefined) return { ...this.#unknown(request), closeConnection: true };
     if (found.state !== 'open') {
-      // Browsers read the answer only after they have sent everything.
+      // Drain the body, because browsers read the response only after they finish sending.
       const { state } = await this.#bodies.read(request, token);
       return textPage(410, found.state, state !== 'read');
     }
@@ -141,10 +143,7 @@ class Page {
     return this.#take(token, found.request, entered.values);
   }
 
-  /**
-   * The link is used up before anything is done with the values, so that only one of two simultaneous
-   * submissions gets past this point.
-   */
+  /** Marks the link as used before handling the values, so that only one of two concurrent submissions proceeds. */
   async #take(token: string, request: ValueRequest, values: SecretValues): Promise<Reply> {
     const { handlers, store, log, clock } = this.#options;
     const handler = handlers.get(request.kind);
@@ -206,17 +205,20 @@ class Page {
   }
 }
 
-/** Per minute and address. Further ones are turned away. */
+/** The number of unknown tokens allowed per IP address per minute. Further ones get a 429. */
 const maxWrongTokens = 20;
 
 /**
- * Counts wrong tokens by address. A valid token is never turned away, because behind an Ingress everybody has
- * the same address.
+ * Counts unknown tokens per IP address. A valid token is never rate limited, because all users behind an Ingress
+ * share one address.
  */
 export class WrongTokens {
   readonly #counts = new LRUCache<string, { count: number }>({ max: 1_000, ttl: 60_000 });
 
-  /** `tooMany`: the address is over the limit. `first`: this request was the first one over it. */
+  /**
+   * Records an unknown token. `tooMany` means that the address is over the limit, and `first` that this request
+   * crossed it.
+   */
   count(address: string): { readonly tooMany: boolean; readonly first: boolean } {
     const counted = this.#counts.get(address) ?? { count: 0 };
     counted.count += 1;
@@ -234,9 +236,8 @@ function textPage(status: number, what: keyof typeof pageTexts.pages, closeConne
 }
 
 /**
- * Threat: another site makes the browser submit the form. It would need the token in the form, so this is a
- * second line of defence. Browsers without `sec-fetch-site` send the origin, which our Referrer-Policy turns
- * into `null`.
+ * Threat: cross-site request forgery. An attacker would also need the token, so this check is a second line of
+ * defence. Browsers without `sec-fetch-site` send an Origin header, which our Referrer-Policy turns into `null`.
  */
 function isFromOurPage({ headers }: IncomingMessage, publicUrl: string): boolean {
   const site = headers['sec-fetch-site'];

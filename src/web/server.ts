@@ -1,3 +1,5 @@
+/** Helpers shared by the bot's HTTP servers. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { ChatelaineError } from '../core/errors.ts';
@@ -24,8 +26,8 @@ const statuses: Readonly<Record<DeliveryResult, number>> = {
 };
 
 /**
- * Serves the Git host's webhook on a port of its own, because the health port must not be reachable from
- * outside. Acknowledges deliveries before they are acted on. Throws config-invalid if the port can't be used.
+ * Serves the Git host's webhook on its own port, because the health port must not be exposed. Deliveries are
+ * acknowledged before they are acted on. Throws config-invalid if the port can't be used.
  */
 export async function serveWebhooks(port: number, receiver: WebhookReceiver): Promise<ServedWebhooks> {
   const bodies = new BodyReader();
@@ -45,7 +47,7 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
   server.headersTimeout = 5_000;
   server.keepAliveTimeout = 5_000;
   server.maxConnections = 64;
-  // Threat: an answer or a logged error could quote a malformed request.
+  // Threat: a response or a logged error could quote a malformed request.
   server.on('clientError', (_error, socket) => socket.destroy());
   await listen(server, { port, what: 'the webhook', key: 'git.webhook.port' });
   return {
@@ -54,7 +56,10 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
   };
 }
 
-/** Node joins repeated headers, so that a repeated signature doesn't match. Only `set-cookie` is an array. */
+/**
+ * Node joins repeated headers into one string, so a repeated signature header fails verification. Only `set-cookie`
+ * is an array.
+ */
 function headersOf({ headers }: IncomingMessage): Readonly<Record<string, string | undefined>> {
   return Object.fromEntries(
     Object.entries(headers).map(([name, text]) => [name, Array.isArray(text) ? undefined : text]),
@@ -75,7 +80,10 @@ function closeServer(server: Server): Promise<void> {
   });
 }
 
-/** Throws config-invalid if the port can't be used. `key` is the configuration key that sets it. */
+/**
+ * Starts listening. Throws config-invalid if the port can't be used. `key` is the configuration key that sets the
+ * port.
+ */
 export function listen(
   server: Server,
   { port, what, key }: { readonly port: number; readonly what: string; readonly key: string },
@@ -97,9 +105,9 @@ export function listen(
 }
 
 /**
- * Serves /healthz (the process answers) and /readyz (caches are filled and Slack is connected; otherwise 503)
- * for probes. Reasons are only logged, because strangers may reach this port. A sealed Vault doesn't make the
- * bot unready: that is when it is needed. Throws config-invalid if the port can't be used.
+ * Serves the probes. /healthz succeeds while the process responds. /readyz returns 503 until the caches are filled
+ * and Slack is connected. The reason is only logged, because untrusted clients may reach this port. A sealed Vault
+ * doesn't make the bot unready, because that is when it is needed. Throws config-invalid if the port can't be used.
  */
 export function serveHealth(port: number, isReady: () => boolean): Promise<ServedText> {
   return serveText({ port, what: 'health', key: 'web.port' }, async (url) => {
@@ -110,8 +118,8 @@ export function serveHealth(port: number, isReady: () => boolean): Promise<Serve
 }
 
 /**
- * Serves /metrics on a port of its own, so that a NetworkPolicy can open it to Prometheus alone: they say how many secrets
- * are overdue, and when Vault is sealed. Throws config-invalid if the port is taken.
+ * Serves /metrics on its own port, so that a NetworkPolicy can restrict it to Prometheus. The metrics reveal how many
+ * secrets are overdue and when Vault is sealed. Throws config-invalid if the port can't be used.
  */
 export function serveMetrics(port: number, readMetrics: () => Promise<string>): Promise<ServedText> {
   return serveText({ port, what: 'metrics', key: 'web.metrics.port' }, async (url) =>
@@ -134,21 +142,21 @@ async function serveText(
   const limits = { requestTimeout: 5_000, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
   const server = createServer(limits, (request, response) => {
     const respondWith = ([status, text]: TextAnswer): void => {
-      // The version is that of Prometheus' text format; probes ignore it.
+      // `version` refers to the Prometheus text format. Probes ignore it.
       const type = 'text/plain; version=0.0.4; charset=utf-8';
       response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' }).end(text);
     };
-    // Whoever asks must not be able to end the process.
+    // Catch every failure, so that a client can't crash the process.
     answer(request.url).then(respondWith, () => respondWith([500, 'failed\n']));
   });
   await listen(server, place);
   return { close: () => closeServer(server) };
 }
 
-/** Ample for a connection within one machine. */
+/** More than enough for a connection to localhost. */
 const connectTimeoutMs = 2_000;
 
-/** Whether something is listening on a port of this machine. Sends nothing. */
+/** Whether any process is listening on a local port. It connects without sending data. */
 export function isListening(port: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port, signal, timeout: connectTimeoutMs });
@@ -162,17 +170,15 @@ export function isListening(port: number, signal: AbortSignal): Promise<boolean>
   });
 }
 
-/*
- * Values enter here: the bytes of a form become SecretValues, which are not opened again on this side.
- * Messages about a value never quote any of it.
+/**
+ * The form parts for each value: a single-line field, a multi-line field, a file, and the choice about a final line
+ * break.
  */
-
-/** For each value, the page has a single-line field, a multi-line field, a file field and a choice. */
 const partsPerField = 4;
 
 /**
- * A submitted form, with nothing checked yet. Undefined if the body isn't a form with this many fields. Never
- * throws, because a parser's error could quote the body.
+ * Parses a submitted form without validating its values. Returns undefined if the body isn't a multipart form, or has
+ * too many parts for this number of fields. Never throws, because a parser error could quote the body.
  */
 export async function readForm(
   body: Buffer,
@@ -192,7 +198,9 @@ export async function readForm(
   }
 }
 
-/** Threat: a megabyte of empty parts keeps the parser busy for seconds. The last delimiter begins no part. */
+/**
+ * Threat: a megabyte of empty parts would keep the parser busy for seconds. The final delimiter doesn't start a part.
+ */
 function hasMoreParts(body: Buffer, delimiter: string, maxParts: number): boolean {
   let at = body.indexOf(delimiter);
   for (let parts = 0; at >= 0; parts += 1) {
@@ -202,7 +210,7 @@ function hasMoreParts(body: Buffer, delimiter: string, maxParts: number): boolea
   return false;
 }
 
-/** Either all requested values, or what is wrong with each property. */
+/** Either all the requested values, or the problem with each invalid one. */
 export type EnteredValues =
   | { readonly state: 'good'; readonly values: SecretValues }
   | { readonly state: 'wrong'; readonly problems: ReadonlyMap<PropertyName, string> };
@@ -222,13 +230,10 @@ export async function readValues(data: FormData, fields: readonly PropertyName[]
 
 type FieldResult = { readonly text: string } | { readonly problem: string };
 
-/**
- * Each field of the page can be filled in as one line, as several lines or as a file. Exactly one of these
- * must be used.
- */
+/** Reads one value, which the user must enter in exactly one way: as a single line, as multiple lines or as a file. */
 async function readField(data: FormData, index: number): Promise<FieldResult> {
   const line = toText(data.get(`line-${index}`));
-  // Forms send line breaks as CRLF, whatever was pasted. In the browser's own field they were LF.
+  // Browsers convert a textarea's line breaks from LF to CRLF when they submit it. Convert them back.
   const lines = toText(data.get(`lines-${index}`)).replaceAll('\r\n', '\n');
   const file = data.get(`file-${index}`);
   const upload = file instanceof File && (file.name !== '' || file.size > 0) ? file : undefined;
@@ -258,7 +263,7 @@ async function readFileText(file: File): Promise<string | undefined> {
   }
 }
 
-/** Editors end files with a line break that is rarely meant, so people are asked whether to keep it. */
+/** Editors end files with a line break that is rarely part of the value, so the user must choose whether to keep it. */
 function applyLineBreakChoice(text: string, end: string): FieldResult {
   if (!text.endsWith('\n') || end === 'keep') return { text };
   if (end === 'remove') return { text: text.replace(/\r?\n$/, '') };
@@ -281,19 +286,19 @@ export type Body =
   | { readonly state: 'read'; readonly bytes: Buffer }
   | { readonly state: 'too-large' | 'busy' | 'broken' };
 
-/** For a whole form, including everything around the values. */
+/** The size limit for one request body, including the multipart overhead. */
 export const maxBodyBytes = 1024 * 1024;
 
-/** For all forms that are being received. Threat: many forms that never end. */
+/**
+ * The size limit for all bodies being received at once. Threat: exhausting memory with many uploads that never
+ * finish.
+ */
 const maxTotalBytes = 16 * 1024 * 1024;
 
-/** Simultaneous forms per link. Not per address, because behind an Ingress everybody has the same one. */
+/** The limit on concurrent uploads per link. It isn't per IP address, because all users behind an Ingress share one. */
 const maxBodiesPerLink = 4;
 
-/**
- * Reads request bodies, with limits for each body, for each link and for all together. The server limits how
- * long a body may take.
- */
+/** Reads request bodies within limits per body, per link and in total. The HTTP server enforces the time limit. */
 export class BodyReader {
   #pendingBytes = 0;
   readonly #pendingByLink = new Map<string, number>();

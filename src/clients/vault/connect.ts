@@ -1,3 +1,5 @@
+/** Builds the `Vault` port from the configuration. */
+
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { type Call, type Clock, systemClock } from '../../core/call.ts';
@@ -36,32 +38,35 @@ import { createBotClient, Session, type VaultAuth } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
 export interface VaultOptions {
-  /** The address of the active service: `http://vault.security.svc:8200`. */
+  /** The URL of the Service for the active node: `http://vault.security.svc:8200`. */
   readonly address: string;
   readonly namespace?: string;
   readonly mount: VaultMount;
   readonly auth: VaultAuth;
-  /** Each replica's own address, because the service hides sealed ones. Default: the single address. */
+  /** The URL of each Vault node, needed because the Service hides sealed nodes. Default: `address` as the only node. */
   readonly replicas?: readonly ReplicaAddress[];
   /** PEM file of the CA that signed the server's certificate. */
   readonly caFile?: string;
   readonly log: Log;
   readonly clock?: Clock;
-  /** From 0 to 1. Adds jitter to renewals and retries. */
+  /** Returns a number from 0 to 1. Adds jitter to renewals and retries. */
   readonly random?: () => number;
 }
 
 export interface VaultAdapter {
   readonly vault: Vault;
-  /** For the doctor. */
+  /** Creates the doctor checks. */
   inspector(reads: VaultInspection['reads']): Inspector;
-  /** Logs in in the background and keeps the login alive. Without this, the first call logs in. */
+  /** Logs in and keeps the token renewed in the background. If this isn't called, the first request logs in. */
   start(): void;
   /** Stops renewing, revokes the token and closes all connections. */
   close(): Promise<void>;
 }
 
-/** Connects to one KV v2 mount. Makes no call yet. Throws config-invalid if the CA file can't be read. */
+/**
+ * Creates the adapter for one KV v2 mount, without sending any request. Throws config-invalid if the CA file can't be
+ * read.
+ */
 export function connectVault(options: VaultOptions): VaultAdapter {
   const { mount, auth, log, clock = systemClock, random = Math.random } = options;
   const address = trimEndSlashes(options.address);
@@ -121,14 +126,17 @@ function readCa(file: string): string {
 export interface SettingsOptions {
   readonly address: string;
   readonly namespace?: string | undefined;
-  /** A person's own, read when it is needed. */
+  /** Returns the user's own token. It is read for every request. */
   readonly token: () => string;
   readonly clock?: Clock;
 }
 
 const Found = z.object({ data: z.record(z.string(), z.unknown()) });
 
-/** Policies, roles and such, with a person's own token. Whoever uses it names the paths: no secret is among them. */
+/**
+ * Opens a client for policies, roles and other settings, using the user's own token. The caller chooses the paths,
+ * and must not use it for secrets.
+ */
 export function openSettings({ address, namespace, token, clock = systemClock }: SettingsOptions) {
   const transport = new Transport();
   const wire = {
@@ -152,13 +160,13 @@ export function openSettings({ address, namespace, token, clock = systemClock }:
     async read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined> {
       const attempt: Attempt = { doing: `reading ${path}`, path, capability: 'read', writes: false };
       const answer = await ask(attempt, { method: 'GET' }, call);
-      // A header that isn't configured is a bad request.
+      // Vault returns 400 for an audit header that isn't configured.
       if (answer.status === 404 || answer.status === 400) return undefined;
       if (answer.status !== 200) throw answerFault(attempt, answer);
       return Found.safeParse(answer.body).data?.data;
     },
     async write(path: string, json: Readonly<Record<string, unknown>>, call: Call): Promise<void> {
-      // Each says what shall be, so it may be said twice.
+      // Each write sets the complete desired state, so it is safe to retry.
       const attempt: Attempt = {
         doing: `writing ${path}`,
         path,

@@ -1,3 +1,5 @@
+/** Runs the doctor checks for Vault. */
+
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
@@ -35,8 +37,8 @@ export interface VaultInspection {
 }
 
 /**
- * Checks Vault as the bot sees it, with a separate login that is revoked afterwards: the token in use may
- * have been issued before the role was broken.
+ * Checks Vault from the bot's point of view. It logs in separately and revokes that token afterwards, because the
+ * token in use may predate a breaking change to the role.
  */
 export function createVaultInspector(inspection: VaultInspection): Inspector {
   const { wire, auth, replicas } = inspection;
@@ -56,7 +58,9 @@ export function createVaultInspector(inspection: VaultInspection): Inspector {
   };
 }
 
-/** Compares each replica's clock (Date header) with ours. Silent replicas are reported elsewhere. */
+/**
+ * Compares each Vault node's clock (its Date header) with the bot's. Unreachable nodes are reported by another check.
+ */
 export async function inspectClocks(
   replicas: readonly ReplicaAddress[],
   { transport, clock }: Pick<Wire, 'transport' | 'clock'>,
@@ -81,7 +85,7 @@ export interface LoginInspection {
   readonly issued?: IssuedToken;
 }
 
-/** Logs in as the bot would after a restart: a token that is still valid says nothing about today's role. */
+/** Logs in as the bot would after a restart. A token that is still valid doesn't prove that the role still works. */
 export async function inspectLogin(
   wire: Wire,
   auth: VaultAuth,
@@ -95,7 +99,7 @@ export async function inspectLogin(
     };
   } catch (error) {
     if (!isFault(error)) throw error;
-    // Replicas that are sealed or don't answer are reported elsewhere, too.
+    // Sealed or unreachable nodes are also reported by another check.
     if (error.code !== 'vault-login') return { findings: [findingsFor('Vault').fromError('error', error)] };
     return { findings: [await refusedLogin(error, auth, wire.clock.now())] };
   }
@@ -168,7 +172,10 @@ async function refusedLogin(
   return findings.error(`the bot can't log in: ${wrong}`, evidence, next);
 }
 
-/** The claims of a ServiceAccount token that decide a login. They aren't secret. The signature isn't read. */
+/**
+ * The ServiceAccount token claims that determine whether a login succeeds. They aren't secret. The signature is
+ * ignored.
+ */
 const Claims = z.object({
   aud: z.union([z.string().transform((one) => [one]), z.array(z.string())]).catch([]),
   sub: z.string().catch(''),
@@ -184,7 +191,7 @@ async function readClaims(file: string): Promise<z.infer<typeof Claims> | undefi
   }
 }
 
-/** All in one request; as many roles, too. */
+/** The maximum number of paths, and of roles, whose capabilities are checked. They all go in one request. */
 const maxPathsToInspect = 200;
 
 async function inspectWithToken(
@@ -238,10 +245,10 @@ async function inspectRights(kv: Kv, reads: VaultReads, call: Call): Promise<rea
   return checkCapabilities(kv.mount, reads, new Map(Object.entries(data)));
 }
 
-/** Read one by one, while the rights of all paths come in one request. */
+/** Lower than the limit for capabilities, because each path's metadata takes its own request. */
 const maxPathsToRead = 50;
 
-/** Checks the secrets without reading their values: whether they exist, and what protects their versions. */
+/** Checks that the secrets exist and that their versions are protected, without reading any value. */
 export async function inspectPaths(
   kv: Kv,
   { paths, awaited = [] }: Pick<VaultReads, 'paths' | 'awaited'>,
@@ -251,14 +258,14 @@ export async function inspectPaths(
     paths.slice(0, maxPathsToRead).map(async (path) => {
       const metadata = await getMetadata(kv, path, call).catch((error: unknown) => {
         if (isFault(error, 'vault-missing')) return undefined;
-        // Missing rights are reported elsewhere.
+        // Missing permissions are reported by the policy check.
         if (isFault(error)) return 'unseen' as const;
         throw error;
       });
       return { path, where: `${kv.mount}/${path}`, metadata };
     }),
   );
-  // Metadata can be written before any value.
+  // A path can have metadata before its first value is written.
   const isMissing = ({ metadata }: (typeof read)[number]): boolean =>
     metadata === undefined || (metadata !== 'unseen' && metadata.currentVersion === 0);
   const existing = read.flatMap((each) =>
@@ -291,7 +298,7 @@ function checkMissing(missing: readonly string[]): readonly Finding[] {
 
 type ReadSecrets = readonly { readonly where: string; readonly metadata: SecretMetadata }[];
 
-/** With fewer versions, a single day's rotations can push out the last version that was proven to work. */
+/** With fewer versions than this, one day's rotations can push out the last version that was verified to work. */
 const fewVersions = 4;
 
 function checkVersions(existing: ReadSecrets): readonly Finding[] {
@@ -342,7 +349,7 @@ function checkExpiry({ clock }: Kv, existing: ReadSecrets): readonly Finding[] {
   ];
 }
 
-/** The setting of either the path or the mount applies, and the bot can read only the path's. */
+/** Check-and-set is required if either the path or the mount says so, but the bot can read only the path's setting. */
 function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
   if (existing.length > 0 && existing.every(({ metadata }) => metadata.casRequired)) {
     return findings.ok(
@@ -362,7 +369,7 @@ function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
   );
 }
 
-/** Whether Vault is available, and which replicas are not. */
+/** Reports whether Vault has an active node, and any node that is unavailable. */
 export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] {
   const active = replicas.find(({ state }) => state === 'active');
   const serving = active !== undefined;
@@ -429,7 +436,7 @@ function checkServerVersions(replicas: readonly Replica[]): readonly Finding[] {
   ];
 }
 
-/** What the bot must not have the right to check. A person who has it can, with the given command. */
+/** Lists the checks that the bot deliberately lacks permission to run, with the commands for a Vault admin. */
 export function manualChecks(auth: VaultAuth): readonly Finding[] {
   return [
     findings.unknown(
@@ -466,16 +473,16 @@ export function manualChecks(auth: VaultAuth): readonly Finding[] {
   ];
 }
 
-/** What the token may do on each path: `read`, `deny`, `root`. */
+/** The token's capabilities for each path, such as `read`, `deny` or `root`. */
 export type Capabilities = ReadonlyMap<string, readonly string[]>;
 
-/** What External Secrets reads, as far as it is known. */
+/** The Vault paths and roles that ExternalSecrets are known to read. */
 export interface VaultReads {
-  /** Below the bot's mount. */
+  /** Relative to the bot's mount. */
   readonly paths: readonly VaultPath[];
-  /** Those of them that are still to get the value of a merged proposal. */
+  /** The paths that are still waiting for their value after a merged pull request. */
   readonly awaited?: readonly VaultPath[];
-  /** Whose passwords it reads. */
+  /** The static roles whose passwords are read. */
   readonly staticRoles: readonly StaticRole[];
 }
 
@@ -486,7 +493,7 @@ interface Scope extends VaultReads {
 
 export const findings = findingsFor('Vault');
 
-/** Reports missing and excessive rights in the policy. */
+/** Reports missing and excessive permissions in the bot's policy. */
 export function checkCapabilities(
   mount: VaultMount,
   reads: VaultReads,
@@ -522,10 +529,10 @@ export function checkCapabilities(
   ];
 }
 
-/** There need not be a secret here: this shows what the policy allows on future paths. */
+/** A placeholder that shows what the policy allows on paths created in future. No secret needs to exist here. */
 export const examplePath = 'chatelaine-doctor/example' as VaultPath;
 
-/** Capabilities that these paths must not have, reported as one finding. */
+/** A group of paths with the capabilities that they must not have. Violations are reported as one finding. */
 interface Excess {
   readonly what: string;
   readonly paths: readonly string[];
@@ -539,10 +546,10 @@ const requiredCapabilities = {
   subkeys: ['read'],
 } as const;
 
-/** Ways to change old versions of a secret. */
+/** The KV endpoints that change old versions of a secret. */
 const forbiddenActions = ['undelete', 'destroy'] as const;
 
-/** With any of these, the bot could give itself all other rights, or see what is in every secret. */
+/** Access to any of these paths would let the bot grant itself every permission, or read every secret. */
 const adminPaths = [
   'sys/policies/acl/chatelaine',
   'sys/mounts',
@@ -561,10 +568,10 @@ const adminPaths = [
   'identity/group',
 ];
 
-/** Allowed by the policy `default`: more than the bot needs, but no way to reach other values. */
+/** The `default` policy allows these paths. The bot doesn't need them, but they give no access to other values. */
 const defaultPolicyPaths = ['cubbyhole/chatelaine', 'sys/wrapping/wrap', 'sys/tools/random'];
 
-/** From manifests/vault, for whoever set up Vault. */
+/** The suggested fix for policy findings: reapply the policy from manifests/vault. */
 export const writePolicy = [
   { code: 'bao policy write chatelaine manifests/vault/chatelaine.hcl' },
   ', narrowed to your paths if you did that before',
@@ -591,7 +598,7 @@ function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): reado
       isTooMuch: (each) => !requiredCapabilities.metadata.some((may) => may === each),
     },
     {
-      // Only `update` is needed: it soft-deletes a secret whose removal was approved.
+      // The bot needs only `update`, to soft-delete a secret whose removal was approved.
       what: 'the bot may do more about deleting versions than to delete them so that they can be brought back',
       paths: on('delete'),
       isTooMuch: (each) => each !== 'update',
@@ -673,7 +680,7 @@ function has(given: readonly string[], capability: string): boolean {
   return given.includes(capability) || given.includes('root');
 }
 
-/** Optional: without them, passwords that Vault sets in a database are left to itself. */
+/** These permissions are optional. Without them, the bot can't rotate or check the passwords of static roles. */
 function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
   const needed = staticRoles.flatMap((role) => rightsOnRole(role));
   const missing = needed.filter(({ path, capability }) => !has(capabilitiesOn(path), capability));
@@ -701,7 +708,7 @@ function rightsOnRole({ mount, name }: StaticRole) {
   ];
 }
 
-/** Optional: without it, the state of Raft isn't shown. */
+/** This permission is optional. Without it, the Raft state isn't shown. */
 function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
   if (has(capabilitiesOn(raftPath), 'read')) return [];
   return [

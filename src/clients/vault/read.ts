@@ -1,3 +1,5 @@
+/** Reads the metadata and key names of KV v2 secrets, never their values. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
 import { PropertyName, type RoleName, type VaultMount, VaultPath } from '../../core/names.ts';
@@ -32,7 +34,7 @@ import {
 import type { RequestAsBot } from './session.ts';
 import { serverTime, versionState } from './version-state.ts';
 
-/** A KV v2 mount, and how to send requests about it. */
+/** A KV v2 mount, with the function that sends requests to it. */
 export interface Kv {
   readonly mount: VaultMount;
   readonly ask: RequestAsBot;
@@ -49,7 +51,7 @@ export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<
   return readMetadata(parseAnswer(attempt, Metadata, answer).data, serverTime(answer, kv.clock));
 }
 
-/** Describes a request for error messages. A read by default. */
+/** Describes a KV request for error messages. It is a read unless the caller overrides that. */
 export function describeAttempt(
   kv: Kv,
   area: KvArea,
@@ -80,13 +82,14 @@ function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
   };
 }
 
-/** What KV v2 keeps if neither the path nor the mount has a setting. */
+/** The number of versions that KV v2 keeps if neither the path nor the mount sets a limit. */
 const defaultMaxVersions = 10;
 
 /**
- * How many versions are kept: the larger of the path's and the mount's setting (seen on OpenBao 2.4.0), but
- * the bot may not be allowed to read the mount's. So if versions have been dropped, the number of those left
- * is the answer. Otherwise it is the path's setting or the default, and at least the versions that exist.
+ * Estimates how many versions Vault keeps. The real limit is the larger of the path's and the mount's settings
+ * (observed on OpenBao 2.4.0), but the bot may not be allowed to read the mount's. If versions have already been
+ * dropped, the number that remain is the exact limit. Otherwise the estimate is the path's setting or the default,
+ * and at least the number of existing versions.
  */
 function versionLimit(
   data: Metadata['data'],
@@ -102,7 +105,7 @@ function versionLimit(
   };
 }
 
-/** The body of a successful answer. For any other answer, throws its fault. */
+/** Returns the validated body of a 200 response. Throws the matching error for any other response. */
 export function parseAnswer<Schema extends z.ZodType>(
   attempt: Attempt,
   schema: Schema,
@@ -110,7 +113,7 @@ export function parseAnswer<Schema extends z.ZodType>(
 ): z.infer<Schema> {
   if (answer.status !== 200) throw answerFault(attempt, answer);
   const parsed = schema.safeParse(answer.body);
-  // zod's error quotes the answer, so it is dropped here.
+  // Discard zod's error, because it quotes the response.
   if (!parsed.success) throw unexpectedAnswer(attempt, answer);
   return parsed.data;
 }
@@ -120,7 +123,7 @@ export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promis
   const attempt = describeAttempt(kv, 'subkeys', path, {
     doing: `reading the property names of ${kv.mount}/${path}`,
   });
-  // Only one level: a nested object is one property, and the names in it may be data.
+  // List only the top level. A nested object counts as one key, and the names inside it may themselves be sensitive.
   const url = `${apiPath(kv.mount, 'subkeys', path)}?depth=1`;
   const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
   if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
@@ -153,7 +156,9 @@ export function keyPaths(data: object): readonly KeyPath[] {
   });
 }
 
-/** A 404 from KV v2 names the version that was deleted, or nothing if there never was one. */
+/**
+ * Creates the error for a 404 from KV v2. The body names the deleted version, or is empty if the path never had one.
+ */
 export function notFoundFault(attempt: Attempt, where: string, answer: Answer): Error {
   const gone = GoneVersion.safeParse(answer.body);
   if (!gone.success) return missingFault(attempt, where);
@@ -161,13 +166,13 @@ export function notFoundFault(attempt: Attempt, where: string, answer: Answer): 
   return deletedFault(attempt, where, 'metadata' in data ? data.metadata : data);
 }
 
-/** Names directly below a prefix, sorted; empty if there are none. Safe to repeat. */
+/** Lists the names directly under a prefix, sorted. Returns an empty list if there are none. Safe to repeat. */
 export async function listNames(kv: Kv, prefix: VaultPath | '', call: Call): Promise<readonly string[]> {
   const attempt = describeAttempt(kv, 'metadata', prefix, {
     doing: `listing ${prefix === '' ? kv.mount : `${kv.mount}/${prefix}`}`,
     capability: 'list',
   });
-  // Uses GET, because not every proxy lets Vault's own method LIST through.
+  // Use GET, because some proxies block Vault's custom LIST method.
   const url = `${apiPath(kv.mount, 'metadata', prefix)}?list=true`;
   const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
   if (answer.status === 404) return [];
@@ -184,7 +189,7 @@ const RoleFacts = z.object({
   }),
 });
 
-/** A static role of Vault's database engine, without its password: that is at `static-creds`, which is closed to the bot. */
+/** Reads a static role of the database engine. The password is under `static-creds`, which the bot can't read. */
 export async function readStaticRole(
   ask: RequestAsBot,
   role: StaticRole,
@@ -200,7 +205,7 @@ export async function readStaticRole(
 
 const UserFacts = z.object({ data: z.object({ default_ttl: z.number() }) });
 
-/** A dynamic role of Vault's database engine. Its users are at `creds`, which is closed to the bot. */
+/** Reads a dynamic role of the database engine. Credentials are issued under `creds`, which the bot can't read. */
 export async function readDynamicRole(
   ask: RequestAsBot,
   role: DynamicRole,
@@ -233,16 +238,14 @@ async function readRole<Facts extends z.ZodType>(
   return parseAnswer(attempt, facts, answer);
 }
 
-/*
- * How Vault lets people in to what it makes credentials for. The bot only looks: its policy lets it register no ticket and read no
- * role id, and a login takes both.
- */
-
 const Terms = z.object({
   data: z.object({ token_max_ttl: z.number().nonnegative(), secret_id_num_uses: z.int().nonnegative() }),
 });
 
-/** Throws vault-missing. Safe to repeat. */
+/**
+ * Reads the limits of a person's AppRole: the maximum token lifetime, and whether a secret ID is single-use. Throws
+ * vault-missing. Safe to repeat.
+ */
 export async function getAccessTerms(
   ask: RequestAsBot,
   { person, ...role }: AccessRole & { readonly person: RoleName },
@@ -256,7 +259,7 @@ export async function getAccessTerms(
   return { maxMs: seconds === 0 ? undefined : seconds * 1000, isOnce: uses === 1 };
 }
 
-/** Vault has nanoseconds. */
+/** A timestamp, reduced from Vault's nanosecond precision to milliseconds. */
 const Time = z
   .string()
   .refine((text) => !Number.isNaN(Date.parse(text)))
@@ -264,7 +267,7 @@ const Time = z
 
 const Ticket = z.object({ data: z.object({ expiration_time: Time }) });
 
-/** Safe to repeat. */
+/** Returns when a secret ID (ticket) expires, or undefined if it isn't registered. Safe to repeat. */
 export async function getAccessTicket(
   ask: RequestAsBot,
   { person, ticket, ...role }: AccessRole & { readonly person: RoleName; readonly ticket: string },
@@ -281,7 +284,7 @@ export async function getAccessTicket(
   return parseAnswer(attempt, Ticket, answer).data.expiration_time;
 }
 
-/** Safe to repeat. */
+/** Lists the leases of the active logins for an access role. Safe to repeat. */
 export async function listAccessLogins(
   ask: RequestAsBot,
   role: AccessRole,
@@ -295,7 +298,7 @@ export async function listAccessLogins(
 
 const Login = z.object({ data: z.object({ expire_time: Time }) });
 
-/** Safe to repeat. */
+/** Returns when a login's lease expires, or undefined if it has already ended. Safe to repeat. */
 export async function getAccessEnd(
   ask: RequestAsBot,
   { login, ...role }: AccessRole & { readonly login: string },

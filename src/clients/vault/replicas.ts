@@ -1,3 +1,5 @@
+/** Fetches the seal and leader status of each Vault node. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
@@ -27,8 +29,8 @@ const State = z.object({
 });
 
 /**
- * The state of Raft, from the active replica. Throws only if the call was aborted: Raft is read along with
- * other things, so the reason why it can't be read is part of the answer. Safe to repeat.
+ * Reads the Raft state from the active node. It throws only if the call was aborted. Raft is shown alongside other
+ * information, so any other failure is returned as the reason for an unknown state. Safe to repeat.
  */
 export async function readRaft(kv: Pick<Kv, 'ask'>, call: Call): Promise<RaftView> {
   const attempt: Attempt = {
@@ -40,7 +42,7 @@ export async function readRaft(kv: Pick<Kv, 'ask'>, call: Call): Promise<RaftVie
   try {
     const answer = await kv.ask(attempt, { method: 'GET', path: raftPath }, call);
     if (answer.status === 400) return unavailable('Vault’s storage is not Raft');
-    // The answer is empty if autopilot is off.
+    // The response is empty if autopilot is disabled.
     if (answer.status === 404 || answer.status === 204)
       return unavailable('Vault’s autopilot, which tells of it, is off');
     if (answer.status !== 200) return unavailable(answerFault(attempt, answer).wrong);
@@ -66,7 +68,7 @@ function toRaftView({ leader, failure_tolerance, servers }: z.infer<typeof State
   return { state: 'known', mayLose: failure_tolerance, peers };
 }
 
-/** The name is the node's id, which is the pod's name if the chart installed Vault. */
+/** Names the peer by its node ID, which is the pod name if Vault was installed with its Helm chart. */
 function toPeer(id: string, server: z.infer<typeof Server>, newest: number): RaftPeer {
   const silentMs = parseDuration(server.last_contact);
   return {
@@ -83,12 +85,12 @@ export interface ReplicaAddress {
   readonly address: string;
 }
 
-/** Per replica. */
+/** The timeout for each node. */
 const replicaTimeoutMs = 2_000;
 
 /**
- * The state of each replica, requested in parallel and without a token. A replica that doesn't answer is
- * `unreachable`, with the reason. Throws only if the caller's own signal is aborted. Safe to repeat.
+ * Fetches the state of all Vault nodes in parallel, without a token. A node that doesn't respond is `unreachable`,
+ * with the reason. Throws only if the caller's signal is aborted. Safe to repeat.
  */
 export function fetchReplicas(
   replicas: readonly ReplicaAddress[],
@@ -121,7 +123,7 @@ async function fetchReplica(
       headers: { 'x-vault-request': 'true' },
       signal,
     });
-  // In parallel: only unsealed replicas need the second answer, but that is nearly always all of them.
+  // Only unsealed nodes need the leader status, but nearly all are unsealed, so send both requests at once.
   const [sealAnswer, leaderAnswer] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
   const seal = SealStatus.safeParse(sealAnswer.body).data;
   if (sealAnswer.status !== 200 || seal === undefined) {
@@ -142,7 +144,7 @@ function replicaState(
   leaderAnswer: Answer,
 ): Pick<Replica, 'state' | 'unseal' | 'why'> {
   if (!seal.initialized) return { state: 'uninitialised' };
-  // With auto-unseal these count recovery shares, which can't replace the key.
+  // With auto-unseal, the progress and threshold count recovery keys, which can't unseal Vault.
   if (seal.sealed && seal.recovery_seal) return { state: 'sealed' };
   if (seal.sealed) return { state: 'sealed', unseal: { given: seal.progress, needed: seal.t, of: seal.n } };
   const leader = Leader.safeParse(leaderAnswer.body).data;
@@ -160,7 +162,10 @@ const unsealKeys: Readonly<Record<string, string>> = {
   pkcs11: 'HSM key',
 };
 
-/** Old versions report the type of their recovery shares instead of the seal's. */
+/**
+ * Describes the auto-unseal key, if there is one. Old Vault versions report the type of the recovery keys (`shamir`)
+ * instead of the seal's type.
+ */
 function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>): string | undefined {
   if (!isAuto) return undefined;
   const isNamed = type !== '' && type !== 'shamir';

@@ -1,3 +1,5 @@
+/** Sends requests to Vault's HTTP API. */
+
 import nodeVault from 'node-vault';
 import { z } from 'zod';
 import type { Clock } from '../../core/call.ts';
@@ -6,7 +8,7 @@ import type { VaultMount, VaultPath } from '../../core/names.ts';
 import { undeleteCommand } from '../../ports/vault.ts';
 import { type Answer, exchange, isServerFault, type NoAnswer, type Transport } from '../http.ts';
 
-/** Sends one request and returns the answer, whatever its status. Throws NoAnswer. */
+/** Sends one request and returns the response, whatever its status. Throws NoAnswer. */
 export type Ask = (request: ApiRequest, signal: AbortSignal) => Promise<Answer>;
 
 /** A request to Vault's API. */
@@ -18,7 +20,7 @@ export interface ApiRequest {
   readonly json?: Readonly<Record<string, unknown>>;
 }
 
-/** What node-vault passes to a transport. */
+/** The options that node-vault passes to its transport. */
 interface TransportRequest {
   readonly method: string;
   readonly uri: string;
@@ -28,11 +30,12 @@ interface TransportRequest {
 }
 
 /**
- * node-vault with our own transport. Its default (axios) follows redirects with the token, honours
- * HTTP_PROXY, has no deadline, and throws errors that print the token and the body. We also reset what it
- * reads from the environment (VAULT_TOKEN, VAULT_NAMESPACE, VAULT_PREFIX, VAULT_SKIP_VERIFY), silence its
- * debug output, and bypass its handling of answers, which treats any path with `sys/health` in it as a
- * success.
+ * Creates a node-vault client that uses our own transport. The default transport (axios) sends the token along
+ * redirects, honours HTTP_PROXY, has no timeout, and throws errors that contain the token and the body.
+ *
+ * This also overrides the settings that node-vault reads from the environment (VAULT_TOKEN, VAULT_NAMESPACE,
+ * VAULT_PREFIX, VAULT_SKIP_VERIFY), silences its debug output, and bypasses its response handling, which treats any
+ * path containing `sys/health` as a success.
  */
 export function openClient(address: string, namespace: string | undefined, transport: Transport): Ask {
   const send = ({ method, uri: url, headers, json, signal }: TransportRequest): Promise<Answer> => {
@@ -53,7 +56,8 @@ export function openClient(address: string, namespace: string | undefined, trans
     const answer: unknown = await client.request({
       method,
       path: `/${path}`,
-      // Vault may require this header: whoever tricks a server into sending a GET can't set it.
+      // Vault can require this header as protection against server-side request forgery, where an attacker can't set
+      // headers.
       headers: {
         'x-vault-request': 'true',
         ...(json === undefined ? {} : { 'content-type': type }),
@@ -70,29 +74,29 @@ export interface Wire {
   readonly ask: Ask;
   readonly transport: Transport;
   readonly clock: Clock;
-  /** From 0 to 1; Math.random outside tests. */
+  /** Returns a number from 0 to 1. It is Math.random except in tests. */
   readonly random: () => number;
 }
 
-/** What was asked of Vault, in words for people. */
+/** Describes a Vault request for error messages and retry decisions. */
 export interface Attempt {
-  /** As a gerund: "writing kv/media/jellyfin". */
+  /** The action as a gerund: "writing kv/media/jellyfin". */
   readonly doing: string;
-  /** The path as policies name it, and the capability that the request needs. */
+  /** The path as it appears in policies. The request needs `capability` on it. */
   readonly path: string;
   readonly capability: 'read' | 'list' | 'create' | 'patch' | 'update';
-  /** If a write gets no answer, it may still have been done. */
+  /** Whether the request is a write, which may have been applied even if no response arrived. */
   readonly writes: boolean;
   /** The request is idempotent. */
   readonly isRepeatable?: true;
 }
 
-/** For a request and its retries. */
+/** The timeout for a request, including its retries. */
 const timeoutMs = 10_000;
 
 /**
- * Sends a request and returns the answer, whatever its status. Throws vault-unreachable, vault-no-answer, and
- * whatever `exchange` throws.
+ * Sends a request with retries, and returns the response, whatever its status. Throws vault-unreachable,
+ * vault-no-answer, or any error from `exchange`.
  */
 export function sendRequest(
   { ask, transport, clock, random }: Wire,
@@ -116,24 +120,27 @@ export function sendRequest(
   });
 }
 
-/** A sealed replica, or a standby that knows no leader. Another connection may reach a better one. */
+/**
+ * Whether the status comes from a sealed node, or a standby without a leader. A new connection may reach a healthy
+ * node.
+ */
 function isOfOneReplica(status: number): boolean {
   return status === 503 || isRedirect(status);
 }
 
-/** Whether an answer sends the caller to another address. A token is never taken there. */
+/** Redirects are never followed, because that would send the token to another address. */
 export function isRedirect(status: number): boolean {
   return status >= 300 && status < 400;
 }
 
-/** 412 comes from a replica that hasn't yet seen an earlier write. */
+/** 412 comes from a node that hasn't yet replicated an earlier write. */
 function isTransient(answer: Answer): boolean {
   return isServerFault(answer) || answer.status === 412 || isRedirect(answer.status);
 }
 
 const lookAtReplicas = '`/vault status` shows the replicas.';
 
-/** The error for a request that got no answer. */
+/** The error for a request that got no response. */
 function noAnswerFault(
   asked: Attempt,
   { isSent: sent, why }: Pick<NoAnswer, 'isSent' | 'why'>,
@@ -150,7 +157,7 @@ interface Words {
   readonly code: ErrorCode;
   readonly wrong: string;
   readonly next: string;
-  /** It is unknown whether the write was done. */
+  /** True if it is unknown whether a write was applied. */
   readonly open?: boolean;
 }
 
@@ -167,8 +174,6 @@ function fault(asked: Attempt, { code, wrong, next, open = false }: Words, statu
   });
 }
 
-/* The parts of Vault's answers that we read. Anything else is dropped here, and so reaches no log or card. */
-
 const seconds = z.number().nonnegative();
 
 export const Login = z.object({
@@ -180,7 +185,7 @@ export const Login = z.object({
   }),
 });
 
-/** For renew-self, HashiCorp Vault and OpenBao both repeat the whole `auth`. */
+/** HashiCorp Vault and OpenBao both return the whole `auth` object from renew-self. */
 export const Renewal = z.object({ auth: z.object({ lease_duration: seconds, renewable: z.boolean() }) });
 
 export const TokenFacts = z.object({
@@ -220,10 +225,10 @@ export const Subkeys = z.object({ data: z.object({ subkeys: z.record(z.string(),
 
 export const Keys = z.object({ data: z.object({ keys: z.array(z.string()) }) });
 
-/** sys/capabilities-self: what the token may do, by path. */
+/** The response of sys/capabilities-self: the token's capabilities for each path. */
 export const CapabilitiesSelf = z.object({ data: z.record(z.string(), z.array(z.string())) });
 
-/** A 404 about a version that was deleted or destroyed. A 404 about a path that doesn't exist has no data. */
+/** The body of a 404 for a deleted or destroyed version. A 404 for a path that doesn't exist has no `data`. */
 export const GoneVersion = z.union([
   z.object({ data: z.object({ metadata: z.object({ version: z.int(), destroyed: z.boolean() }) }) }),
   z.object({ data: z.object({ version: z.int(), destroyed: z.boolean() }) }),
@@ -243,14 +248,14 @@ export const SealStatus = z.object({
 
 export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean() });
 
-/** The error for an answer that is not a success, and that has no special meaning for this request. */
+/** The error for a failure status that the caller doesn't handle itself. */
 export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
   return fault(asked, wordsFor(asked, answer), answer.status);
 }
 
 const unseal = 'See which replicas are sealed, and what unseals them, with /vault status.';
 
-/** Refusals that pass by themselves, by HTTP status. */
+/** The error text for transient failures, by HTTP status. */
 const notYetWords: Readonly<Record<number, Words>> = {
   412: {
     code: 'vault-unreachable',
@@ -270,7 +275,8 @@ function wordsFor(asked: Attempt, answer: Answer): Words {
   if (status === 403) return denied(asked);
   if (isRedirect(status) || (status === 503 && isVaultAnswer(answer))) {
     return {
-      // A standby forwards requests. It also says this if the active replica executed one and then crashed.
+      // A standby forwards requests, and also responds this way if the active node applied the write and then
+      // crashed.
       code: asked.writes ? 'vault-no-answer' : 'vault-unreachable',
       wrong: 'no replica of Vault is active: only a standby answered',
       next: lookAtReplicas,
@@ -286,7 +292,7 @@ function wordsFor(asked: Attempt, answer: Answer): Words {
       next: "Vault's log has the reason.",
     };
   }
-  // Vault itself failed in the middle of a write, or a proxy gave up on it.
+  // Vault may have failed partway through a write, or a proxy may have timed out while Vault completed it.
   return {
     code: asked.writes ? 'vault-no-answer' : 'vault-unreachable',
     wrong: `Vault or something in front of it failed (HTTP ${status})`,
@@ -295,16 +301,19 @@ function wordsFor(asked: Attempt, answer: Answer): Words {
   };
 }
 
-/** The form of Vault's refusals, which distinguishes them from those of a proxy in between. */
+/** The body of Vault's error responses, which distinguishes them from a proxy's. */
 export const Refusal = z.object({ errors: z.array(z.string()) });
 
-/** Only this 503 means for certain that nothing was done. */
+/** This is the only 503 that guarantees that the request was not applied. */
 function isSealed({ status, body }: Answer): boolean {
   const errors = Refusal.safeParse(body).data?.errors ?? [];
   return status === 503 && errors.some((each) => each.includes('Vault is sealed'));
 }
 
-/** Whether Vault itself answered. A mesh or an ingress may answer 503 even after forwarding the request. */
+/**
+ * Whether the error came from Vault itself. A service mesh or ingress may return 503 even after forwarding the
+ * request.
+ */
 export function isVaultAnswer({ isJson, body }: Answer): boolean {
   return isJson && Refusal.safeParse(body).success;
 }
@@ -317,7 +326,7 @@ function denied({ capability, path }: Attempt): Words {
   };
 }
 
-/** The error for a success that isn't what we asked for: a proxy's page, or another version of the API. */
+/** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
 export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'status'>): ChatelaineError {
   const words: Words = {
     code: asked.writes ? 'vault-no-answer' : 'vault-unexpected',
@@ -328,7 +337,7 @@ export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'statu
   return fault(asked, words, status);
 }
 
-/** For a path without versions. */
+/** The error for a path that has no versions. */
 export function missingFault({ doing }: Attempt, where: string): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-missing',
@@ -340,7 +349,7 @@ export function missingFault({ doing }: Attempt, where: string): ChatelaineError
   });
 }
 
-/** For a path whose newest version was deleted or destroyed. */
+/** The error for a path whose latest version was deleted or destroyed. */
 export function deletedFault(
   { doing }: Attempt,
   where: string,
@@ -359,8 +368,8 @@ export function deletedFault(
 }
 
 /**
- * A path below /v1/, with each segment encoded. The branded types already refuse `..`, `?`, `#` and `%`. This
- * is a second line of defence, for plain strings from the configuration.
+ * Builds a path relative to /v1/, encoding each segment. The branded name types already reject `..`, `?`, `#` and
+ * `%`. This is a second line of defence, for plain strings from the configuration.
  */
 export function apiPath(...parts: readonly string[]): string {
   return parts
@@ -370,10 +379,10 @@ export function apiPath(...parts: readonly string[]): string {
     .join('/');
 }
 
-/** The part of KV v2 that a request addresses. */
+/** The KV v2 endpoint that a request uses. */
 export type KvArea = 'data' | 'metadata' | 'subkeys' | 'delete';
 
-/** `kv/data/media/jellyfin`, as policies name it. */
+/** Returns the path as it appears in policies: `kv/data/media/jellyfin`. */
 export function policyPath(mount: VaultMount, area: KvArea, path: VaultPath | ''): string {
   return path === '' ? `${mount}/${area}/` : `${mount}/${area}/${path}`;
 }

@@ -1,3 +1,5 @@
+/** Keeps the bot logged in to Vault. */
+
 import { readFile, stat } from 'node:fs/promises';
 import { type Call, untilAborted } from '../../core/call.ts';
 import { ChatelaineError, describeUnknown, type ErrorCode, isFault } from '../../core/errors.ts';
@@ -19,8 +21,8 @@ import {
 } from './request.ts';
 
 /**
- * Sends a request with the bot's own token, and logs in again if Vault no longer knows that token. Throws
- * vault-unreachable, vault-no-answer, and whatever a login throws.
+ * Sends a request with the bot's token, and logs in again if Vault no longer recognises that token. Throws
+ * vault-unreachable, vault-no-answer, or any login error.
  */
 export type RequestAsBot = (attempt: Attempt, request: ApiRequest, call: Call) => Promise<Answer>;
 
@@ -45,8 +47,8 @@ export function createBotClient(wire: Wire, session: Session, log: Log): Request
     const other = await session.replace(token, call.signal);
     if (other === undefined) return answer;
     /*
-     * Retried once, even if it is a write: Vault checks the token and the policy before the request reaches
-     * the secrets engine, so a request answered with 403 was not carried out. A second 403 is final.
+     * Retry once, even for a write. Vault checks the token and the policy before a request reaches the secrets
+     * engine, so a request that got a 403 was not applied. A second 403 is final.
      */
     return once(attempt, request, call, other);
   };
@@ -76,9 +78,9 @@ const minSleepMs = 1_000;
 const maxSleepMs = 24 * 60 * 60_000;
 
 /**
- * The bot's own login: gets a token, renews it after about two thirds of its life, and logs in again if it
- * can't be renewed. Keeps trying while Vault is sealed or unreachable, so that the bot can start and help
- * meanwhile.
+ * Manages the bot's token. It logs in, renews the token after about two thirds of its lifetime, and logs in again if
+ * renewal isn't possible. It keeps retrying while Vault is sealed or unreachable, so that the bot can start and help
+ * during an outage.
  */
 export class Session {
   readonly #wire: Wire;
@@ -97,7 +99,7 @@ export class Session {
     this.#log = log;
   }
 
-  /** Logs in in the background, and keeps the login alive. */
+  /** Logs in and keeps the token renewed in the background. */
   start(): void {
     this.#loop ??= this.#keepAlive();
   }
@@ -121,7 +123,7 @@ export class Session {
     };
   }
 
-  /** Returns the current token, and logs in first if there is none. Throws whatever the login throws. */
+  /** Returns the current token, logging in first if there is none. Throws if the login fails. */
   async token(signal: AbortSignal): Promise<string> {
     const issued = this.#activeToken();
     if (issued !== undefined && (await this.#fileState()) === issued.fileState) return issued.token;
@@ -132,9 +134,8 @@ export class Session {
   }
 
   /**
-   * Returns a token to retry with after a 403, or undefined if Vault still knows the token, so that its
-   * policy refused the request. The two look alike, so this asks Vault about the token. Throws whatever a
-   * login throws.
+   * Returns a new token to retry with after a 403, or undefined if the token is still valid and the policy denied the
+   * request. Both cases give the same 403, so this looks up the token in Vault. Throws if the login fails.
    */
   async replace(refused: string, signal: AbortSignal): Promise<string | undefined> {
     const newer = (): string | undefined => {
@@ -143,14 +144,14 @@ export class Session {
     };
     if (newer() !== undefined) return newer();
     if ((await lookUpToken(this.#wire, refused, signal)) !== undefined) return undefined;
-    // Another caller may have got the same answer and logged in meanwhile.
+    // Another caller may have got the same 403 and logged in during the lookup.
     if (newer() !== undefined) return newer();
     this.#issued = undefined;
     this.#log.info({ reason: 'token refused' }, 'logging in to Vault again');
     return untilAborted(this.#logInOnce(), signal);
   }
 
-  /** Stops renewing, and revokes the token if it was issued to us. */
+  /** Stops renewing, and revokes the token unless it came from a token file. */
   async close(): Promise<void> {
     const token = this.#activeToken()?.token;
     this.#closing.abort(stopping());
@@ -167,13 +168,13 @@ export class Session {
     return issued;
   }
 
-  /** All callers share one login at a time. */
+  /** Concurrent callers share one login. */
   #logInOnce(): Promise<string> {
     if (this.#attempt === undefined) {
       this.#attempt = this.#logIn().finally(() => {
         this.#attempt = undefined;
       });
-      // The caller may be gone by then, and an unhandled rejection would end the process.
+      // The caller may have cancelled by the time it fails, and an unhandled rejection would crash the process.
       this.#attempt.catch(() => undefined);
     }
     return this.#attempt;
@@ -184,7 +185,7 @@ export class Session {
       const fileState = await this.#fileState();
       this.#store(await logIn(this.#wire, this.#auth, this.#closing.signal), fileState);
       this.#log.info({ method: this.#auth.kind }, 'logged in to Vault');
-      // The renewal loop has to wait for a different time now.
+      // Wake the renewal loop, because the new token has a different renewal time.
       this.#wake.abort();
       return this.#issued?.token ?? '';
     } catch (error) {
@@ -196,7 +197,7 @@ export class Session {
   #store(issued: IssuedToken, fileState: string): void {
     const ttl = issued.ttl === 0 ? Number.POSITIVE_INFINITY : issued.ttl;
     const now = this.#wire.clock.monotonic();
-    // After about two thirds of its life, with jitter so that the bot's replicas don't all renew at once.
+    // Renew after about two thirds of the lifetime, with jitter so that bot pods don't all renew at once.
     const renewAt = now + ttl * (0.62 + this.#wire.random() * 0.08);
     this.#issued = { ...issued, endsAt: now + ttl, renewAt, fileState };
     this.#failure = undefined;
@@ -209,7 +210,7 @@ export class Session {
     this.#log.warn({ code: describeUnknown(error), reason: why }, message);
   }
 
-  /** Changes when the token file is replaced. Other kinds of login don't depend on a file. */
+  /** Returns a fingerprint that changes when the token file is replaced. It is empty for Kubernetes auth. */
   async #fileState(): Promise<string> {
     if (this.#auth.kind !== 'token-file') return '';
     return stat(this.#auth.file).then(
@@ -239,10 +240,7 @@ export class Session {
     }
   }
 
-  /**
-   * Renews the token. Logs in again if that doesn't extend its life, because Vault refuses or the token is
-   * near its maximum life.
-   */
+  /** Renews the token. Logs in again if Vault refuses the renewal, or if the token is close to its maximum TTL. */
   async #renew(issued: IssuedToken): Promise<void> {
     const renewed = issued.renewable ? await this.#tryToRenew(issued) : undefined;
     if (renewed !== undefined) this.#store(renewed, await this.#fileState());
@@ -268,7 +266,7 @@ export class Session {
     return wait * (0.75 + this.#wire.random() / 2);
   }
 
-  /** Sleeps until the time is up, or until a login has changed what to wait for. */
+  /** Sleeps for the given time, or until a login changes the renewal time. */
   async #sleep(milliseconds: number): Promise<void> {
     this.#wake = new AbortController();
     const signal = AbortSignal.any([this.#closing.signal, this.#wake.signal]);
@@ -281,7 +279,7 @@ export class Session {
 interface ActiveToken extends IssuedToken {
   readonly endsAt: number;
   readonly renewAt: number;
-  /** The state of the token file when it was read. */
+  /** The fingerprint of the token file when it was read. */
   readonly fileState: string;
 }
 
@@ -293,7 +291,7 @@ export interface IssuedToken {
   readonly renewable: boolean;
 }
 
-/** Undefined if Vault doesn't know the token, or no longer does. Safe to repeat. */
+/** Returns undefined if Vault doesn't recognise the token. Safe to repeat. */
 export async function lookUpToken(
   wire: Wire,
   token: string,
@@ -324,7 +322,7 @@ export async function lookUpToken(
   };
 }
 
-/** Never throws: if this fails, the token expires by itself. */
+/** Never throws. If revocation fails, the token expires on its own. */
 export async function revokeToken(wire: Wire, headers: Readonly<Record<string, string>>): Promise<void> {
   const path = 'auth/token/revoke-self';
   const attempt: Attempt = { doing: "revoking the bot's token", path, capability: 'update', writes: true };
@@ -421,14 +419,14 @@ function refusedLogin(
     `Vault could not check the bot's ServiceAccount (${how}, HTTP ${status})`,
     "Look at Vault's access to the API server: manifests/vault/token-reviewer.yaml and auth/kubernetes/config.",
     status,
-    // For example while it is electing a leader.
+    // Treat a 5xx as transient: Vault returns it while electing a leader, for example.
     status >= 500 ? 'vault-unreachable' : 'vault-login',
   );
 }
 
 /**
- * Undefined if Vault refuses: the token was revoked, has reached its maximum life, or may not renew itself.
- * Safe to repeat.
+ * Returns undefined if Vault refuses: the token was revoked, has reached its maximum TTL, or lacks permission to
+ * renew itself. Safe to repeat.
  */
 export async function renewToken(
   wire: Wire,
@@ -453,11 +451,14 @@ export async function renewToken(
   const renewal = Renewal.safeParse(answer.body);
   if (!renewal.success) throw unexpectedAnswer(attempt, answer);
   const { lease_duration: ttl, renewable } = renewal.data.auth;
-  // Not 0, which would mean a token that never expires.
+  // Use at least one second, because 0 would mean that the token never expires.
   return { ...issued, ttl: Math.max(1, ttl) * 1000, renewable };
 }
 
-/** Who asked, and the request's id, for Vault's audit log. Threat: a line break that adds a header. */
+/**
+ * Returns the headers that identify the user and the request in Vault's audit log. Threat: header injection through a
+ * line break.
+ */
 export function actorHeaders({ actor, requestId }: Call): Record<string, string> {
   return {
     'x-chatelaine-request': headerSafe(requestId),

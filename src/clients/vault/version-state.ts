@@ -1,4 +1,4 @@
-/* Decides from a version's `deletion_time` whether Vault still serves that version. */
+/** Decides from a version's `deletion_time` whether Vault still serves that version. */
 
 import type { Clock } from '../../core/call.ts';
 import type { SecretVersion } from '../../ports/vault.ts';

@@ -1,3 +1,10 @@
+/**
+ * Sends all of the bot's writes to Vault.
+ *
+ * This is the only file in the Vault client that opens secret values. They go into the request body and nowhere else:
+ * they are never logged, and no error contains them.
+ */
+
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isFault } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
@@ -8,12 +15,7 @@ import { describeAttempt, getMetadata, type Kv, notFoundFault, parseAnswer } fro
 import { type Attempt, answerFault, apiPath, missingFault, Refusal, Written } from './request.ts';
 import type { RequestAsBot } from './session.ts';
 
-/*
- * The only place in the Vault client where values are opened. From here they go into a request's body and
- * nowhere else: nothing is logged, and no error created here contains them.
- */
-
-/** Writes version 1 of a new path (cas=0). Throws vault-conflict if it exists. Never retried by itself. */
+/** Writes version 1 of a new path (cas=0). Throws vault-conflict if the path exists. Never retried automatically. */
 export async function createSecret(
   kv: Kv,
   path: VaultPath,
@@ -24,8 +26,8 @@ export async function createSecret(
   const attempt = describeAttempt(kv, 'data', path, { doing, capability: 'create', writes: true });
   const json = { options: { cas: 0 }, data: openValues(values) };
   const answer = await kv.ask(attempt, { method: 'POST', path: apiPath(kv.mount, 'data', path), json }, call);
-  // Writing to an existing path needs `update`, which the bot's policy doesn't grant. So this 403 can mean
-  // that somebody else was first.
+  // Writing to an existing path needs `update`, which the bot's policy doesn't grant. A 403 can therefore mean that
+  // someone else created the path first.
   if (answer.status === 400 || answer.status === 403)
     await throwIfChanged(kv, { asked: attempt, path, cas: 0 }, answer, call);
   return readWrittenVersion(attempt, answer);
@@ -41,9 +43,9 @@ function openValues(values: Tree<SecretValue>): Record<string, unknown> {
 }
 
 /**
- * A stale cas has no error code of its own, only a plain 400. So this reads the current version: if it isn't
- * the expected one, that is a conflict. If it can't be read, a 400 counts as a conflict, because nothing else
- * is wrong with our requests.
+ * Throws vault-conflict if the current version isn't the expected one. Vault reports a stale `cas` only as a plain
+ * 400, so this reads the metadata to find out. If the metadata can't be read, a 400 is assumed to be a conflict,
+ * because the bot's requests are otherwise valid.
  */
 async function throwIfChanged(
   kv: Kv,
@@ -74,8 +76,8 @@ function readWrittenVersion(attempt: Attempt, answer: Answer): WrittenVersion {
 }
 
 /**
- * Changes some properties with a merge patch, if the newest version is still `cas`. The other properties are
- * not read. Throws vault-conflict, vault-missing, vault-deleted. Never retried automatically.
+ * Changes some keys with a merge patch, provided that the latest version is still `cas`. The other keys are not read.
+ * Throws vault-conflict, vault-missing or vault-deleted. Never retried automatically.
  */
 export async function patchSecret(
   kv: Kv,
@@ -124,8 +126,8 @@ export async function annotate(
 }
 
 /**
- * Soft-deletes versions: KV v2 keeps their data until they are destroyed or pushed out. Safe to repeat,
- * because the answer is also 204 for versions that are already deleted or never existed.
+ * Soft-deletes versions. KV v2 keeps their data until they are destroyed or exceed the version limit. Safe to repeat,
+ * because Vault also returns 204 for versions that are already deleted or never existed.
  */
 export async function deleteVersions(
   kv: Kv,
@@ -145,7 +147,10 @@ export async function deleteVersions(
   if (answer.status !== 204 && answer.status !== 200) throw answerFault(attempt, answer);
 }
 
-/** Has Vault make and set a new password in the database. Never retried by itself. Throws vault-missing. */
+/**
+ * Tells Vault to generate a new password and set it in the database. Throws vault-missing. Never retried
+ * automatically.
+ */
 export async function rotateStaticRole(ask: RequestAsBot, role: StaticRole, call: Call): Promise<void> {
   const path = `${role.mount}/rotate-role/${role.name}`;
   const attempt: Attempt = {

@@ -5,6 +5,7 @@ import { createWebhookReceiver } from './clients/git/webhooks.ts';
 import type { KubernetesAdapter } from './clients/kubernetes/connect.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
+import type { StartOptions } from './connect.ts';
 import {
   createGitOps,
   findMissingTerminalKey,
@@ -13,7 +14,6 @@ import {
   openKubernetes,
   openVault,
   readSigningKeys,
-  type StartOptions,
 } from './connect.ts';
 import type { Clock } from './core/call.ts';
 import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
@@ -22,17 +22,22 @@ import { createDispatcher } from './dispatcher/dispatcher.ts';
 import { createInspectors } from './doctor.ts';
 import type { Operation, Operations } from './engine/operation.ts';
 import { createOperations } from './engine/operations.ts';
-import { RecordStore, type Signer, type TerminalSigner } from './engine/records.ts';
+import type { Signer, TerminalSigner } from './engine/records.ts';
+import { RecordStore } from './engine/records.ts';
 import { createGates, Freezes } from './freeze/freeze.ts';
-import { createMetrics, type Metrics, type ReplicaState } from './metrics.ts';
+import type { Metrics, ReplicaState } from './metrics.ts';
+import { createMetrics } from './metrics.ts';
 import { permissionsFrom } from './permissions/permissions.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { KeptRequest, OperationSurface } from './ports/surface.ts';
-import { type ApplyOptions, applyOperation } from './proposals/apply.ts';
+import type { ApplyOptions } from './proposals/apply.ts';
+import { applyOperation } from './proposals/apply.ts';
 import { approvalOfFirstValues } from './proposals/approval.ts';
-import { type GitOps, requestCheck } from './proposals/proposal.ts';
+import type { GitOps } from './proposals/proposal.ts';
+import { requestCheck } from './proposals/proposal.ts';
 import { approvedValues, proposeOperation, takeNewValues } from './proposals/propose.ts';
-import { Confirmations, type Recovery } from './recovery/readiness.ts';
+import type { Recovery } from './recovery/readiness.ts';
+import { Confirmations } from './recovery/readiness.ts';
 import { snapshot } from './recovery/snapshot.ts';
 import { access } from './secrets/access.ts';
 import { renew } from './secrets/certificates.ts';
@@ -43,13 +48,20 @@ import { rotateUser } from './secrets/rotate-user.ts';
 import { handleSetValues, setByHand, setOperation } from './secrets/set.ts';
 import { switchLogin } from './secrets/switch-login.ts';
 import { sync } from './secrets/sync.ts';
-import { PendingValues, type ValueHandler } from './secrets/value-request.ts';
+import type { ValueHandler } from './secrets/value-request.ts';
+import { PendingValues } from './secrets/value-request.ts';
 import { slackCardsOnly } from './slack/cards.ts';
-import { connectSlack, type SlackAdapter } from './slack/connect.ts';
+import type { SlackAdapter } from './slack/connect.ts';
+import { connectSlack } from './slack/connect.ts';
 import { startConfiguredWatch } from './watch.ts';
-import { createRequestStore, type RequestStore } from './web/one-time-links.ts';
-import { type ServedPage, servePage } from './web/page.ts';
-import { type ServedText, type ServedWebhooks, serveMetrics, serveWebhooks } from './web/server.ts';
+import type { ServedText } from './web/monitoring.ts';
+import { serveMetrics } from './web/monitoring.ts';
+import type { RequestStore } from './web/one-time-links.ts';
+import { createRequestStore } from './web/one-time-links.ts';
+import type { ServedPage } from './web/page.ts';
+import { servePage } from './web/page.ts';
+import type { ServedWebhooks } from './web/webhook.ts';
+import { serveWebhooks } from './web/webhook.ts';
 
 export interface Bot {
   /** Why it isn't ready; empty if it is. */

@@ -27,7 +27,8 @@ import { createSlackInspector } from './slack/inspect.ts';
 import type { CliContext } from './terminal/cli.ts';
 import { exitCodes, print } from './terminal/cli.ts';
 import { reportAnswer, reportUsage } from './terminal/result.ts';
-import { isListening, webhookPath } from './web/server.ts';
+import { isListening } from './web/listen.ts';
+import { webhookPath } from './web/webhook.ts';
 
 /**
  * Inspects the installation from a terminal, whatever is wrong with it: waits for no cache, and accepts an invalid

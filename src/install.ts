@@ -9,7 +9,7 @@ import { connectGit } from './clients/git/connect.ts';
 import type { Surveyor } from './clients/kubernetes/survey.ts';
 import { openSurveyor } from './clients/kubernetes/survey.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
-import { openSettings } from './clients/vault/connect.ts';
+import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema.ts';
 import type { Call, Clock } from './core/call.ts';
 import { plainText } from './core/card.ts';

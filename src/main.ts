@@ -1,27 +1,29 @@
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
-import { type Bot, startBot, startTerminal, version } from './app.ts';
-import { type LoadedConfiguration, loadConfiguration } from './config/load.ts';
+import type { Bot } from './app.ts';
+import { startBot, startTerminal, version } from './app.ts';
+import type { LoadedConfiguration } from './config/load.ts';
+import { loadConfiguration } from './config/load.ts';
 import { systemClock } from './core/call.ts';
 import { faultCard } from './core/card.ts';
 import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
-import { createLog, type Log, silentLog } from './core/log.ts';
+import type { Log } from './core/log.ts';
+import { createLog, silentLog } from './core/log.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
 import { migrateUsage, migrationInterrupted, runMigrate } from './migrate.ts';
+import type { Output, TerminalStyle } from './terminal/cli.ts';
 import {
   answerWithoutConfiguration,
   createTerminalSurface,
   exitCodes,
-  type Output,
   print,
   readCommandLine,
   runCli,
-  type TerminalStyle,
 } from './terminal/cli.ts';
 import { serveMcp } from './terminal/mcp.ts';
 import { reportError } from './terminal/result.ts';
-import { serveHealth } from './web/server.ts';
+import { serveHealth } from './web/monitoring.ts';
 
 /*
  * `chatelaine` starts the bot; `chatelaine secret list` runs one command; `chatelaine mcp` serves them to coding agents.

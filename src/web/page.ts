@@ -1,6 +1,7 @@
 /** Serves the one-time page where users enter secret values. */
 
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
@@ -9,9 +10,12 @@ import type { Log } from '../core/log.ts';
 import type { PropertyName } from '../core/names.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { ValueHandler, ValueOutcome, ValueRequest } from '../secrets/value-request.ts';
-import { pageHeaders, pageTexts, renderForm, renderMessage, renderOutcome } from './html.ts';
+import { readForm, readValues } from './form.ts';
+import { pageTexts, renderForm, renderMessage, renderOutcome } from './html.ts';
+import { listen } from './listen.ts';
 import type { FoundRequest, RequestStore } from './one-time-links.ts';
-import { BodyReader, listen, readForm, readValues } from './server.ts';
+import { BodyReader } from './request-body.ts';
+import { pageHeaders } from './security-headers.ts';
 
 export interface ServeOptions extends Omit<PageOptions, 'signal'> {
   readonly port: number;

@@ -1,37 +1,15 @@
 /** Reads the metadata and key names of KV v2 secrets, never their values. */
 
-import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
-import { PropertyName, type RoleName, type VaultMount, VaultPath } from '../../core/names.ts';
-import { oneLine } from '../../core/text.ts';
-import type {
-  AccessRole,
-  AccessTerms,
-  DynamicRole,
-  DynamicRoleStatus,
-  KeyPath,
-  SecretMetadata,
-  SecretVersion,
-  StaticRole,
-  StaticRoleStatus,
-} from '../../ports/vault.ts';
-import type { Answer } from '../http.ts';
-import {
-  type Attempt,
-  answerFault,
-  apiPath,
-  deletedFault,
-  GoneVersion,
-  Keys,
-  type KvArea,
-  Metadata,
-  missingFault,
-  policyPath,
-  Refusal,
-  Subkeys,
-  unexpectedAnswer,
-} from './request.ts';
-import type { RequestAsBot } from './session.ts';
+import type { VaultMount } from '../../core/names.ts';
+import { PropertyName, VaultPath } from '../../core/names.ts';
+import type { KeyPath, SecretMetadata, SecretVersion } from '../../ports/vault.ts';
+import type { RequestAsBot } from './bot-client.ts';
+import type { Attempt } from './errors.ts';
+import { missingFault, notFoundFault, parseAnswer } from './errors.ts';
+import type { KvArea } from './request.ts';
+import { apiPath, policyPath } from './request.ts';
+import { Keys, Metadata, Subkeys } from './schemas.ts';
 import { serverTime, versionState } from './version-state.ts';
 
 /** A KV v2 mount, with the function that sends requests to it. */
@@ -105,19 +83,6 @@ function versionLimit(
   };
 }
 
-/** Returns the validated body of a 200 response. Throws the matching error for any other response. */
-export function parseAnswer<Schema extends z.ZodType>(
-  attempt: Attempt,
-  schema: Schema,
-  answer: Answer,
-): z.infer<Schema> {
-  if (answer.status !== 200) throw answerFault(attempt, answer);
-  const parsed = schema.safeParse(answer.body);
-  // Discard zod's error, because it quotes the response.
-  if (!parsed.success) throw unexpectedAnswer(attempt, answer);
-  return parsed.data;
-}
-
 /** Throws vault-missing, vault-deleted. Safe to repeat. */
 export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promise<readonly PropertyName[]> {
   const attempt = describeAttempt(kv, 'subkeys', path, {
@@ -156,16 +121,6 @@ export function keyPaths(data: object): readonly KeyPath[] {
   });
 }
 
-/**
- * Creates the error for a 404 from KV v2. The body names the deleted version, or is empty if the path never had one.
- */
-export function notFoundFault(attempt: Attempt, where: string, answer: Answer): Error {
-  const gone = GoneVersion.safeParse(answer.body);
-  if (!gone.success) return missingFault(attempt, where);
-  const { data } = gone.data;
-  return deletedFault(attempt, where, 'metadata' in data ? data.metadata : data);
-}
-
 /** Lists the names directly under a prefix, sorted. Returns an empty list if there are none. Safe to repeat. */
 export async function listNames(kv: Kv, prefix: VaultPath | '', call: Call): Promise<readonly string[]> {
   const attempt = describeAttempt(kv, 'metadata', prefix, {
@@ -179,148 +134,4 @@ export async function listNames(kv: Kv, prefix: VaultPath | '', call: Call): Pro
   return parseAnswer(attempt, Keys, answer)
     .data.keys.filter((key) => VaultPath.safeParse(key.replace(/\/$/, '')).success)
     .toSorted();
-}
-
-const RoleFacts = z.object({
-  data: z.object({
-    username: z.string(),
-    last_vault_rotation: z.string(),
-    rotation_period: z.number().optional(),
-  }),
-});
-
-/** Reads a static role of the database engine. The password is under `static-creds`, which the bot can't read. */
-export async function readStaticRole(
-  ask: RequestAsBot,
-  role: StaticRole,
-  call: Call,
-): Promise<StaticRoleStatus> {
-  const { data } = await readRole(ask, RoleFacts, { role, kind: 'static-roles' }, call);
-  return {
-    user: oneLine(data.username, 128),
-    lastRotation: oneLine(data.last_vault_rotation, 64),
-    ...(data.rotation_period === undefined ? {} : { periodMs: data.rotation_period * 1000 }),
-  };
-}
-
-const UserFacts = z.object({ data: z.object({ default_ttl: z.number() }) });
-
-/** Reads a dynamic role of the database engine. Credentials are issued under `creds`, which the bot can't read. */
-export async function readDynamicRole(
-  ask: RequestAsBot,
-  role: DynamicRole,
-  call: Call,
-): Promise<DynamicRoleStatus> {
-  const { data } = await readRole(ask, UserFacts, { role, kind: 'roles' }, call);
-  return data.default_ttl > 0 ? { longestMs: data.default_ttl * 1000 } : {};
-}
-
-interface WhichRole {
-  readonly role: StaticRole | DynamicRole;
-  readonly kind: 'static-roles' | 'roles';
-}
-
-async function readRole<Facts extends z.ZodType>(
-  ask: RequestAsBot,
-  facts: Facts,
-  { role, kind }: WhichRole,
-  call: Call,
-): Promise<z.infer<Facts>> {
-  const path = `${role.mount}/${kind}/${role.name}`;
-  const attempt: Attempt = {
-    doing: `looking at Vault’s role ${role.name}`,
-    path,
-    capability: 'read',
-    writes: false,
-  };
-  const answer = await ask(attempt, { method: 'GET', path: apiPath(path) }, call);
-  if (answer.status === 404) throw missingFault(attempt, path);
-  return parseAnswer(attempt, facts, answer);
-}
-
-const Terms = z.object({
-  data: z.object({ token_max_ttl: z.number().nonnegative(), secret_id_num_uses: z.int().nonnegative() }),
-});
-
-/**
- * Reads the limits of a person's AppRole: the maximum token lifetime, and whether a secret ID is single-use. Throws
- * vault-missing. Safe to repeat.
- */
-export async function getAccessTerms(
-  ask: RequestAsBot,
-  { person, ...role }: AccessRole & { readonly person: RoleName },
-  call: Call,
-): Promise<AccessTerms> {
-  const path = `${loginsOf(role)}/role/${person}`;
-  const attempt = look(path, 'read', `looking at what ${person} may use of Vault`);
-  const answer = await ask(attempt, { method: 'GET', path: apiPath(path) }, call);
-  if (answer.status === 404) throw missingFault(attempt, path);
-  const { token_max_ttl: seconds, secret_id_num_uses: uses } = parseAnswer(attempt, Terms, answer).data;
-  return { maxMs: seconds === 0 ? undefined : seconds * 1000, isOnce: uses === 1 };
-}
-
-/** A timestamp, reduced from Vault's nanosecond precision to milliseconds. */
-const Time = z
-  .string()
-  .refine((text) => !Number.isNaN(Date.parse(text)))
-  .transform((text) => new Date(text).toISOString());
-
-const Ticket = z.object({ data: z.object({ expiration_time: Time }) });
-
-/** Returns when a secret ID (ticket) expires, or undefined if it isn't registered. Safe to repeat. */
-export async function getAccessTicket(
-  ask: RequestAsBot,
-  { person, ticket, ...role }: AccessRole & { readonly person: RoleName; readonly ticket: string },
-  call: Call,
-): Promise<string | undefined> {
-  const path = `${loginsOf(role)}/role/${person}/secret-id/lookup`;
-  const attempt = look(path, 'update', `looking whether somebody has let ${person} in`);
-  const answer = await ask(
-    attempt,
-    { method: 'POST', path: apiPath(path), json: { secret_id: ticket } },
-    call,
-  );
-  if (answer.status === 204) return undefined;
-  return parseAnswer(attempt, Ticket, answer).data.expiration_time;
-}
-
-/** Lists the leases of the active logins for an access role. Safe to repeat. */
-export async function listAccessLogins(
-  ask: RequestAsBot,
-  role: AccessRole,
-  call: Call,
-): Promise<readonly string[]> {
-  const path = `sys/leases/lookup/${loginsOf(role)}/login`;
-  const attempt = look(path, 'list', `looking who is logged in for ${role.mount}/${role.name}`);
-  const answer = await ask(attempt, { method: 'GET', path: `${apiPath(path)}?list=true` }, call);
-  return answer.status === 404 ? [] : parseAnswer(attempt, Keys, answer).data.keys;
-}
-
-const Login = z.object({ data: z.object({ expire_time: Time }) });
-
-/** Returns when a login's lease expires, or undefined if it has already ended. Safe to repeat. */
-export async function getAccessEnd(
-  ask: RequestAsBot,
-  { login, ...role }: AccessRole & { readonly login: string },
-  call: Call,
-): Promise<string | undefined> {
-  const path = 'sys/leases/lookup';
-  const attempt = look(path, 'update', `looking when access to ${role.mount}/${role.name} ends`);
-  const json = { lease_id: `${loginsOf(role)}/login/${login}` };
-  const answer = await ask(attempt, { method: 'POST', path, json }, call);
-  if (hasEnded(answer)) return undefined;
-  return parseAnswer(attempt, Login, answer).data.expire_time;
-}
-
-function hasEnded({ status, body }: Answer): boolean {
-  const errors = Refusal.safeParse(body).data?.errors ?? [];
-  return status === 400 && errors.includes('invalid lease');
-}
-
-function loginsOf({ mount, name }: AccessRole): string {
-  return `auth/lease/${mount}/${name}`;
-}
-
-function look(path: string, capability: Attempt['capability'], doing: string): Attempt {
-  return { doing, path, capability, writes: false, isRepeatable: true };
 }

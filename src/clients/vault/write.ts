@@ -11,9 +11,13 @@ import type { VaultPath } from '../../core/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../ports/vault.ts';
 import type { Answer } from '../http.ts';
-import { describeAttempt, getMetadata, type Kv, notFoundFault, parseAnswer } from './read.ts';
-import { type Attempt, answerFault, apiPath, missingFault, Refusal, Written } from './request.ts';
-import type { RequestAsBot } from './session.ts';
+import type { RequestAsBot } from './bot-client.ts';
+import type { Attempt } from './errors.ts';
+import { answerFault, missingFault, notFoundFault, parseAnswer } from './errors.ts';
+import type { Kv } from './read.ts';
+import { describeAttempt, getMetadata } from './read.ts';
+import { apiPath } from './request.ts';
+import { Refusal, Written } from './schemas.ts';
 
 /** Writes version 1 of a new path (cas=0). Throws vault-conflict if the path exists. Never retried automatically. */
 export async function createSecret(

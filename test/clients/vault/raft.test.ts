@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readRaft } from '../../../src/clients/vault/replicas.ts';
+import { readRaft } from '../../../src/clients/vault/raft.ts';
 import type { RaftView } from '../../../src/ports/vault.ts';
 import { call } from './names.ts';
 

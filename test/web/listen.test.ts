@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
 import { freePort } from '../../playground/configuration.ts';
-import { isListening } from '../../src/web/server.ts';
+import { isListening } from '../../src/web/listen.ts';
 
 test('reports whether something listens on a port', async () => {
   const { signal } = new AbortController();

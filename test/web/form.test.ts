@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PropertyName } from '../../../src/core/names.ts';
-import { readForm, readValues } from '../../../src/web/server.ts';
-import { anyCharacter } from '../../support/any-character.ts';
+import { PropertyName } from '../../src/core/names.ts';
+import { readForm, readValues } from '../../src/web/form.ts';
+import { anyCharacter } from '../support/any-character.ts';
 
 const field = PropertyName.parse('api-key');
 

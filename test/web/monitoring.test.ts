@@ -2,7 +2,7 @@ import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePort } from '../../playground/configuration.ts';
 import { isFault } from '../../src/core/errors.ts';
-import { serveHealth, serveMetrics } from '../../src/web/server.ts';
+import { serveHealth, serveMetrics } from '../../src/web/monitoring.ts';
 
 let close: () => Promise<void> = async () => undefined;
 afterEach(async () => {

@@ -1,0 +1,184 @@
+/** Calls Vault's auth endpoints to manage a token. */
+
+import { readFile } from 'node:fs/promises';
+import type { ErrorCode } from '../../core/errors.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import type { Answer } from '../http.ts';
+import type { Attempt } from './errors.ts';
+import { answerFault, isVaultAnswer, unexpectedAnswer } from './errors.ts';
+import type { Wire } from './request.ts';
+import { apiPath, sendRequest } from './request.ts';
+import { Login, Renewal, TokenFacts } from './schemas.ts';
+
+export type VaultAuth =
+  | {
+      readonly kind: 'kubernetes';
+      /** Where the auth method is mounted: `kubernetes`. */
+      readonly mount: string;
+      readonly role: string;
+      /** The ServiceAccount token. It is read again for each login, because the kubelet replaces it. */
+      readonly tokenFile: string;
+    }
+  | { readonly kind: 'token-file'; readonly file: string };
+
+export interface IssuedToken {
+  readonly token: string;
+  readonly policies: readonly string[];
+  /** Remaining milliseconds; 0 for a token that never expires. */
+  readonly ttl: number;
+  readonly renewable: boolean;
+}
+
+/** Returns undefined if Vault doesn't recognise the token. Safe to repeat. */
+export async function lookUpToken(
+  wire: Wire,
+  token: string,
+  signal: AbortSignal,
+): Promise<Omit<IssuedToken, 'token'> | undefined> {
+  const attempt: Attempt = {
+    doing: "looking up the bot's token",
+    path: 'auth/token/lookup-self',
+    capability: 'read',
+    writes: false,
+  };
+  const answer = await sendRequest(
+    wire,
+    attempt,
+    { method: 'GET', path: attempt.path, headers: { 'x-vault-token': token } },
+    signal,
+  );
+  if (answer.status === 403) return undefined;
+  if (answer.status !== 200) throw answerFault(attempt, answer);
+  const facts = TokenFacts.safeParse(answer.body);
+  if (!facts.success) throw unexpectedAnswer(attempt, answer);
+  const { ttl, renewable, policies, expire_time: ends } = facts.data.data;
+  // Vault reports 0 both for a token that never expires and in the last second of one that does.
+  return {
+    policies: policies ?? [],
+    ttl: ttl > 0 || typeof ends !== 'string' ? ttl * 1000 : 1000,
+    renewable,
+  };
+}
+
+/** Never throws. If revocation fails, the token expires on its own. */
+export async function revokeToken(wire: Wire, headers: Readonly<Record<string, string>>): Promise<void> {
+  const path = 'auth/token/revoke-self';
+  const attempt: Attempt = { doing: "revoking the bot's token", path, capability: 'update', writes: true };
+  const request = { method: 'POST', path, headers } as const;
+  await sendRequest(wire, attempt, request, AbortSignal.timeout(2_000)).catch(() => undefined);
+}
+
+/** Gets a token. Throws vault-login, vault-sealed, vault-unreachable, vault-no-answer, vault-unexpected. */
+export async function logIn(wire: Wire, auth: VaultAuth, signal: AbortSignal): Promise<IssuedToken> {
+  if (auth.kind === 'token-file') {
+    const token = await readToken(auth.file);
+    const facts = await lookUpToken(wire, token, signal);
+    if (facts === undefined)
+      throw loginFault(`Vault does not know the token in ${auth.file}`, 'Put a valid one there.');
+    return { token, ...facts };
+  }
+  const jwt = await readToken(auth.tokenFile);
+  const attempt: Attempt = {
+    doing: 'logging in to Vault',
+    path: `auth/${auth.mount}/login`,
+    capability: 'update',
+    writes: false,
+  };
+  const path = apiPath('auth', auth.mount, 'login');
+  const request = { method: 'POST', path, json: { role: auth.role, jwt } } as const;
+  const answer = await sendRequest(wire, attempt, request, signal);
+  if (answer.status !== 200) throw refusedLogin(attempt, auth, answer);
+  const login = Login.safeParse(answer.body);
+  if (!login.success) throw unexpectedAnswer(attempt, answer);
+  const { client_token: token, policies, lease_duration: ttl, renewable } = login.data.auth;
+  return { token, policies: policies ?? [], ttl: ttl * 1000, renewable };
+}
+
+async function readToken(file: string): Promise<string> {
+  const token = await readFile(file, 'utf8').then(
+    (text) => text.trim(),
+    (error: NodeJS.ErrnoException) => error.code ?? 'unknown',
+  );
+  // A header can't contain line breaks or control characters, and the error about that would quote the token.
+  if (/^[\x21-\x7e]{8,}$/.test(token)) return token;
+  const why = /^E[A-Z]+$/.test(token) ? ` (${token})` : '';
+  throw loginFault(`the token in ${file} can’t be used${why}`, 'Check how that file is mounted.');
+}
+
+function loginFault(
+  wrong: string,
+  next: string,
+  status?: number,
+  code: ErrorCode = 'vault-login',
+): ChatelaineError {
+  return new ChatelaineError({
+    code,
+    doing: 'logging in to Vault',
+    wrong,
+    state: 'Nothing changed.',
+    next,
+    status,
+  });
+}
+
+function refusedLogin(
+  attempt: Attempt,
+  { mount, role }: Extract<VaultAuth, { kind: 'kubernetes' }>,
+  answer: Answer,
+): ChatelaineError {
+  const { status } = answer;
+  if (!isVaultAnswer(answer) || status === 503 || status === 429 || status < 400)
+    return answerFault(attempt, answer);
+  const how = `auth/${mount}, role ${role}`;
+  if (status === 400)
+    return loginFault(
+      `Vault knows no such role (${how})`,
+      'Create it: manifests/vault/setup.sh shows how.',
+      status,
+    );
+  if (status === 403) {
+    return loginFault(
+      `Vault rejects the bot's ServiceAccount, or can’t verify it with the API server (${how})`,
+      'Compare the role’s namespace, name and audience with the pod’s, then check manifests/vault/token-reviewer.yaml.',
+      status,
+    );
+  }
+  return loginFault(
+    `Vault could not check the bot's ServiceAccount (${how}, HTTP ${status})`,
+    "Look at Vault's access to the API server: manifests/vault/token-reviewer.yaml and auth/kubernetes/config.",
+    status,
+    // Treat a 5xx as transient: Vault returns it while electing a leader, for example.
+    status >= 500 ? 'vault-unreachable' : 'vault-login',
+  );
+}
+
+/**
+ * Returns undefined if Vault refuses: the token was revoked, has reached its maximum TTL, or lacks permission to
+ * renew itself. Safe to repeat.
+ */
+export async function renewToken(
+  wire: Wire,
+  issued: IssuedToken,
+  signal: AbortSignal,
+): Promise<IssuedToken | undefined> {
+  const attempt: Attempt = {
+    doing: "renewing the bot's token",
+    path: 'auth/token/renew-self',
+    capability: 'update',
+    writes: false,
+  };
+  const headers = { 'x-vault-token': issued.token };
+  const answer = await sendRequest(
+    wire,
+    attempt,
+    { method: 'POST', path: attempt.path, headers, json: {} },
+    signal,
+  );
+  if (answer.status === 400 || answer.status === 403) return undefined;
+  if (answer.status !== 200) throw answerFault(attempt, answer);
+  const renewal = Renewal.safeParse(answer.body);
+  if (!renewal.success) throw unexpectedAnswer(attempt, answer);
+  const { lease_duration: ttl, renewable } = renewal.data.auth;
+  // Use at least one second, because 0 would mean that the token never expires.
+  return { ...issued, ttl: Math.max(1, ttl) * 1000, renewable };
+}

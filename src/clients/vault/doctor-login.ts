@@ -1,0 +1,124 @@
+/** Doctor checks for the bot's Vault login. */
+
+import { readFile } from 'node:fs/promises';
+import { z } from 'zod';
+import type { ChatelaineError } from '../../core/errors.ts';
+import { isFault } from '../../core/errors.ts';
+import type { Finding } from '../../ports/inspector.ts';
+import { findingsFor } from '../../ports/inspector.ts';
+import type { IssuedToken, VaultAuth } from './auth.ts';
+import { logIn } from './auth.ts';
+import type { Wire } from './request.ts';
+
+const findings = findingsFor('Vault');
+
+export interface LoginInspection {
+  readonly findings: readonly Finding[];
+  readonly issued?: IssuedToken;
+}
+
+/** Logs in as the bot would after a restart. A token that is still valid doesn't prove that the role still works. */
+export async function inspectLogin(
+  wire: Wire,
+  auth: VaultAuth,
+  signal: AbortSignal,
+): Promise<LoginInspection> {
+  try {
+    const issued = await logIn(wire, auth, signal);
+    return {
+      issued,
+      findings: [loggedIn(auth, issued), ...checkPolicies(issued), ...checkLifetime(auth, issued)],
+    };
+  } catch (error) {
+    if (!isFault(error)) throw error;
+    // Sealed or unreachable nodes are also reported by another check.
+    if (error.code !== 'vault-login') return { findings: [findings.fromError('error', error)] };
+    return { findings: [await refusedLogin(error, auth, wire.clock.now())] };
+  }
+}
+
+function loggedIn(auth: VaultAuth, { policies }: IssuedToken): Finding {
+  const how =
+    auth.kind === 'kubernetes' ? `auth/${auth.mount}, role ${auth.role}` : `the token in ${auth.file}`;
+  return findings.ok('the bot can log in', `${how}: policies ${policies.join(', ') || 'none'}`);
+}
+
+function checkPolicies({ policies }: IssuedToken): readonly Finding[] {
+  const evidence = `the token's policies: ${policies.join(', ') || 'none'}`;
+  const role = {
+    code: 'bao write auth/kubernetes/role/chatelaine token_policies=chatelaine token_no_default_policy=true',
+  };
+  const fix = [role, ', and the rest as manifests/vault/setup.sh has it'];
+  if (policies.includes('root')) {
+    return [
+      findings.error(
+        "the bot has the root's token: it may do everything, and read every secret",
+        evidence,
+        fix,
+      ),
+    ];
+  }
+  const others = policies.filter((name) => name !== 'default');
+  return [
+    ...(policies.includes('default')
+      ? [
+          findings.warning(
+            'the token has the policy `default`, which gives more than the bot needs',
+            evidence,
+            fix,
+          ),
+        ]
+      : []),
+    ...(others.length > 1
+      ? [findings.warning('the token has several policies, whose rights add up', evidence, fix)]
+      : []),
+  ];
+}
+
+function checkLifetime(auth: VaultAuth, { ttl }: IssuedToken): readonly Finding[] {
+  if (auth.kind === 'kubernetes' && ttl > 0) return [];
+  const evidence =
+    ttl === 0
+      ? 'the token never ends'
+      : `the token is kept in ${auth.kind === 'kubernetes' ? auth.tokenFile : auth.file}`;
+  return [
+    findings.warning('the bot does not log in with a token that ends by itself', evidence, [
+      'Use ',
+      { code: 'vault.auth.kubernetes' },
+      ', with the role of manifests/vault/setup.sh',
+    ]),
+  ];
+}
+
+async function refusedLogin(
+  { wrong, next }: ChatelaineError,
+  auth: VaultAuth,
+  now: number,
+): Promise<Finding> {
+  const claims = auth.kind === 'kubernetes' ? await readClaims(auth.tokenFile) : undefined;
+  if (claims === undefined)
+    return findings.error(`the bot can't log in: ${wrong}`, 'Vault refused the login', next);
+  const { aud, sub, exp } = claims;
+  const ended = exp !== undefined && exp * 1000 < now ? ', and it has ended' : '';
+  const evidence = `the token is of ${sub || 'nobody'}, for the audience ${aud.join(', ') || 'none'}${ended}`;
+  return findings.error(`the bot can't log in: ${wrong}`, evidence, next);
+}
+
+/**
+ * The ServiceAccount token claims that determine whether a login succeeds. They aren't secret. The signature is
+ * ignored.
+ */
+const Claims = z.object({
+  aud: z.union([z.string().transform((one) => [one]), z.array(z.string())]).catch([]),
+  sub: z.string().catch(''),
+  exp: z.number().optional().catch(undefined),
+});
+
+async function readClaims(file: string): Promise<z.infer<typeof Claims> | undefined> {
+  try {
+    const payload = (await readFile(file, 'utf8')).split('.')[1] ?? '';
+    return Claims.safeParse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8'))).data;
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,301 @@
+/** Doctor checks for the bot's Vault policy. */
+
+import type { Call } from '../../core/call.ts';
+import type { Text } from '../../core/card.ts';
+import type { VaultMount, VaultPath } from '../../core/names.ts';
+import { count } from '../../core/text.ts';
+import type { Finding, MakeProblem } from '../../ports/inspector.ts';
+import { findingsFor, listSome } from '../../ports/inspector.ts';
+import type { StaticRole } from '../../ports/vault.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+import type { Attempt } from './errors.ts';
+import { answerFault, parseAnswer } from './errors.ts';
+import { raftPath } from './raft.ts';
+import type { Kv } from './read.ts';
+import { CapabilitiesSelf } from './schemas.ts';
+
+export async function inspectRights(kv: Kv, reads: VaultReads, call: Call): Promise<readonly Finding[]> {
+  const path = 'sys/capabilities-self';
+  const attempt: Attempt = {
+    doing: 'asking Vault what the bot may do',
+    path,
+    capability: 'update',
+    writes: false,
+  };
+  const request = { method: 'POST', path, json: { paths: pathsToAsk(kv.mount, reads) } } as const;
+  const answer = await kv.ask(attempt, request, call);
+  if (answer.status === 403) {
+    return [
+      findings.warning(
+        'the policy is not the one of this version: the bot may not ask what it may do',
+        'update on sys/capabilities-self is refused; so its other rights are not known',
+        writePolicy,
+      ),
+    ];
+  }
+  if (answer.status !== 200) return [findings.fromError('unknown', answerFault(attempt, answer))];
+  const { data } = parseAnswer(attempt, CapabilitiesSelf, answer);
+  return checkCapabilities(kv.mount, reads, new Map(Object.entries(data)));
+}
+
+/** The token's capabilities for each path, such as `read`, `deny` or `root`. */
+export type Capabilities = ReadonlyMap<string, readonly string[]>;
+
+/** The Vault paths and roles that ExternalSecrets are known to read. */
+export interface VaultReads {
+  /** Relative to the bot's mount. */
+  readonly paths: readonly VaultPath[];
+  /** The paths that are still waiting for their value after a merged pull request. */
+  readonly awaited?: readonly VaultPath[];
+  /** The static roles whose passwords are read. */
+  readonly staticRoles: readonly StaticRole[];
+}
+
+interface Scope extends VaultReads {
+  readonly mount: VaultMount;
+  readonly capabilitiesOn: (path: string) => readonly string[];
+}
+
+const findings = findingsFor('Vault');
+
+/** Reports missing and excessive permissions in the bot's policy. */
+export function checkCapabilities(
+  mount: VaultMount,
+  reads: VaultReads,
+  capabilities: Capabilities,
+): readonly Finding[] {
+  const { paths } = reads;
+  const capabilitiesOn = (path: string): readonly string[] =>
+    (capabilities.get(path) ?? []).filter((each) => each !== 'deny');
+  const scope: Scope = { ...reads, mount, capabilitiesOn };
+  const excess = findExcess(scope);
+  const missing = findMissing(scope);
+  return [
+    ...missing,
+    ...(missing.some(({ state }) => state === 'error')
+      ? []
+      : [
+          findings.ok(
+            'the policy gives what the bot needs',
+            `sys/capabilities-self for ${count(paths.length || 1, 'path')}`,
+          ),
+        ]),
+    ...checkStaticRoles(scope),
+    ...checkRaft(scope),
+    ...excess,
+    ...(excess.length > 0
+      ? []
+      : [
+          findings.ok(
+            'the policy gives no way to read, replace or destroy a secret',
+            'sys/capabilities-self',
+          ),
+        ]),
+  ];
+}
+
+/** A placeholder that shows what the policy allows on paths created in future. No secret needs to exist here. */
+export const examplePath = 'chatelaine-doctor/example' as VaultPath;
+
+/** A group of paths with the capabilities that they must not have. Violations are reported as one finding. */
+interface Excess {
+  readonly what: string;
+  readonly paths: readonly string[];
+  readonly isTooMuch: (capability: string) => boolean;
+  readonly worse?: MakeProblem;
+}
+
+const requiredCapabilities = {
+  data: ['create', 'patch'],
+  metadata: ['read', 'list', 'patch'],
+  subkeys: ['read'],
+} as const;
+
+/** The KV endpoints that change old versions of a secret. */
+const forbiddenActions = ['undelete', 'destroy'] as const;
+
+/** Access to any of these paths would let the bot grant itself every permission, or read every secret. */
+const adminPaths = [
+  'sys/policies/acl/chatelaine',
+  'sys/mounts',
+  'sys/auth',
+  'sys/audit',
+  'sys/remount',
+  'sys/seal',
+  'sys/raw/core',
+  'sys/storage/raft/snapshot',
+  'sys/generate-root/attempt',
+  'auth/token/create',
+  'auth/token/create-orphan',
+  'auth/kubernetes/config',
+  'auth/kubernetes/role/chatelaine',
+  'identity/entity',
+  'identity/group',
+];
+
+/** The `default` policy allows these paths. The bot doesn't need them, but they give no access to other values. */
+const defaultPolicyPaths = ['cubbyhole/chatelaine', 'sys/wrapping/wrap', 'sys/tools/random'];
+
+/** The suggested fix for policy findings: reapply the policy from manifests/vault. */
+export const writePolicy = [
+  { code: 'bao policy write chatelaine manifests/vault/chatelaine.hcl' },
+  ', narrowed to your paths if you did that before',
+] satisfies Text;
+
+function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
+  const all = [...paths, examplePath];
+  const on = (part: string): readonly string[] => all.map((path) => `${mount}/${part}/${path}`);
+  const isAnything = (): boolean => true;
+  const excesses: readonly Excess[] = [
+    {
+      what: 'the bot may read values',
+      paths: [...on('data'), ...staticRoles.map(credentialsPath)],
+      isTooMuch: (each) => ['read', 'sudo', 'root'].includes(each),
+    },
+    {
+      what: 'the bot may replace or delete whole secrets',
+      paths: on('data'),
+      isTooMuch: (each) => ['update', 'delete'].includes(each),
+    },
+    {
+      what: 'the bot may change more of a secret’s metadata than custom_metadata, and so throw versions away',
+      paths: on('metadata'),
+      isTooMuch: (each) => !requiredCapabilities.metadata.some((may) => may === each),
+    },
+    {
+      // The bot needs only `update`, to soft-delete a secret whose removal was approved.
+      what: 'the bot may do more about deleting versions than to delete them so that they can be brought back',
+      paths: on('delete'),
+      isTooMuch: (each) => each !== 'update',
+    },
+    {
+      what: 'the bot may bring back or destroy versions, or change the mount',
+      paths: [...forbiddenActions.flatMap(on), `${mount}/config`],
+      isTooMuch: isAnything,
+    },
+    {
+      what: 'the bot may change Vault itself, and so give itself any right',
+      paths: adminPaths,
+      isTooMuch: isAnything,
+    },
+    { what: 'the bot may change Raft', paths: [raftPath], isTooMuch: (each) => each !== 'read' },
+    {
+      what: 'the bot may do what it does not need',
+      paths: defaultPolicyPaths,
+      isTooMuch: isAnything,
+      worse: findings.warning,
+    },
+  ];
+  return excesses.flatMap(({ what, paths: checkedPaths, isTooMuch, worse = findings.error }) => {
+    const found = checkedPaths
+      .filter((path) => capabilitiesOn(path).some(isTooMuch))
+      .map((path) => `${path}: ${capabilitiesOn(path).join(' ')}`);
+    return found.length === 0 ? [] : [worse(what, listSome(found), writePolicy)];
+  });
+}
+
+type Part = keyof typeof requiredCapabilities;
+
+const parts = Object.keys(requiredCapabilities) as readonly Part[];
+
+function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[] {
+  const checkedPaths = paths.length > 0 ? paths : [examplePath];
+  const covered = checkedPaths.filter((path) =>
+    parts.some((part) => capabilitiesOn(`${mount}/${part}/${path}`).length > 0),
+  );
+  const outside = checkedPaths.filter((path) => !covered.includes(path));
+  if (covered.length === 0) {
+    const what =
+      paths.length > 0
+        ? 'the policy gives nothing on any path that ExternalSecrets read'
+        : 'the policy gives nothing on new paths';
+    const worse = paths.length > 0 ? findings.error : findings.warning;
+    return [worse(what, listSome(checkedPaths.map((path) => `${mount}/data/${path}`)), writePolicy)];
+  }
+  return [
+    ...parts.flatMap((part) =>
+      requiredCapabilities[part].flatMap((capability) => {
+        const without = covered
+          .map((path) => `${mount}/${part}/${path}`)
+          .filter((path) => !has(capabilitiesOn(path), capability));
+        return without.length === 0
+          ? []
+          : [
+              findings.error(
+                `the policy lacks ${capability} on ${mount}/${part}`,
+                listSome(without),
+                writePolicy,
+              ),
+            ];
+      }),
+    ),
+    ...(outside.length === 0
+      ? []
+      : [
+          findings.warning(
+            `${outside.length} of ${checkedPaths.length} paths that ExternalSecrets read are outside the policy: they can't be rotated`,
+            listSome(outside.map((path) => `${mount}/${path}`)),
+            writePolicy,
+          ),
+        ]),
+  ];
+}
+
+function has(given: readonly string[], capability: string): boolean {
+  return given.includes(capability) || given.includes('root');
+}
+
+/** These permissions are optional. Without them, the bot can't rotate or check the passwords of static roles. */
+function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
+  const needed = staticRoles.flatMap((role) => rightsOnRole(role));
+  const missing = needed.filter(({ path, capability }) => !has(capabilitiesOn(path), capability));
+  if (missing.length === 0) return [];
+  const mounts = [...new Set(staticRoles.map(({ mount }) => mount))].filter((mount) => mount !== 'database');
+  const adding =
+    mounts.length === 0
+      ? []
+      : [
+          `In manifests/vault/chatelaine.hcl, repeat the two paths of database for ${listSome(mounts)}. Then: `,
+        ];
+  return [
+    findings.warning(
+      'the policy lacks rights on database passwords that Vault sets: the bot can neither rotate nor check them',
+      listSome(missing.map(({ path, capability }) => `${capability} on ${path}`)),
+      [...adding, ...writePolicy],
+    ),
+  ];
+}
+
+function rightsOnRole({ mount, name }: StaticRole) {
+  return [
+    { path: `${mount}/static-roles/${name}`, capability: 'read' },
+    { path: `${mount}/rotate-role/${name}`, capability: 'update' },
+  ];
+}
+
+/** This permission is optional. Without it, the Raft state isn't shown. */
+function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
+  if (has(capabilitiesOn(raftPath), 'read')) return [];
+  return [
+    findings.warning(
+      'the policy lacks read on Raft’s state: /vault status can’t show its peers',
+      raftPath,
+      writePolicy,
+    ),
+  ];
+}
+
+export function pathsToAsk(mount: VaultMount, { paths, staticRoles }: VaultReads): readonly string[] {
+  return [
+    ...[...paths, examplePath].flatMap((path) => [
+      ...parts.map((part) => `${mount}/${part}/${path}`),
+      `${mount}/delete/${path}`,
+      ...forbiddenActions.map((part) => `${mount}/${part}/${path}`),
+    ]),
+    ...staticRoles.flatMap((role) => [credentialsPath(role), ...rightsOnRole(role).map(({ path }) => path)]),
+    `${mount}/config`,
+    raftPath,
+    ...adminPaths,
+    ...defaultPolicyPaths,
+  ];
+}

@@ -1,0 +1,99 @@
+/** Doctor checks for the Vault nodes. */
+
+import { trimEndSlashes } from '../../core/text.ts';
+import type { Finding } from '../../ports/inspector.ts';
+import { checkClock, findingsFor } from '../../ports/inspector.ts';
+import type { Replica } from '../../ports/vault.ts';
+import type { ReplicaAddress } from './replicas.ts';
+import type { Wire } from './request.ts';
+
+const findings = findingsFor('Vault');
+
+/**
+ * Compares each Vault node's clock (its Date header) with the bot's. Unreachable nodes are reported by another check.
+ */
+export async function inspectClocks(
+  replicas: readonly ReplicaAddress[],
+  { transport, clock }: Pick<Wire, 'transport' | 'clock'>,
+  signal: AbortSignal,
+): Promise<readonly Finding[]> {
+  const found = await Promise.all(
+    replicas.map(async ({ name, address }) => {
+      const before = clock.now();
+      const url = `${trimEndSlashes(address)}/v1/sys/seal-status`;
+      const attempt = { method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal };
+      const answer = await transport.send(attempt).catch(() => undefined);
+      const theirs = Date.parse(answer?.header('date') ?? '');
+      if (Number.isNaN(theirs)) return [];
+      return [checkClock(findings, name, { server: theirs, before, after: clock.now() })];
+    }),
+  );
+  return found.flat();
+}
+
+/** Reports whether Vault has an active node, and any node that is unavailable. */
+export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] {
+  const active = replicas.find(({ state }) => state === 'active');
+  const serving = active !== undefined;
+  const each = replicas.flatMap((replica) => checkReplica(replica, active));
+  const first = serving
+    ? findings.ok('a replica is active', `${active.name} at ${active.address}`)
+    : findings.error('no replica is active: no secret can be read or written', describe(replicas), [
+        'See each with ',
+        { code: '/vault status' },
+        ', and what unseals it',
+      ]);
+  return [first, ...each, ...checkServerVersions(replicas)];
+}
+
+function checkReplica(replica: Replica, active: Replica | undefined): readonly Finding[] {
+  const { name, address, state, unseal, unsealKey, why } = replica;
+  const report = active === undefined ? findings.error : findings.warning;
+  if (state === 'sealed' && unsealKey !== undefined) {
+    const fix = `Its ${unsealKey} unseals it, not shares: check that key and the log of ${name}, then restart ${name}.`;
+    return [report(`${name} is sealed`, `${address} says so`, fix)];
+  }
+  if (state === 'sealed') {
+    const given = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} shares given`;
+    const command = `bao operator unseal -address=${address}`;
+    return [
+      report(`${name} is sealed`, `${address} says so${given}`, ['People with a share: ', { code: command }]),
+    ];
+  }
+  if (state === 'uninitialised') {
+    return [
+      report(`${name} is not initialised`, `${address} says so`, [
+        {
+          code:
+            active === undefined
+              ? `bao operator init -address=${address}`
+              : `bao operator raft join -address=${address} ${active.address}`,
+        },
+      ]),
+    ];
+  }
+  if (state === 'unreachable') {
+    const fix = `Look at vault.address and vault.replicas, at the pod, and at the network policy between the two.`;
+    return [report(`${name} can't be reached`, `${address} ${why ?? 'gave no answer'}`, fix)];
+  }
+  return [];
+}
+
+function describe(replicas: readonly Replica[]): string {
+  return replicas
+    .map(({ name, state, why }) => `${name} ${state}${why === undefined ? '' : ` (${why})`}`)
+    .join(', ');
+}
+
+/** Different versions are normal only during an upgrade. */
+function checkServerVersions(replicas: readonly Replica[]): readonly Finding[] {
+  const versions = new Set(replicas.flatMap(({ version }) => version ?? []));
+  if (versions.size < 2) return [];
+  return [
+    findings.warning(
+      'the replicas run different versions',
+      replicas.map(({ name, version }) => `${name} ${version ?? 'unknown'}`).join(', '),
+      'Finish the upgrade: all replicas at one version.',
+    ),
+  ];
+}

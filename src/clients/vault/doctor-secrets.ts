@@ -1,0 +1,138 @@
+/** Doctor checks for the secrets that ExternalSecrets read from Vault. */
+
+import type { Call } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import { count } from '../../core/text.ts';
+import type { Finding } from '../../ports/inspector.ts';
+import { findingsFor, listSome } from '../../ports/inspector.ts';
+import type { SecretMetadata } from '../../ports/vault.ts';
+import { isExpiringSoon, undeleteCommand } from '../../ports/vault.ts';
+import type { VaultReads } from './doctor-policy.ts';
+import type { Kv } from './read.ts';
+import { getMetadata } from './read.ts';
+
+const findings = findingsFor('Vault');
+
+/** Lower than the limit for capabilities, because each path's metadata takes its own request. */
+const maxPathsToRead = 50;
+
+/** Checks that the secrets exist and that their versions are protected, without reading any value. */
+export async function inspectPaths(
+  kv: Kv,
+  { paths, awaited = [] }: Pick<VaultReads, 'paths' | 'awaited'>,
+  call: Call,
+): Promise<readonly Finding[]> {
+  const read = await Promise.all(
+    paths.slice(0, maxPathsToRead).map(async (path) => {
+      const metadata = await getMetadata(kv, path, call).catch((error: unknown) => {
+        if (isFault(error, 'vault-missing')) return undefined;
+        // Missing permissions are reported by the policy check.
+        if (isFault(error)) return 'unseen' as const;
+        throw error;
+      });
+      return { path, where: `${kv.mount}/${path}`, metadata };
+    }),
+  );
+  // A path can have metadata before its first value is written.
+  const isMissing = ({ metadata }: (typeof read)[number]): boolean =>
+    metadata === undefined || (metadata !== 'unseen' && metadata.currentVersion === 0);
+  const existing = read.flatMap((each) =>
+    typeof each.metadata === 'object' && !isMissing(each)
+      ? [{ where: each.where, metadata: each.metadata }]
+      : [],
+  );
+  const missing = read
+    .filter((each) => isMissing(each) && !awaited.includes(each.path))
+    .map(({ where }) => where);
+  return [
+    ...checkMissing(missing),
+    ...checkVersions(existing),
+    ...checkExpiry(kv, existing),
+    checkCas(kv, existing),
+  ];
+}
+
+function checkMissing(missing: readonly string[]): readonly Finding[] {
+  if (missing.length === 0) return [];
+  const fix = 'Write a first value there, or fix the key in the ExternalSecret.';
+  return [
+    findings.warning(
+      `ExternalSecrets read ${count(missing.length, 'path')} never written to`,
+      listSome(missing),
+      fix,
+    ),
+  ];
+}
+
+type ReadSecrets = readonly { readonly where: string; readonly metadata: SecretMetadata }[];
+
+/** With fewer versions than this, one day's rotations can push out the last version that was verified to work. */
+const fewVersions = 4;
+
+function checkVersions(existing: ReadSecrets): readonly Finding[] {
+  const gone = existing.filter(({ metadata }) => metadata.versions.at(-1)?.state !== 'live');
+  const [firstGone] = gone;
+  const few = existing.filter(
+    ({ metadata }) => metadata.maxVersions < fewVersions && metadata.maxVersionsIs === 'exact',
+  );
+  const [firstFew] = few;
+  return [
+    ...(firstGone === undefined
+      ? []
+      : [
+          findings.warning(
+            'the newest version is deleted where ExternalSecrets read',
+            listSome(gone.map(({ where }) => where)),
+            [
+              { code: undeleteCommand(firstGone.where, firstGone.metadata.currentVersion) },
+              ', or a new value',
+            ],
+          ),
+        ]),
+    ...(firstFew === undefined
+      ? []
+      : [
+          findings.warning(
+            'so few versions are kept that rotations soon drop the last one that was proven',
+            listSome(few.map(({ where, metadata }) => `${where}: ${metadata.maxVersions}`)),
+            ['For each: ', { code: `bao kv metadata patch -max-versions=500 ${firstFew.where}` }],
+          ),
+        ]),
+  ];
+}
+
+function checkExpiry({ clock }: Kv, existing: ReadSecrets): readonly Finding[] {
+  const expiring = existing.filter(({ metadata }) => isExpiringSoon(metadata, clock.now()));
+  if (expiring.length === 0) return [];
+  return [
+    findings.warning(
+      'Vault will soon delete the newest version of a secret that is in use',
+      listSome(expiring.map(({ where }) => where)),
+      [
+        'Rotate each secret. To stop new versions from expiring, first turn off ',
+        { code: 'delete_version_after' },
+        ' on the path and the mount.',
+      ],
+    ),
+  ];
+}
+
+/** Check-and-set is required if either the path or the mount says so, but the bot can read only the path's setting. */
+function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
+  if (existing.length > 0 && existing.every(({ metadata }) => metadata.casRequired)) {
+    return findings.ok(
+      'check-and-set is required for each secret',
+      `cas_required in the metadata of ${count(existing.length, 'path')}`,
+    );
+  }
+  return findings.unknown(
+    `whether ${mount} requires check-and-set, and how many versions it keeps`,
+    `the paths don't say it themselves, and the bot has no right to read ${mount}/config`,
+    [
+      'A person who may: ',
+      { code: `bao read ${mount}/config` },
+      ' should say cas_required true and max_versions 500 or more. To change one: ',
+      { code: `bao write ${mount}/config max_versions=500` },
+    ],
+  );
+}

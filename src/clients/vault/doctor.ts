@@ -1,0 +1,118 @@
+/** Runs the doctor checks for Vault. */
+
+import type { Call } from '../../core/call.ts';
+import type { VaultMount } from '../../core/names.ts';
+import type { Finding, Inspector } from '../../ports/inspector.ts';
+import { findingsFor } from '../../ports/inspector.ts';
+import type { VaultAuth } from './auth.ts';
+import { revokeToken } from './auth.ts';
+import { actorHeaders } from './bot-client.ts';
+import { inspectLogin } from './doctor-login.ts';
+import type { VaultReads } from './doctor-policy.ts';
+import { inspectRights } from './doctor-policy.ts';
+import { checkReplicas, inspectClocks } from './doctor-replicas.ts';
+import { inspectPaths } from './doctor-secrets.ts';
+import type { Kv } from './read.ts';
+import type { ReplicaAddress } from './replicas.ts';
+import { fetchReplicas } from './replicas.ts';
+import type { Wire } from './request.ts';
+import { sendRequest } from './request.ts';
+
+const findings = findingsFor('Vault');
+
+export interface VaultInspection {
+  readonly wire: Wire;
+  readonly mount: VaultMount;
+  readonly auth: VaultAuth;
+  readonly replicas: readonly ReplicaAddress[];
+  readonly reads: (call: Call) => Promise<VaultReads>;
+}
+
+/**
+ * Checks Vault from the bot's point of view. It logs in separately and revokes that token afterwards, because the
+ * token in use may predate a breaking change to the role.
+ */
+export function createVaultInspector(inspection: VaultInspection): Inspector {
+  const { wire, auth, replicas } = inspection;
+  return {
+    area: 'Vault',
+    async inspect(call) {
+      const states = await fetchReplicas(replicas, wire, call.signal);
+      const clocks = await inspectClocks(replicas, wire, call.signal);
+      const login = await inspectLogin(wire, auth, call.signal);
+      const { issued } = login;
+      const rest =
+        issued === undefined
+          ? [findings.unknown('what the bot may do in Vault', 'it takes a login to ask')]
+          : await inspectWithToken(inspection, issued.token, call);
+      return [...checkReplicas(states), ...clocks, ...login.findings, ...rest, ...manualChecks(auth)];
+    },
+  };
+}
+
+/** The maximum number of paths, and of roles, whose capabilities are checked. They all go in one request. */
+const maxPathsToInspect = 200;
+
+async function inspectWithToken(
+  inspection: VaultInspection,
+  token: string,
+  call: Call,
+): Promise<readonly Finding[]> {
+  const { wire, mount, auth } = inspection;
+  const headers = { ...actorHeaders(call), 'x-vault-token': token };
+  const kv: Kv = {
+    mount,
+    clock: wire.clock,
+    ask: (attempt, request, { signal }) =>
+      sendRequest(wire, attempt, { ...request, headers: { ...request.headers, ...headers } }, signal),
+  };
+  try {
+    const all = await inspection.reads(call);
+    const paths = all.paths.slice(0, maxPathsToInspect);
+    const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
+    const [rights, secrets] = await Promise.all([
+      inspectRights(kv, reads, call),
+      inspectPaths(kv, { paths, awaited: all.awaited }, call),
+    ]);
+    return [...rights, ...secrets];
+  } finally {
+    if (auth.kind === 'kubernetes') await revokeToken(wire, headers);
+  }
+}
+
+/** Lists the checks that the bot deliberately lacks permission to run, with the commands for a Vault admin. */
+export function manualChecks(auth: VaultAuth): readonly Finding[] {
+  return [
+    findings.unknown(
+      'whether the policy lets custom_metadata alone be changed',
+      'Vault does not tell a token which parameters it is allowed',
+      [
+        'A person who may: ',
+        { code: 'bao policy read chatelaine' },
+        ' against manifests/vault/chatelaine.hcl',
+      ],
+    ),
+    findings.unknown('whether the audit log names who asked', 'reading it takes sudo', [
+      'A person who may: ',
+      { code: 'bao read sys/config/auditing/request-headers' },
+      ' has X-Chatelaine-Actor and X-Chatelaine-Request; ',
+      { code: 'bao audit list' },
+      ' has a device. Else manifests/vault/setup.sh and server.hcl',
+    ]),
+    ...(auth.kind === 'kubernetes'
+      ? [
+          findings.unknown(
+            'whether a stronger role is bound to the same ServiceAccount',
+            `the bot has no right to read auth/${auth.mount}/role`,
+            [
+              'A person who may: ',
+              { code: `bao list auth/${auth.mount}/role` },
+              ', then ',
+              { code: `bao read auth/${auth.mount}/role/NAME` },
+              ': none but this one may name chatelaine or *',
+            ],
+          ),
+        ]
+      : []),
+  ];
+}

@@ -1,0 +1,81 @@
+/** Reads the state of Vault's Raft cluster. */
+
+import { z } from 'zod';
+import type { Call } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import { parseDuration } from '../../core/text.ts';
+import type { RaftPeer, RaftView } from '../../ports/vault.ts';
+import type { Attempt } from './errors.ts';
+import { answerFault } from './errors.ts';
+import type { Kv } from './read.ts';
+
+/** The only Raft path that the bot may read. It contains no secrets, and doesn't need sudo. */
+export const raftPath = 'sys/storage/raft/autopilot/state';
+
+const Server = z.object({
+  name: z.string().max(128),
+  status: z.enum(['leader', 'voter', 'non-voter']).catch('non-voter'),
+  healthy: z.boolean(),
+  last_index: z.number().nonnegative(),
+  last_contact: z.string().catch(''),
+});
+
+const State = z.object({
+  data: z.object({
+    leader: z.string(),
+    failure_tolerance: z.number().nonnegative(),
+    servers: z.record(z.string().max(128), Server),
+  }),
+});
+
+/**
+ * Reads the Raft state from the active node. It throws only if the call was aborted. Raft is shown alongside other
+ * information, so any other failure is returned as the reason for an unknown state. Safe to repeat.
+ */
+export async function readRaft(kv: Pick<Kv, 'ask'>, call: Call): Promise<RaftView> {
+  const attempt: Attempt = {
+    doing: 'reading the state of Raft',
+    path: raftPath,
+    capability: 'read',
+    writes: false,
+  };
+  try {
+    const answer = await kv.ask(attempt, { method: 'GET', path: raftPath }, call);
+    if (answer.status === 400) return unavailable('Vault’s storage is not Raft');
+    // The response is empty if autopilot is disabled.
+    if (answer.status === 404 || answer.status === 204)
+      return unavailable('Vault’s autopilot, which tells of it, is off');
+    if (answer.status !== 200) return unavailable(answerFault(attempt, answer).wrong);
+    const state = State.safeParse(answer.body);
+    if (!state.success) return unavailable('Vault’s answer is not known here');
+    return toRaftView(state.data.data);
+  } catch (error) {
+    if (!isFault(error) || call.signal.aborted) throw error;
+    return unavailable(error.wrong);
+  }
+}
+
+function unavailable(why: string): RaftView {
+  return { state: 'unknown', why };
+}
+
+function toRaftView({ leader, failure_tolerance, servers }: z.infer<typeof State>['data']): RaftView {
+  const newest =
+    servers[leader]?.last_index ?? Math.max(0, ...Object.values(servers).map((each) => each.last_index));
+  const peers = Object.entries(servers)
+    .map(([id, server]) => toPeer(id, server, newest))
+    .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+  return { state: 'known', mayLose: failure_tolerance, peers };
+}
+
+/** Names the peer by its node ID, which is the pod name if Vault was installed with its Helm chart. */
+function toPeer(id: string, server: z.infer<typeof Server>, newest: number): RaftPeer {
+  const silentMs = parseDuration(server.last_contact);
+  return {
+    name: id,
+    role: server.status,
+    healthy: server.healthy,
+    entriesBehind: Math.max(0, newest - server.last_index),
+    lastContactMs: Number.isNaN(silentMs) ? undefined : silentMs,
+  };
+}

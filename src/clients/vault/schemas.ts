@@ -1,0 +1,83 @@
+/**
+ * Schemas for Vault's responses. Parsing drops every field that isn't listed, so other fields can't reach a log or a
+ * message.
+ */
+
+import { z } from 'zod';
+
+const seconds = z.number().nonnegative();
+
+export const Login = z.object({
+  auth: z.object({
+    client_token: z.string().min(1),
+    policies: z.array(z.string()).nullish(),
+    lease_duration: seconds,
+    renewable: z.boolean(),
+  }),
+});
+
+/** HashiCorp Vault and OpenBao both return the whole `auth` object from renew-self. */
+export const Renewal = z.object({ auth: z.object({ lease_duration: seconds, renewable: z.boolean() }) });
+
+export const TokenFacts = z.object({
+  data: z.object({
+    ttl: seconds,
+    renewable: z.boolean().catch(false),
+    policies: z.array(z.string()).nullish(),
+    expire_time: z.string().nullish(),
+  }),
+});
+
+export const Written = z.object({
+  data: z.object({ version: z.int().positive(), created_time: z.string() }),
+});
+
+const VersionFacts = z.object({
+  created_time: z.string(),
+  deletion_time: z.string().catch(''),
+  destroyed: z.boolean().catch(false),
+});
+
+export const Metadata = z.object({
+  data: z.object({
+    current_version: z.int().nonnegative(),
+    oldest_version: z.int().nonnegative(),
+    max_versions: z.int().nonnegative(),
+    cas_required: z.boolean(),
+    updated_time: z.string(),
+    versions: z.record(z.string().regex(/^\d{1,9}$/), VersionFacts),
+    custom_metadata: z.record(z.string(), z.string()).nullish(),
+  }),
+});
+
+export type Metadata = z.infer<typeof Metadata>;
+
+export const Subkeys = z.object({ data: z.object({ subkeys: z.record(z.string(), z.unknown()) }) });
+
+export const Keys = z.object({ data: z.object({ keys: z.array(z.string()) }) });
+
+/** The response of sys/capabilities-self: the token's capabilities for each path. */
+export const CapabilitiesSelf = z.object({ data: z.record(z.string(), z.array(z.string())) });
+
+/** The body of a 404 for a deleted or destroyed version. A 404 for a path that doesn't exist has no `data`. */
+export const GoneVersion = z.union([
+  z.object({ data: z.object({ metadata: z.object({ version: z.int(), destroyed: z.boolean() }) }) }),
+  z.object({ data: z.object({ version: z.int(), destroyed: z.boolean() }) }),
+]);
+
+export const SealStatus = z.object({
+  initialized: z.boolean(),
+  sealed: z.boolean(),
+  t: z.int().nonnegative(),
+  n: z.int().nonnegative(),
+  progress: z.int().nonnegative(),
+  version: z.string().optional(),
+  cluster_name: z.string().optional(),
+  type: z.string().max(64).catch(''),
+  recovery_seal: z.boolean().catch(false),
+});
+
+export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean() });
+
+/** The body of Vault's error responses, which distinguishes them from a proxy's. */
+export const Refusal = z.object({ errors: z.array(z.string()) });

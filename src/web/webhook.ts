@@ -1,0 +1,72 @@
+/** Serves the HTTP endpoint for the Git host's webhook. */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import type { DeliveryResult, WebhookReceiver } from '../ports/git-host.ts';
+import { closeServer, listen } from './listen.ts';
+import { BodyReader } from './request-body.ts';
+
+export interface ServedWebhooks {
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+export const webhookPath = '/webhook';
+
+const bodyErrorStatuses = { 'too-large': 413, busy: 503, broken: 400 } as const;
+
+const statuses: Readonly<Record<DeliveryResult, number>> = {
+  taken: 202,
+  again: 200,
+  refused: 401,
+  unreadable: 400,
+};
+
+/**
+ * Serves the Git host's webhook on its own port, because the health port must not be exposed. Deliveries are
+ * acknowledged before they are acted on. Throws config-invalid if the port can't be used.
+ */
+export async function serveWebhooks(port: number, receiver: WebhookReceiver): Promise<ServedWebhooks> {
+  const bodies = new BodyReader();
+  const answer = async (request: IncomingMessage): Promise<number> => {
+    if (request.url !== webhookPath) return 404;
+    if (request.method !== 'POST') return 405;
+    const body = await bodies.read(request);
+    if (body.state !== 'read') return bodyErrorStatuses[body.state];
+    return statuses[receiver.receive(headersOf(request), body.bytes)];
+  };
+  const server = createServer(
+    { maxHeaderSize: 16 * 1024, connectionsCheckingInterval: 1_000, requestTimeout: 10_000 },
+    (request, response) => {
+      void answer(request).then((status) => respond(response, status));
+    },
+  );
+  server.headersTimeout = 5_000;
+  server.keepAliveTimeout = 5_000;
+  server.maxConnections = 64;
+  // Threat: a response or a logged error could quote a malformed request.
+  server.on('clientError', (_error, socket) => socket.destroy());
+  await listen(server, { port, what: 'the webhook', key: 'git.webhook.port' });
+  return {
+    port: (server.address() as AddressInfo).port,
+    close: () => closeServer(server),
+  };
+}
+
+/**
+ * Node joins repeated headers into one string, so a repeated signature header fails verification. Only `set-cookie`
+ * is an array.
+ */
+function headersOf({ headers }: IncomingMessage): Readonly<Record<string, string | undefined>> {
+  return Object.fromEntries(
+    Object.entries(headers).map(([name, text]) => [name, Array.isArray(text) ? undefined : text]),
+  );
+}
+
+/** Closes the connection unless the body was certainly read to the end. */
+function respond(response: ServerResponse, status: number): void {
+  const isRead = status < 300 || status === statuses.refused;
+  const connection = isRead ? {} : { connection: 'close' };
+  response.writeHead(status, { 'cache-control': 'no-store', ...connection }).end();
+}

@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { Log } from '../../core/log.ts';
+import { headerSafe } from '../../core/text.ts';
 import type { Answer } from '../http.ts';
 import type { Attempt } from './errors.ts';
 import type { ApiRequest, Wire } from './request.ts';
@@ -51,8 +52,4 @@ export function actorHeaders({ actor, requestId }: Call): Record<string, string>
     'x-chatelaine-request': headerSafe(requestId),
     ...(actor === undefined ? {} : { 'x-chatelaine-actor': headerSafe(actor.id) }),
   };
-}
-
-function headerSafe(text: string): string {
-  return text.replace(/[^\w.:@-]/g, '_').slice(0, 64);
 }

@@ -102,8 +102,8 @@ describe('writing', () => {
     };
     await world.adapter.vault.metadata(jellyfin, hostile);
     expect(world.received.at(-1)?.headers).toMatchObject({
-      'x-chatelaine-actor': '__',
-      'x-chatelaine-request': 'r__X-Vault-Token:_root',
+      'x-chatelaine-actor': '_',
+      'x-chatelaine-request': 'r_X-Vault-Token:_root',
     });
   });
 

@@ -17,12 +17,12 @@ export interface ExchangeOptions {
   /** Whether the request is read-only or idempotent. */
   readonly isRepeatable: boolean;
   /** Whether a retry could get a different response. Default: true for server errors (5xx). */
-  readonly isTransient?: (answer: Answer) => boolean;
+  readonly isTransient?: (response: HttpResponse) => boolean;
   /** Creates the caller's own error for a request that got no response. */
-  readonly toFault: (error: NoAnswer) => ChatelaineError;
+  readonly toFault: (error: NoResponse) => ChatelaineError;
 }
 
-const maxRepetitions = 2;
+const maxRetries = 2;
 
 /**
  * Sends a request and returns the response, whatever its status. A repeatable request is retried after a connection
@@ -34,30 +34,32 @@ const maxRepetitions = 2;
 export async function exchange(
   options: ExchangeOptions,
   caller: AbortSignal,
-  send: (signal: AbortSignal) => Promise<Answer>,
-): Promise<Answer> {
+  send: (signal: AbortSignal) => Promise<HttpResponse>,
+): Promise<HttpResponse> {
   const { clock, doing, timeoutMs, isRepeatable, toFault } = options;
   if (caller.aborted) throw abortReason(caller, doing);
-  const outcome = await withTimeout(clock, caller, timeoutMs, (signal) => attempt(options, signal, send));
-  const mayBeDone = !isRepeatable && (!(outcome instanceof NoAnswer) || outcome.isSent);
+  const outcome = await withTimeout(clock, caller, timeoutMs, (signal) =>
+    sendWithRetries(options, signal, send),
+  );
+  const mayBeDone = !isRepeatable && (!(outcome instanceof NoResponse) || outcome.isSent);
   if (caller.aborted && !mayBeDone) throw abortReason(caller, doing);
-  if (outcome instanceof NoAnswer) throw toFault(outcome);
+  if (outcome instanceof NoResponse) throw toFault(outcome);
   return outcome;
 }
 
-async function attempt(
+async function sendWithRetries(
   options: ExchangeOptions,
   signal: AbortSignal,
-  send: (signal: AbortSignal) => Promise<Answer>,
-): Promise<Answer | NoAnswer> {
-  for (let repetition = 0; ; repetition += 1) {
+  send: (signal: AbortSignal) => Promise<HttpResponse>,
+): Promise<HttpResponse | NoResponse> {
+  for (let retry = 0; ; retry += 1) {
     const outcome = await send(signal).catch((error: unknown) => {
-      if (error instanceof NoAnswer) return error;
+      if (error instanceof NoResponse) return error;
       throw error;
     });
-    const pause = pauseAfter(outcome, repetition, options);
-    if (pause === undefined || repetition === maxRepetitions || signal.aborted) return outcome;
-    await options.clock.sleep(pause, signal).catch(() => undefined);
+    const delayMs = retryDelayMs(outcome, retry, options);
+    if (delayMs === undefined || retry === maxRetries || signal.aborted) return outcome;
+    await options.clock.sleep(delayMs, signal).catch(() => undefined);
     if (signal.aborted) return outcome;
   }
 }
@@ -66,34 +68,34 @@ async function attempt(
 const maxRetryAfterMs = 3_000;
 
 /** Returns the milliseconds to wait before the next attempt, or undefined if the request must not be retried. */
-function pauseAfter(
-  outcome: Answer | NoAnswer,
-  repetition: number,
+function retryDelayMs(
+  outcome: HttpResponse | NoResponse,
+  retry: number,
   options: ExchangeOptions,
 ): number | undefined {
   const { random = Math.random } = options;
-  const pause = 100 * 3 ** repetition * (0.75 + random() / 2);
-  if (outcome instanceof NoAnswer || outcome.status !== 429)
-    return mayRepeat(outcome, options) ? pause : undefined;
-  const asked = retryAfterMs(outcome) ?? pause;
-  return asked > maxRetryAfterMs ? undefined : asked;
+  const delayMs = 100 * 3 ** retry * (0.75 + random() / 2);
+  if (outcome instanceof NoResponse || outcome.status !== 429)
+    return canRetry(outcome, options) ? delayMs : undefined;
+  const requested = retryAfterMs(outcome) ?? delayMs;
+  return requested > maxRetryAfterMs ? undefined : requested;
 }
 
-function mayRepeat(
-  outcome: Answer | NoAnswer,
-  { isRepeatable, isTransient = isServerFault }: ExchangeOptions,
+function canRetry(
+  outcome: HttpResponse | NoResponse,
+  { isRepeatable, isTransient = isServerError }: ExchangeOptions,
 ): boolean {
-  if (outcome instanceof NoAnswer) return isRepeatable || !outcome.isSent;
+  if (outcome instanceof NoResponse) return isRepeatable || !outcome.isSent;
   return isRepeatable && isTransient(outcome);
 }
 
-export function isServerFault({ status }: Pick<Answer, 'status'>): boolean {
+export function isServerError({ status }: Pick<HttpResponse, 'status'>): boolean {
   return status >= 500;
 }
 
 /** Returns the wait that the Retry-After header asks for, capped at one day. */
-export function retryAfterMs(answer: Answer): number | undefined {
-  const seconds = Number(answer.header('retry-after') ?? 'none');
+export function retryAfterMs(response: HttpResponse): number | undefined {
+  const seconds = Number(response.header('retry-after') ?? 'none');
   return seconds >= 0 ? Math.min(seconds, 86_400) * 1000 : undefined;
 }
 
@@ -114,7 +116,7 @@ export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineE
  * Shared by all calls, because creating an exception captures a stack trace, which costs more than the rest of
  * `withTimeout`.
  */
-const isOver = new DOMException('it is over', 'AbortError');
+const finishedReason = new DOMException('it is over', 'AbortError');
 
 /** Runs `work` with a signal that is also aborted on timeout, and when the work finishes. */
 export async function withTimeout<T>(
@@ -123,18 +125,18 @@ export async function withTimeout<T>(
   milliseconds: number,
   work: (signal: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const timeUp = new AbortController();
+  const timeout = new AbortController();
   const done = new AbortController();
   clock.sleep(milliseconds, done.signal).then(
-    () => timeUp.abort(isOver),
+    () => timeout.abort(finishedReason),
     () => undefined,
   );
   try {
-    return await work(AbortSignal.any([signal, timeUp.signal]));
+    return await work(AbortSignal.any([signal, timeout.signal]));
   } finally {
-    done.abort(isOver);
+    done.abort(finishedReason);
     // If one of several parallel requests fails, the others would otherwise hold connections for minutes.
-    timeUp.abort(isOver);
+    timeout.abort(finishedReason);
   }
 }
 
@@ -161,8 +163,8 @@ export class Transport {
     });
   }
 
-  /** Throws NoAnswer. */
-  send(request: Request): Promise<Answer> {
+  /** Throws NoResponse. */
+  send(request: Request): Promise<HttpResponse> {
     return sendOnce(this.#agent, request);
   }
 
@@ -194,7 +196,7 @@ export interface Request {
  * `body` is undefined if the response was empty, too long or not JSON. `isJson` is true for an empty response, and
  * false in the other two cases.
  */
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly body: unknown;
   readonly isJson: boolean;
@@ -204,12 +206,12 @@ export interface Answer {
 /**
  * Sends one request, without retries, and limits the response size. It ignores proxy environment variables. It
  * doesn't follow redirects, which would send the token (and, for Vault, the secret value) to any host that the
- * response names. Throws NoAnswer.
+ * response names. Throws NoResponse.
  */
 export async function sendOnce(
   dispatcher: Dispatcher,
   { url, method, headers, body, signal }: Request,
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const progress = { isSent: false };
   const bytes = body === undefined ? undefined : Buffer.from(body);
   const { origin, pathname, search } = new URL(url);
@@ -230,7 +232,7 @@ export async function sendOnce(
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
     const { isUnsent, why } = describeConnectionFault(error);
-    throw new NoAnswer(bytes === undefined ? !isUnsent : progress.isSent, why);
+    throw new NoResponse(bytes === undefined ? !isUnsent : progress.isSent, why);
   }
 }
 
@@ -259,7 +261,7 @@ async function readText(stream: AsyncIterable<Uint8Array>): Promise<string | und
 }
 
 /** Never throws, because a parser's message would quote what it read. */
-function parseJson(text: string | undefined): Pick<Answer, 'body' | 'isJson'> {
+function parseJson(text: string | undefined): Pick<HttpResponse, 'body' | 'isJson'> {
   if (text === '') return { body: undefined, isJson: true };
   try {
     return { body: JSON.parse(text ?? '') as unknown, isJson: true };
@@ -276,8 +278,8 @@ function firstOf(header: string | string[] | undefined): string | undefined {
  * The error for a request that got no response. It replaces the library's error, which contains the request and
  * therefore the token (and, for Vault, the secret value).
  */
-export class NoAnswer extends Error {
-  override readonly name = 'NoAnswer';
+export class NoResponse extends Error {
+  override readonly name = 'NoResponse';
   /** Whether any part of the request may have reached the server. */
   readonly isSent: boolean;
   /** The cause, worded to follow the server's name: "refused the connection". */

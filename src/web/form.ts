@@ -60,10 +60,10 @@ export async function readValues(data: FormData, fields: readonly PropertyName[]
   const values = new Map<PropertyName, SecretValue>();
   const problems = new Map<PropertyName, string>();
   for (const [index, name] of fields.entries()) {
-    const given = await readField(data, index);
-    const problem = 'problem' in given ? given.problem : findProblem(given.text);
-    if (problem !== undefined || 'problem' in given) problems.set(name, problem ?? '');
-    else values.set(name, new SecretValue(given.text));
+    const input = await readField(data, index);
+    const problem = 'problem' in input ? input.problem : findProblem(input.text);
+    if (problem !== undefined || 'problem' in input) problems.set(name, problem ?? '');
+    else values.set(name, new SecretValue(input.text));
   }
   return problems.size === 0 ? { state: 'good', values } : { state: 'wrong', problems };
 }

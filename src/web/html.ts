@@ -21,7 +21,7 @@ export function renderForm({ token, found, problems, now }: FormView): string {
   const { subject, actor, fields } = request;
   const isFile = subject.into === 'git';
   const minutes = Math.max(1, Math.ceil((Date.parse(expires) - now) / 60_000));
-  return shell(
+  return renderDocument(
     `Enter ${subject.what}`,
     html`<p class="who">Chatelaine, for @${actor.name} alone</p>
 <h1>Enter ${subject.what}</h1>
@@ -47,7 +47,7 @@ ${fields.map((name, index) => renderField(name, index, problems.get(name)))}
   );
 }
 
-function shell(title: string, body: Markup): string {
+function renderDocument(title: string, body: Markup): string {
   return html`<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1"><meta name="robots" content="noindex"><title>${title} · Chatelaine</title>
 <style>${new Markup(pageStyle)}</style></head>
@@ -207,16 +207,16 @@ export const pageTexts = {
 } as const;
 
 /** Renders a page that has only a message. */
-export function renderMessage(words: {
+export function renderMessage(message: {
   readonly title: string;
   readonly lines: readonly string[];
   readonly kind: string;
 }): string {
-  return shell(
-    words.title,
+  return renderDocument(
+    message.title,
     html`<p class="who">Chatelaine</p>
-<div class="box ${words.kind}" role="alert" tabindex="-1" data-focus><h1>${words.title}</h1>
-${words.lines.map(
+<div class="box ${message.kind}" role="alert" tabindex="-1" data-focus><h1>${message.title}</h1>
+${message.lines.map(
   (line) => html`<p>${line}</p>
 `,
 )}</div>`,

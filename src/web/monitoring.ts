@@ -30,24 +30,24 @@ export interface ServedText {
   close(): Promise<void>;
 }
 
-type TextAnswer = readonly [status: number, text: string];
+type TextResponse = readonly [status: number, text: string];
 
-const notFound: TextAnswer = [404, 'not found\n'];
+const notFound: TextResponse = [404, 'not found\n'];
 
 async function serveText(
-  place: Parameters<typeof listen>[1],
-  answer: (url: string | undefined) => Promise<TextAnswer>,
+  listenOptions: Parameters<typeof listen>[1],
+  handle: (url: string | undefined) => Promise<TextResponse>,
 ): Promise<ServedText> {
   const limits = { requestTimeout: 5_000, headersTimeout: 5_000, connectionsCheckingInterval: 1_000 };
   const server = createServer(limits, (request, response) => {
-    const respondWith = ([status, text]: TextAnswer): void => {
+    const respondWith = ([status, text]: TextResponse): void => {
       // `version` refers to the Prometheus text format. Probes ignore it.
       const type = 'text/plain; version=0.0.4; charset=utf-8';
       response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' }).end(text);
     };
     // Catch every failure, so that a client can't crash the process.
-    answer(request.url).then(respondWith, () => respondWith([500, 'failed\n']));
+    handle(request.url).then(respondWith, () => respondWith([500, 'failed\n']));
   });
-  await listen(server, place);
+  await listen(server, listenOptions);
   return { close: () => closeServer(server) };
 }

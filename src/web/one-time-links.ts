@@ -199,6 +199,6 @@ function isExpired({ expires }: StoredRequest, clock: Clock): boolean {
 }
 
 function toRequest({ subject, ...rest }: Omit<StoredRequest, 'hash' | 'spent' | 'expires'>): ValueRequest {
-  const { into, ...words } = subject;
-  return { ...rest, subject: { ...words, ...(into === undefined ? {} : { into }) } };
+  const { into, ...description } = subject;
+  return { ...rest, subject: { ...description, ...(into === undefined ? {} : { into }) } };
 }

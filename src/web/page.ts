@@ -46,12 +46,12 @@ const requestTimeoutMs = 30_000;
  */
 export async function servePage({ port, ...options }: ServeOptions): Promise<ServedPage> {
   const stop = new AbortController();
-  const answer = createPage({ ...options, signal: stop.signal });
+  const handle = createPage({ ...options, signal: stop.signal });
   const headers = pageHeaders(options.publicUrl);
   const server = createServer(
     { maxHeaderSize: 16 * 1024, connectionsCheckingInterval: 1_000, requestTimeout: requestTimeoutMs },
     (request, response) => {
-      void answer(request).then((reply) => send(request, response, { ...reply, headers }));
+      void handle(request).then((reply) => send(request, response, { ...reply, headers }));
     },
   );
   server.headersTimeout = 10_000;
@@ -84,7 +84,7 @@ export function createPage(options: PageOptions): PageHandler {
   const page = new Page(options);
   return async (request) => {
     try {
-      return await page.answer(request);
+      return await page.handle(request);
     } catch (error) {
       options.log.error({ reason: describeUnknown(error) }, 'the one-time page failed');
       return textPage(500, 'failed');
@@ -95,13 +95,13 @@ export function createPage(options: PageOptions): PageHandler {
 class Page {
   readonly #options: PageOptions;
   readonly #bodies = new BodyReader();
-  readonly #wrongTokens = new WrongTokens();
+  readonly #unknownTokens = new UnknownTokenCounter();
 
   constructor(options: PageOptions) {
     this.#options = options;
   }
 
-  async answer(request: IncomingMessage): Promise<Reply> {
+  async handle(request: IncomingMessage): Promise<Reply> {
     const path = request.url ?? '';
     const token = /^\/value\/([A-Za-z0-9_-]{1,100})$/.exec(path)?.[1];
     if (token === undefined) return textPage(404, 'nothing');
@@ -122,7 +122,7 @@ class Page {
    * up before any of the body is read.
    */
   async #post(request: IncomingMessage, token: string): Promise<Reply> {
-    if (!isFromOurPage(request, this.#options.publicUrl)) return textPage(403, 'elsewhere', true);
+    if (!isSameOrigin(request, this.#options.publicUrl)) return textPage(403, 'elsewhere', true);
     const found = await this.#find(token);
     if (found === 'away') return textPage(503, 'away', true);
     if (found === undefined) return { ...this.#unknown(request), closeConnection: true };
@@ -144,11 +144,11 @@ class Page {
     if (form === undefined) return textPage(400, 'broken');
     const entered = await readValues(form, fields);
     if (entered.state === 'wrong') return this.#form(token, found, entered.problems);
-    return this.#take(token, found.request, entered.values);
+    return this.#submit(token, found.request, entered.values);
   }
 
   /** Marks the link as used before handling the values, so that only one of two concurrent submissions proceeds. */
-  async #take(token: string, request: ValueRequest, values: SecretValues): Promise<Reply> {
+  async #submit(token: string, request: ValueRequest, values: SecretValues): Promise<Reply> {
     const { handlers, store, log, clock } = this.#options;
     const handler = handlers.get(request.kind);
     if (handler === undefined) return textPage(503, 'unsupported');
@@ -196,7 +196,7 @@ class Page {
 
   #unknown(request: IncomingMessage): Reply {
     const address = request.socket.remoteAddress ?? '';
-    const { tooMany, first } = this.#wrongTokens.count(address);
+    const { tooMany, first } = this.#unknownTokens.count(address);
     if (first) this.#options.log.warn({ address }, 'many unknown links');
     return tooMany ? textPage(429, 'many') : textPage(404, 'unknown');
   }
@@ -210,13 +210,13 @@ class Page {
 }
 
 /** The number of unknown tokens allowed per IP address per minute. Further ones get a 429. */
-const maxWrongTokens = 20;
+const maxUnknownTokens = 20;
 
 /**
  * Counts unknown tokens per IP address. A valid token is never rate limited, because all users behind an Ingress
  * share one address.
  */
-export class WrongTokens {
+export class UnknownTokenCounter {
   readonly #counts = new LRUCache<string, { count: number }>({ max: 1_000, ttl: 60_000 });
 
   /**
@@ -227,7 +227,7 @@ export class WrongTokens {
     const counted = this.#counts.get(address) ?? { count: 0 };
     counted.count += 1;
     if (counted.count === 1) this.#counts.set(address, counted);
-    return { tooMany: counted.count > maxWrongTokens, first: counted.count === maxWrongTokens + 1 };
+    return { tooMany: counted.count > maxUnknownTokens, first: counted.count === maxUnknownTokens + 1 };
   }
 }
 
@@ -243,7 +243,7 @@ function textPage(status: number, what: keyof typeof pageTexts.pages, closeConne
  * Threat: cross-site request forgery. An attacker would also need the token, so this check is a second line of
  * defence. Browsers without `sec-fetch-site` send an Origin header, which our Referrer-Policy turns into `null`.
  */
-function isFromOurPage({ headers }: IncomingMessage, publicUrl: string): boolean {
+function isSameOrigin({ headers }: IncomingMessage, publicUrl: string): boolean {
   const site = headers['sec-fetch-site'];
   if (site !== undefined) return site === 'same-origin';
   const { origin } = headers;

@@ -29,7 +29,7 @@ const statuses: Readonly<Record<DeliveryResult, number>> = {
  */
 export async function serveWebhooks(port: number, receiver: WebhookReceiver): Promise<ServedWebhooks> {
   const bodies = new BodyReader();
-  const answer = async (request: IncomingMessage): Promise<number> => {
+  const handle = async (request: IncomingMessage): Promise<number> => {
     if (request.url !== webhookPath) return 404;
     if (request.method !== 'POST') return 405;
     const body = await bodies.read(request);
@@ -39,7 +39,7 @@ export async function serveWebhooks(port: number, receiver: WebhookReceiver): Pr
   const server = createServer(
     { maxHeaderSize: 16 * 1024, connectionsCheckingInterval: 1_000, requestTimeout: 10_000 },
     (request, response) => {
-      void answer(request).then((status) => respond(response, status));
+      void handle(request).then((status) => respond(response, status));
     },
   );
   server.headersTimeout = 5_000;

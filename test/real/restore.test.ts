@@ -146,7 +146,7 @@ describe('the state of Raft', () => {
       const asBot = vaultCall(address, made.body.auth.client_token);
       const view = await readRaft(
         {
-          ask: async (_asked, { method, path }) => ({
+          send: async (_asked, { method, path }) => ({
             ...(await asBot(method, path)),
             isJson: true,
             header: () => undefined,

@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
-import type { Answer, Request, Transport } from '../../src/clients/http.ts';
+import type { HttpResponse, Request, Transport } from '../../src/clients/http.ts';
 
 type Connections = Pick<Transport, 'send' | 'close'>;
 
 interface Waiting {
   readonly request: Request;
-  readonly answered: PromiseWithResolvers<Answer>;
+  readonly answered: PromiseWithResolvers<HttpResponse>;
 }
 
 /**
@@ -40,7 +40,7 @@ export function sendInRounds(transport: Connections): {
   return {
     transport: {
       send(request) {
-        const answered = Promise.withResolvers<Answer>();
+        const answered = Promise.withResolvers<HttpResponse>();
         waiting.push({ request, answered });
         if (!isRunning) void run();
         return answered.promise;

@@ -2,8 +2,8 @@
 
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Answer, NoAnswer } from '../http.ts';
-import { isServerFault, retryAfterMs } from '../http.ts';
+import type { HttpResponse, NoResponse } from '../http.ts';
+import { isServerError, retryAfterMs } from '../http.ts';
 
 /** Describes a request in error messages. */
 export interface RequestInfo {
@@ -22,7 +22,7 @@ const unchanged = 'Nothing changed.';
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
 export function unexpectedResponseError(
   request: RequestInfo,
-  { status }: Pick<Answer, 'status'>,
+  { status }: Pick<HttpResponse, 'status'>,
 ): ChatelaineError {
   return gitHostError(request, {
     code: 'forge-unexpected',
@@ -60,7 +60,7 @@ export function archivedError(request: RequestInfo, repository: string): Chatela
 }
 
 /** The error for a failure status that the caller doesn't handle itself. */
-export function responseError(request: RequestInfo, response: Answer): ChatelaineError {
+export function responseError(request: RequestInfo, response: HttpResponse): ChatelaineError {
   const { status } = response;
   const known: Readonly<Record<number, (request: RequestInfo) => ErrorText>> = {
     401: unknownToken,
@@ -69,7 +69,7 @@ export function responseError(request: RequestInfo, response: Answer): Chatelain
   };
   const text =
     known[status]?.(request) ??
-    (isServerFault(response) ? serverError(request, status) : unexpectedStatus(status));
+    (isServerError(response) ? serverError(request, status) : unexpectedStatus(status));
   return gitHostError(request, { ...text, status });
 }
 
@@ -78,7 +78,7 @@ export function responseError(request: RequestInfo, response: Answer): Chatelain
  * GitHub uses both 403 and 429, with either `retry-after` or an exhausted quota and `x-ratelimit-reset`. A secondary
  * rate limit may give no time at all.
  */
-export function rateLimitResetTime(response: Answer, now: number): number | undefined {
+export function rateLimitResetTime(response: HttpResponse, now: number): number | undefined {
   const { status } = response;
   if (status !== 429 && status !== 403) return undefined;
   const pause = retryAfterMs(response);
@@ -94,7 +94,7 @@ export function rateLimitResetTime(response: Answer, now: number): number | unde
  * GitHub's secondary rate limit can be a 403 that is recognisable only by its message (hub4j/github-api#1805). It
  * doesn't mean that a permission is missing.
  */
-function isSecondaryRateLimit({ body }: Answer): boolean {
+function isSecondaryRateLimit({ body }: HttpResponse): boolean {
   const { message } = (body ?? {}) as { readonly message?: unknown };
   return typeof message === 'string' && /rate limit|abuse detection/i.test(message.slice(0, 500));
 }
@@ -152,7 +152,7 @@ function unexpectedStatus(status: number): ErrorText {
 }
 
 /** The error for a request that got no response. */
-export function noResponseError(request: RequestInfo, { isSent, why }: NoAnswer): ChatelaineError {
+export function noResponseError(request: RequestInfo, { isSent, why }: NoResponse): ChatelaineError {
   return gitHostError(request, {
     code: 'forge-unreachable',
     wrong: `the Git host ${why}`,

@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
 import type { RepositoryName } from '../../core/names.ts';
-import type { Answer, Request as HttpRequest, NoAnswer, Transport } from '../http.ts';
+import type { Request as HttpRequest, HttpResponse, NoResponse, Transport } from '../http.ts';
 import { exchange } from '../http.ts';
 import type { RequestInfo } from './errors.ts';
 import {
@@ -73,7 +73,7 @@ export class HostClient {
   }
 
   /** Validates a response body. Throws forge-unexpected if it doesn't match the schema. */
-  parse<Shape extends z.ZodType>(shape: Shape, request: Request, response: Answer): z.infer<Shape> {
+  parse<Shape extends z.ZodType>(shape: Shape, request: Request, response: HttpResponse): z.infer<Shape> {
     const result = shape.safeParse(response.body);
     if (result.success) return result.data;
     throw unexpectedResponseError(this.describe(request), response);
@@ -84,7 +84,7 @@ export class HostClient {
    * port's errors. A GET is retried up to twice after a connection or server error, and is conditional if an ETag is
    * cached. Writes that may have reached the host are never retried.
    */
-  async send(request: Request, call: Call): Promise<Answer> {
+  async send(request: Request, call: Call): Promise<HttpResponse> {
     const response = await this.#exchange(request, call);
     const { status } = response;
     if (status < 300) return response;
@@ -119,26 +119,26 @@ export class HostClient {
     return (response?.body as { readonly archived?: unknown } | undefined)?.archived === true;
   }
 
-  #exchange(request: Request, call: Call): Promise<Answer> {
+  #exchange(request: Request, call: Call): Promise<HttpResponse> {
     const info = this.describe(request);
     const options = {
       clock: this.clock,
       doing: info.doing,
       timeoutMs: this.#options.deadlineMs ?? defaultTimeoutMs,
       isRepeatable: !info.writes,
-      toFault: (error: NoAnswer) => noResponseError(info, error),
+      toFault: (error: NoResponse) => noResponseError(info, error),
     };
     return exchange(options, call.signal, (signal) => this.#sendWithReauth(request, { ...call, signal }));
   }
 
   /** Sends the request. If the host rejects a renewable token, sends it once more with a new token. */
-  async #sendWithReauth(request: Request, call: Call): Promise<Answer> {
+  async #sendWithReauth(request: Request, call: Call): Promise<HttpResponse> {
     const response = await this.#sendOnce(request, call);
     if (response.status !== 401 || !this.#options.credential.invalidate()) return response;
     return this.#sendOnce(request, call);
   }
 
-  async #sendOnce(request: Request, call: Call): Promise<Answer> {
+  async #sendOnce(request: Request, call: Call): Promise<HttpResponse> {
     const { method = 'GET' } = request;
     const url = this.#urlOf(request);
     const cached = method === 'GET' ? this.#etagCache.get(url) : undefined;
@@ -150,7 +150,7 @@ export class HostClient {
     return response;
   }
 
-  #cacheResponse(url: string, response: Answer): void {
+  #cacheResponse(url: string, response: HttpResponse): void {
     const etag = response.header('etag');
     if (response.status === 200 && etag !== undefined) this.#etagCache.set(url, { etag, response });
   }
@@ -174,7 +174,7 @@ export class HostClient {
 
 interface CachedResponse {
   readonly etag: string;
-  readonly response: Answer;
+  readonly response: HttpResponse;
 }
 
 export interface Request {

@@ -4,7 +4,7 @@ import { ChatelaineError, describeUnknown, type ErrorCode, isFault } from '../..
 import type { Log } from '../../core/log.ts';
 import { headerSafe } from '../../core/text.ts';
 import type { StoreName } from '../../ports/cluster.ts';
-import { type Answer, exchange, type NoAnswer, retryAfterMs, sendOnce } from '../http.ts';
+import { exchange, type HttpResponse, type NoResponse, retryAfterMs, sendOnce } from '../http.ts';
 import type { Connection, ServerClock } from './connection.ts';
 
 export interface SendOptions {
@@ -49,7 +49,7 @@ export function createSend(options: SendOptions): Send {
       doing: ask.doing,
       timeoutMs: ask.timeoutMs ?? defaultTimeoutMs,
       isRepeatable: ask.method === 'GET' || ask.onlyAsks === true,
-      toFault: (error: NoAnswer) => noAnswerFault(ask, error),
+      toFault: (error: NoResponse) => noAnswerFault(ask, error),
     };
     try {
       const answer = await exchange(how, call.signal, (signal) =>
@@ -66,14 +66,14 @@ export function createSend(options: SendOptions): Send {
   };
 }
 
-function bodyOf(ask: Ask, answer: Answer, now: number): unknown {
+function bodyOf(ask: Ask, answer: HttpResponse, now: number): unknown {
   if (answer.status < 200 || answer.status >= 300) throw refusalFault(ask, answer, now);
   if (!answer.isJson) throw unexpectedAnswer(ask);
   return answer.body;
 }
 
 /** A request refused for its token was not carried out, so even a write is sent again with a new token. */
-async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<Answer> {
+async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<HttpResponse> {
   const answer = await send(options, ask, call);
   if (answer.status !== 401) return answer;
   options.connection.forgetToken();
@@ -84,7 +84,7 @@ async function send(
   { connection, serverClock, userAgent }: SendOptions,
   ask: Ask,
   call: Call,
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const { headers, dispatcher } = await connection.authorise().catch((error: unknown) => {
     throw credentialFault(ask, error);
   });
@@ -215,7 +215,7 @@ export interface Asked {
 const nothingChanged = 'Nothing changed.';
 
 /** The error for an unsuccessful answer, whose body is only searched for a policy's name and never shown. */
-export function refusalFault(asked: Asked, answer: Answer, now: number): ChatelaineError {
+export function refusalFault(asked: Asked, answer: HttpResponse, now: number): ChatelaineError {
   const { status } = answer;
   const denial = policyDenial(answer);
   const pause = status === 429 ? retryAfterMs(answer) : undefined;
@@ -243,7 +243,7 @@ interface Denial {
  * only this cause (staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/validating/dispatcher.go), and
  * the policy chooses the status code.
  */
-export function policyDenial({ body }: Pick<Answer, 'body'>): Denial | undefined {
+export function policyDenial({ body }: Pick<HttpResponse, 'body'>): Denial | undefined {
   for (const { message } of causesOf(body)) {
     const policy =
       /^ValidatingAdmissionPolicy '([^']{1,253})' (?:with binding '[^']{1,253}' )?denied request:/.exec(
@@ -343,7 +343,7 @@ function isRead({ verb }: Asked): boolean {
 }
 
 /** The error for a request that got no answer. */
-export function noAnswerFault(asked: Asked, { isSent, why }: NoAnswer): ChatelaineError {
+export function noAnswerFault(asked: Asked, { isSent, why }: NoResponse): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unreachable',
     doing: asked.doing,

@@ -9,12 +9,12 @@ import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import type { RoleName } from '../../core/names.ts';
 import type { AccessRole, AccessTerms } from '../../ports/vault.ts';
-import type { Answer } from '../http.ts';
+import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
-import type { Attempt } from './errors.ts';
-import { missingFault, parseAnswer } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { missingError, parseResponse } from './errors.ts';
 import { apiPath } from './request.ts';
-import { Keys, Refusal } from './schemas.ts';
+import { ErrorBody, Keys } from './schemas.ts';
 
 const Terms = z.object({
   data: z.object({ token_max_ttl: z.number().nonnegative(), secret_id_num_uses: z.int().nonnegative() }),
@@ -25,15 +25,15 @@ const Terms = z.object({
  * vault-missing. Safe to repeat.
  */
 export async function getAccessTerms(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   { person, ...role }: AccessRole & { readonly person: RoleName },
   call: Call,
 ): Promise<AccessTerms> {
-  const path = `${loginsOf(role)}/role/${person}`;
-  const attempt = look(path, 'read', `looking at what ${person} may use of Vault`);
-  const answer = await ask(attempt, { method: 'GET', path: apiPath(path) }, call);
-  if (answer.status === 404) throw missingFault(attempt, path);
-  const { token_max_ttl: seconds, secret_id_num_uses: uses } = parseAnswer(attempt, Terms, answer).data;
+  const path = `${authMountOf(role)}/role/${person}`;
+  const info = describeLookup(path, 'read', `looking at what ${person} may use of Vault`);
+  const response = await send(info, { method: 'GET', path: apiPath(path) }, call);
+  if (response.status === 404) throw missingError(info, path);
+  const { token_max_ttl: seconds, secret_id_num_uses: uses } = parseResponse(info, Terms, response).data;
   return { maxMs: seconds === 0 ? undefined : seconds * 1000, isOnce: uses === 1 };
 }
 
@@ -47,58 +47,58 @@ const Ticket = z.object({ data: z.object({ expiration_time: Time }) });
 
 /** Returns when a secret ID (ticket) expires, or undefined if it isn't registered. Safe to repeat. */
 export async function getAccessTicket(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   { person, ticket, ...role }: AccessRole & { readonly person: RoleName; readonly ticket: string },
   call: Call,
 ): Promise<string | undefined> {
-  const path = `${loginsOf(role)}/role/${person}/secret-id/lookup`;
-  const attempt = look(path, 'update', `looking whether somebody has let ${person} in`);
-  const answer = await ask(
-    attempt,
+  const path = `${authMountOf(role)}/role/${person}/secret-id/lookup`;
+  const info = describeLookup(path, 'update', `looking whether somebody has let ${person} in`);
+  const response = await send(
+    info,
     { method: 'POST', path: apiPath(path), json: { secret_id: ticket } },
     call,
   );
-  if (answer.status === 204) return undefined;
-  return parseAnswer(attempt, Ticket, answer).data.expiration_time;
+  if (response.status === 204) return undefined;
+  return parseResponse(info, Ticket, response).data.expiration_time;
 }
 
 /** Lists the leases of the active logins for an access role. Safe to repeat. */
 export async function listAccessLogins(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   role: AccessRole,
   call: Call,
 ): Promise<readonly string[]> {
-  const path = `sys/leases/lookup/${loginsOf(role)}/login`;
-  const attempt = look(path, 'list', `looking who is logged in for ${role.mount}/${role.name}`);
-  const answer = await ask(attempt, { method: 'GET', path: `${apiPath(path)}?list=true` }, call);
-  return answer.status === 404 ? [] : parseAnswer(attempt, Keys, answer).data.keys;
+  const path = `sys/leases/lookup/${authMountOf(role)}/login`;
+  const info = describeLookup(path, 'list', `looking who is logged in for ${role.mount}/${role.name}`);
+  const response = await send(info, { method: 'GET', path: `${apiPath(path)}?list=true` }, call);
+  return response.status === 404 ? [] : parseResponse(info, Keys, response).data.keys;
 }
 
 const Login = z.object({ data: z.object({ expire_time: Time }) });
 
 /** Returns when a login's lease expires, or undefined if it has already ended. Safe to repeat. */
 export async function getAccessEnd(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   { login, ...role }: AccessRole & { readonly login: string },
   call: Call,
 ): Promise<string | undefined> {
   const path = 'sys/leases/lookup';
-  const attempt = look(path, 'update', `looking when access to ${role.mount}/${role.name} ends`);
-  const json = { lease_id: `${loginsOf(role)}/login/${login}` };
-  const answer = await ask(attempt, { method: 'POST', path, json }, call);
-  if (hasEnded(answer)) return undefined;
-  return parseAnswer(attempt, Login, answer).data.expire_time;
+  const info = describeLookup(path, 'update', `looking when access to ${role.mount}/${role.name} ends`);
+  const json = { lease_id: `${authMountOf(role)}/login/${login}` };
+  const response = await send(info, { method: 'POST', path, json }, call);
+  if (hasEnded(response)) return undefined;
+  return parseResponse(info, Login, response).data.expire_time;
 }
 
-function hasEnded({ status, body }: Answer): boolean {
-  const errors = Refusal.safeParse(body).data?.errors ?? [];
+function hasEnded({ status, body }: HttpResponse): boolean {
+  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 400 && errors.includes('invalid lease');
 }
 
-function loginsOf({ mount, name }: AccessRole): string {
+function authMountOf({ mount, name }: AccessRole): string {
   return `auth/lease/${mount}/${name}`;
 }
 
-function look(path: string, capability: Attempt['capability'], doing: string): Attempt {
+function describeLookup(path: string, capability: RequestInfo['capability'], doing: string): RequestInfo {
   return { doing, path, capability, writes: false, isRepeatable: true };
 }

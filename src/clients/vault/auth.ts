@@ -3,12 +3,12 @@
 import { readFile } from 'node:fs/promises';
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Answer } from '../http.ts';
-import type { Attempt } from './errors.ts';
-import { answerFault, isVaultAnswer, unexpectedAnswer } from './errors.ts';
-import type { Wire } from './request.ts';
+import type { HttpResponse } from '../http.ts';
+import type { RequestInfo } from './errors.ts';
+import { isFromVault, responseError, unexpectedResponseError } from './errors.ts';
+import type { VaultConnection } from './request.ts';
 import { apiPath, sendRequest } from './request.ts';
-import { Login, Renewal, TokenFacts } from './schemas.ts';
+import { Login, Renewal, TokenLookup } from './schemas.ts';
 
 export type VaultAuth =
   | {
@@ -31,27 +31,27 @@ export interface IssuedToken {
 
 /** Returns undefined if Vault doesn't recognise the token. Safe to repeat. */
 export async function lookUpToken(
-  wire: Wire,
+  connection: VaultConnection,
   token: string,
   signal: AbortSignal,
 ): Promise<Omit<IssuedToken, 'token'> | undefined> {
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: "looking up the bot's token",
     path: 'auth/token/lookup-self',
     capability: 'read',
     writes: false,
   };
-  const answer = await sendRequest(
-    wire,
-    attempt,
-    { method: 'GET', path: attempt.path, headers: { 'x-vault-token': token } },
+  const response = await sendRequest(
+    connection,
+    info,
+    { method: 'GET', path: info.path, headers: { 'x-vault-token': token } },
     signal,
   );
-  if (answer.status === 403) return undefined;
-  if (answer.status !== 200) throw answerFault(attempt, answer);
-  const facts = TokenFacts.safeParse(answer.body);
-  if (!facts.success) throw unexpectedAnswer(attempt, answer);
-  const { ttl, renewable, policies, expire_time: ends } = facts.data.data;
+  if (response.status === 403) return undefined;
+  if (response.status !== 200) throw responseError(info, response);
+  const lookup = TokenLookup.safeParse(response.body);
+  if (!lookup.success) throw unexpectedResponseError(info, response);
+  const { ttl, renewable, policies, expire_time: ends } = lookup.data.data;
   // Vault reports 0 both for a token that never expires and in the last second of one that does.
   return {
     policies: policies ?? [],
@@ -61,24 +61,36 @@ export async function lookUpToken(
 }
 
 /** Never throws. If revocation fails, the token expires on its own. */
-export async function revokeToken(wire: Wire, headers: Readonly<Record<string, string>>): Promise<void> {
+export async function revokeToken(
+  connection: VaultConnection,
+  headers: Readonly<Record<string, string>>,
+): Promise<void> {
   const path = 'auth/token/revoke-self';
-  const attempt: Attempt = { doing: "revoking the bot's token", path, capability: 'update', writes: true };
+  const info: RequestInfo = {
+    doing: "revoking the bot's token",
+    path,
+    capability: 'update',
+    writes: true,
+  };
   const request = { method: 'POST', path, headers } as const;
-  await sendRequest(wire, attempt, request, AbortSignal.timeout(2_000)).catch(() => undefined);
+  await sendRequest(connection, info, request, AbortSignal.timeout(2_000)).catch(() => undefined);
 }
 
 /** Gets a token. Throws vault-login, vault-sealed, vault-unreachable, vault-no-answer, vault-unexpected. */
-export async function logIn(wire: Wire, auth: VaultAuth, signal: AbortSignal): Promise<IssuedToken> {
+export async function logIn(
+  connection: VaultConnection,
+  auth: VaultAuth,
+  signal: AbortSignal,
+): Promise<IssuedToken> {
   if (auth.kind === 'token-file') {
     const token = await readToken(auth.file);
-    const facts = await lookUpToken(wire, token, signal);
-    if (facts === undefined)
-      throw loginFault(`Vault does not know the token in ${auth.file}`, 'Put a valid one there.');
-    return { token, ...facts };
+    const lookup = await lookUpToken(connection, token, signal);
+    if (lookup === undefined)
+      throw loginError(`Vault does not know the token in ${auth.file}`, 'Put a valid one there.');
+    return { token, ...lookup };
   }
   const jwt = await readToken(auth.tokenFile);
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: 'logging in to Vault',
     path: `auth/${auth.mount}/login`,
     capability: 'update',
@@ -86,10 +98,10 @@ export async function logIn(wire: Wire, auth: VaultAuth, signal: AbortSignal): P
   };
   const path = apiPath('auth', auth.mount, 'login');
   const request = { method: 'POST', path, json: { role: auth.role, jwt } } as const;
-  const answer = await sendRequest(wire, attempt, request, signal);
-  if (answer.status !== 200) throw refusedLogin(attempt, auth, answer);
-  const login = Login.safeParse(answer.body);
-  if (!login.success) throw unexpectedAnswer(attempt, answer);
+  const response = await sendRequest(connection, info, request, signal);
+  if (response.status !== 200) throw refusedLogin(info, auth, response);
+  const login = Login.safeParse(response.body);
+  if (!login.success) throw unexpectedResponseError(info, response);
   const { client_token: token, policies, lease_duration: ttl, renewable } = login.data.auth;
   return { token, policies: policies ?? [], ttl: ttl * 1000, renewable };
 }
@@ -102,10 +114,10 @@ async function readToken(file: string): Promise<string> {
   // A header can't contain line breaks or control characters, and the error about that would quote the token.
   if (/^[\x21-\x7e]{8,}$/.test(token)) return token;
   const why = /^E[A-Z]+$/.test(token) ? ` (${token})` : '';
-  throw loginFault(`the token in ${file} can’t be used${why}`, 'Check how that file is mounted.');
+  throw loginError(`the token in ${file} can’t be used${why}`, 'Check how that file is mounted.');
 }
 
-function loginFault(
+function loginError(
   wrong: string,
   next: string,
   status?: number,
@@ -122,28 +134,28 @@ function loginFault(
 }
 
 function refusedLogin(
-  attempt: Attempt,
+  info: RequestInfo,
   { mount, role }: Extract<VaultAuth, { kind: 'kubernetes' }>,
-  answer: Answer,
+  response: HttpResponse,
 ): ChatelaineError {
-  const { status } = answer;
-  if (!isVaultAnswer(answer) || status === 503 || status === 429 || status < 400)
-    return answerFault(attempt, answer);
+  const { status } = response;
+  if (!isFromVault(response) || status === 503 || status === 429 || status < 400)
+    return responseError(info, response);
   const how = `auth/${mount}, role ${role}`;
   if (status === 400)
-    return loginFault(
+    return loginError(
       `Vault knows no such role (${how})`,
       'Create it: manifests/vault/setup.sh shows how.',
       status,
     );
   if (status === 403) {
-    return loginFault(
+    return loginError(
       `Vault rejects the bot's ServiceAccount, or can’t verify it with the API server (${how})`,
       'Compare the role’s namespace, name and audience with the pod’s, then check manifests/vault/token-reviewer.yaml.',
       status,
     );
   }
-  return loginFault(
+  return loginError(
     `Vault could not check the bot's ServiceAccount (${how}, HTTP ${status})`,
     "Look at Vault's access to the API server: manifests/vault/token-reviewer.yaml and auth/kubernetes/config.",
     status,
@@ -157,27 +169,27 @@ function refusedLogin(
  * renew itself. Safe to repeat.
  */
 export async function renewToken(
-  wire: Wire,
+  connection: VaultConnection,
   issued: IssuedToken,
   signal: AbortSignal,
 ): Promise<IssuedToken | undefined> {
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: "renewing the bot's token",
     path: 'auth/token/renew-self',
     capability: 'update',
     writes: false,
   };
   const headers = { 'x-vault-token': issued.token };
-  const answer = await sendRequest(
-    wire,
-    attempt,
-    { method: 'POST', path: attempt.path, headers, json: {} },
+  const response = await sendRequest(
+    connection,
+    info,
+    { method: 'POST', path: info.path, headers, json: {} },
     signal,
   );
-  if (answer.status === 400 || answer.status === 403) return undefined;
-  if (answer.status !== 200) throw answerFault(attempt, answer);
-  const renewal = Renewal.safeParse(answer.body);
-  if (!renewal.success) throw unexpectedAnswer(attempt, answer);
+  if (response.status === 400 || response.status === 403) return undefined;
+  if (response.status !== 200) throw responseError(info, response);
+  const renewal = Renewal.safeParse(response.body);
+  if (!renewal.success) throw unexpectedResponseError(info, response);
   const { lease_duration: ttl, renewable } = renewal.data.auth;
   // Use at least one second, because 0 would mean that the token never expires.
   return { ...issued, ttl: Math.max(1, ttl) * 1000, renewable };

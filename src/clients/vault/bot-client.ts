@@ -3,9 +3,9 @@
 import type { Call } from '../../core/call.ts';
 import type { Log } from '../../core/log.ts';
 import { headerSafe } from '../../core/text.ts';
-import type { Answer } from '../http.ts';
-import type { Attempt } from './errors.ts';
-import type { ApiRequest, Wire } from './request.ts';
+import type { HttpResponse } from '../http.ts';
+import type { RequestInfo } from './errors.ts';
+import type { ApiRequest, VaultConnection } from './request.ts';
 import { sendRequest } from './request.ts';
 import { Session } from './session.ts';
 
@@ -13,33 +13,38 @@ import { Session } from './session.ts';
  * Sends a request with the bot's token, and logs in again if Vault no longer recognises that token. Throws
  * vault-unreachable, vault-no-answer, or any login error.
  */
-export type RequestAsBot = (attempt: Attempt, request: ApiRequest, call: Call) => Promise<Answer>;
+export type RequestAsBot = (info: RequestInfo, request: ApiRequest, call: Call) => Promise<HttpResponse>;
 
-export function createBotClient(wire: Wire, session: Session, log: Log): RequestAsBot {
-  async function once(attempt: Attempt, request: ApiRequest, call: Call, token: string): Promise<Answer> {
-    const started = wire.clock.monotonic();
+export function createBotClient(connection: VaultConnection, session: Session, log: Log): RequestAsBot {
+  async function sendWithToken(
+    info: RequestInfo,
+    request: ApiRequest,
+    call: Call,
+    token: string,
+  ): Promise<HttpResponse> {
+    const started = connection.clock.monotonic();
     const headers = { ...request.headers, ...actorHeaders(call), 'x-vault-token': token };
-    const answer = await sendRequest(wire, attempt, { ...request, headers }, call.signal);
-    const ms = Math.round(wire.clock.monotonic() - started);
+    const response = await sendRequest(connection, info, { ...request, headers }, call.signal);
+    const ms = Math.round(connection.clock.monotonic() - started);
     const { method } = request;
     log.debug(
-      { requestId: call.requestId, method, path: attempt.path, status: answer.status, ms },
+      { requestId: call.requestId, method, path: info.path, status: response.status, ms },
       'asked Vault',
     );
-    return answer;
+    return response;
   }
 
-  return async (attempt, request, call) => {
+  return async (info, request, call) => {
     const token = await session.token(call.signal);
-    const answer = await once(attempt, request, call, token);
-    if (answer.status !== 403) return answer;
-    const other = await session.replace(token, call.signal);
-    if (other === undefined) return answer;
+    const response = await sendWithToken(info, request, call, token);
+    if (response.status !== 403) return response;
+    const newToken = await session.replace(token, call.signal);
+    if (newToken === undefined) return response;
     /*
      * Retry once, even for a write. Vault checks the token and the policy before a request reaches the secrets
      * engine, so a request that got a 403 was not applied. A second 403 is final.
      */
-    return once(attempt, request, call, other);
+    return sendWithToken(info, request, call, newToken);
   };
 }
 

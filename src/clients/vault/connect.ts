@@ -14,14 +14,14 @@ import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from 
 import type { VaultAuth } from './auth.ts';
 import { createBotClient } from './bot-client.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
-import type { VaultInspection } from './doctor.ts';
-import { createVaultInspector } from './doctor.ts';
+import type { VaultDoctorOptions } from './doctor.ts';
+import { createVaultDoctorCheck } from './doctor.ts';
 import { readRaft } from './raft.ts';
 import type { Kv } from './read.ts';
 import { getMetadata, getProperties, getVersionKeys, listNames } from './read.ts';
 import type { ReplicaAddress } from './replicas.ts';
 import { fetchReplicas } from './replicas.ts';
-import type { Wire } from './request.ts';
+import type { VaultConnection } from './request.ts';
 import { openClient } from './request.ts';
 import { Session } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
@@ -45,7 +45,7 @@ export interface VaultOptions {
 export interface VaultAdapter {
   readonly vault: Vault;
   /** Creates the doctor checks. */
-  inspector(reads: VaultInspection['reads']): Inspector;
+  inspector(reads: VaultDoctorOptions['reads']): Inspector;
   /** Logs in and keeps the token renewed in the background. If this isn't called, the first request logs in. */
   start(): void;
   /** Stops renewing, revokes the token and closes all connections. */
@@ -60,9 +60,14 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   const { mount, auth, log, clock = systemClock, random = Math.random } = options;
   const address = trimEndSlashes(options.address);
   const transport = new Transport(options.caFile === undefined ? undefined : readCa(options.caFile));
-  const wire: Wire = { ask: openClient(address, options.namespace, transport), transport, clock, random };
-  const session = new Session(wire, auth, log);
-  const kv: Kv = { mount, ask: createBotClient(wire, session, log), clock };
+  const connection: VaultConnection = {
+    send: openClient(address, options.namespace, transport),
+    transport,
+    clock,
+    random,
+  };
+  const session = new Session(connection, auth, log);
+  const kv: Kv = { mount, send: createBotClient(connection, session, log), clock };
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
   const vault: Vault = {
@@ -76,20 +81,20 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     patch: (path, values, cas, call) => patchSecret(kv, path, { values, cas }, call),
     annotate: (path, entries, call) => annotate(kv, path, entries, call),
     deleteVersions: (path, versions, call) => deleteVersions(kv, path, versions, call),
-    staticRole: (role, call) => readStaticRole(kv.ask, role, call),
-    dynamicRole: (role, call) => readDynamicRole(kv.ask, role, call),
-    rotateRole: (role, call) => rotateStaticRole(kv.ask, role, call),
-    accessTerms: (role, person, call) => getAccessTerms(kv.ask, { ...role, person }, call),
-    accessTicket: (role, person, ticket, call) => getAccessTicket(kv.ask, { ...role, person, ticket }, call),
-    accessLogins: (role, call) => listAccessLogins(kv.ask, role, call),
-    accessEnd: (role, login, call) => getAccessEnd(kv.ask, { ...role, login }, call),
+    staticRole: (role, call) => readStaticRole(kv.send, role, call),
+    dynamicRole: (role, call) => readDynamicRole(kv.send, role, call),
+    rotateRole: (role, call) => rotateStaticRole(kv.send, role, call),
+    accessTerms: (role, person, call) => getAccessTerms(kv.send, { ...role, person }, call),
+    accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
+    accessLogins: (role, call) => listAccessLogins(kv.send, role, call),
+    accessEnd: (role, login, call) => getAccessEnd(kv.send, { ...role, login }, call),
     replicas: ({ signal }) => fetchReplicas(replicas, { transport, clock }, signal),
     raft: (call) => readRaft(kv, call),
     session: () => session.describe(),
   };
   return {
     vault,
-    inspector: (reads) => createVaultInspector({ wire, mount, auth, replicas, reads }),
+    inspector: (reads) => createVaultDoctorCheck({ connection, mount, auth, replicas, reads }),
     start: () => session.start(),
     async close() {
       await session.close();

@@ -5,11 +5,11 @@ import type { Call } from '../../core/call.ts';
 import { oneLine } from '../../core/text.ts';
 import type { DynamicRole, DynamicRoleStatus, StaticRole, StaticRoleStatus } from '../../ports/vault.ts';
 import type { RequestAsBot } from './bot-client.ts';
-import type { Attempt } from './errors.ts';
-import { missingFault, parseAnswer } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { missingError, parseResponse } from './errors.ts';
 import { apiPath } from './request.ts';
 
-const RoleFacts = z.object({
+const StaticRoleResponse = z.object({
   data: z.object({
     username: z.string(),
     last_vault_rotation: z.string(),
@@ -19,11 +19,11 @@ const RoleFacts = z.object({
 
 /** Reads a static role of the database engine. The password is under `static-creds`, which the bot can't read. */
 export async function readStaticRole(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   role: StaticRole,
   call: Call,
 ): Promise<StaticRoleStatus> {
-  const { data } = await readRole(ask, RoleFacts, { role, kind: 'static-roles' }, call);
+  const { data } = await readRole(send, StaticRoleResponse, { role, kind: 'static-roles' }, call);
   return {
     user: oneLine(data.username, 128),
     lastRotation: oneLine(data.last_vault_rotation, 64),
@@ -31,37 +31,37 @@ export async function readStaticRole(
   };
 }
 
-const UserFacts = z.object({ data: z.object({ default_ttl: z.number() }) });
+const DynamicRoleResponse = z.object({ data: z.object({ default_ttl: z.number() }) });
 
 /** Reads a dynamic role of the database engine. Credentials are issued under `creds`, which the bot can't read. */
 export async function readDynamicRole(
-  ask: RequestAsBot,
+  send: RequestAsBot,
   role: DynamicRole,
   call: Call,
 ): Promise<DynamicRoleStatus> {
-  const { data } = await readRole(ask, UserFacts, { role, kind: 'roles' }, call);
+  const { data } = await readRole(send, DynamicRoleResponse, { role, kind: 'roles' }, call);
   return data.default_ttl > 0 ? { longestMs: data.default_ttl * 1000 } : {};
 }
 
-interface WhichRole {
+interface RoleReference {
   readonly role: StaticRole | DynamicRole;
   readonly kind: 'static-roles' | 'roles';
 }
 
-async function readRole<Facts extends z.ZodType>(
-  ask: RequestAsBot,
-  facts: Facts,
-  { role, kind }: WhichRole,
+async function readRole<Schema extends z.ZodType>(
+  send: RequestAsBot,
+  schema: Schema,
+  { role, kind }: RoleReference,
   call: Call,
-): Promise<z.infer<Facts>> {
+): Promise<z.infer<Schema>> {
   const path = `${role.mount}/${kind}/${role.name}`;
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: `looking at Vault’s role ${role.name}`,
     path,
     capability: 'read',
     writes: false,
   };
-  const answer = await ask(attempt, { method: 'GET', path: apiPath(path) }, call);
-  if (answer.status === 404) throw missingFault(attempt, path);
-  return parseAnswer(attempt, facts, answer);
+  const response = await send(info, { method: 'GET', path: apiPath(path) }, call);
+  if (response.status === 404) throw missingError(info, path);
+  return parseResponse(info, schema, response);
 }

@@ -8,7 +8,7 @@ import type { Finding } from '../../ports/inspector.ts';
 import { findingsFor } from '../../ports/inspector.ts';
 import type { IssuedToken, VaultAuth } from './auth.ts';
 import { logIn } from './auth.ts';
-import type { Wire } from './request.ts';
+import type { VaultConnection } from './request.ts';
 
 const findings = findingsFor('Vault');
 
@@ -19,12 +19,12 @@ export interface LoginInspection {
 
 /** Logs in as the bot would after a restart. A token that is still valid doesn't prove that the role still works. */
 export async function inspectLogin(
-  wire: Wire,
+  connection: VaultConnection,
   auth: VaultAuth,
   signal: AbortSignal,
 ): Promise<LoginInspection> {
   try {
-    const issued = await logIn(wire, auth, signal);
+    const issued = await logIn(connection, auth, signal);
     return {
       issued,
       findings: [loggedIn(auth, issued), ...checkPolicies(issued), ...checkLifetime(auth, issued)],
@@ -33,7 +33,7 @@ export async function inspectLogin(
     if (!isFault(error)) throw error;
     // Sealed or unreachable nodes are also reported by another check.
     if (error.code !== 'vault-login') return { findings: [findings.fromError('error', error)] };
-    return { findings: [await refusedLogin(error, auth, wire.clock.now())] };
+    return { findings: [await refusedLogin(error, auth, connection.clock.now())] };
   }
 }
 

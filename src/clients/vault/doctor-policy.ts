@@ -8,33 +8,33 @@ import type { Finding, MakeProblem } from '../../ports/inspector.ts';
 import { findingsFor, listSome } from '../../ports/inspector.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { credentialsPath } from '../../ports/vault.ts';
-import type { Attempt } from './errors.ts';
-import { answerFault, parseAnswer } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { parseResponse, responseError } from './errors.ts';
 import { raftPath } from './raft.ts';
 import type { Kv } from './read.ts';
 import { CapabilitiesSelf } from './schemas.ts';
 
-export async function inspectRights(kv: Kv, reads: VaultReads, call: Call): Promise<readonly Finding[]> {
+export async function inspectPolicy(kv: Kv, reads: VaultReads, call: Call): Promise<readonly Finding[]> {
   const path = 'sys/capabilities-self';
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: 'asking Vault what the bot may do',
     path,
     capability: 'update',
     writes: false,
   };
-  const request = { method: 'POST', path, json: { paths: pathsToAsk(kv.mount, reads) } } as const;
-  const answer = await kv.ask(attempt, request, call);
-  if (answer.status === 403) {
+  const request = { method: 'POST', path, json: { paths: pathsToCheck(kv.mount, reads) } } as const;
+  const response = await kv.send(info, request, call);
+  if (response.status === 403) {
     return [
       findings.warning(
         'the policy is not the one of this version: the bot may not ask what it may do',
         'update on sys/capabilities-self is refused; so its other rights are not known',
-        writePolicy,
+        writePolicyFix,
       ),
     ];
   }
-  if (answer.status !== 200) return [findings.fromError('unknown', answerFault(attempt, answer))];
-  const { data } = parseAnswer(attempt, CapabilitiesSelf, answer);
+  if (response.status !== 200) return [findings.fromError('unknown', responseError(info, response))];
+  const { data } = parseResponse(info, CapabilitiesSelf, response);
   return checkCapabilities(kv.mount, reads, new Map(Object.entries(data)));
 }
 
@@ -98,11 +98,11 @@ export function checkCapabilities(
 export const examplePath = 'chatelaine-doctor/example' as VaultPath;
 
 /** A group of paths with the capabilities that they must not have. Violations are reported as one finding. */
-interface Excess {
+interface ExcessRule {
   readonly what: string;
   readonly paths: readonly string[];
-  readonly isTooMuch: (capability: string) => boolean;
-  readonly worse?: MakeProblem;
+  readonly isExcessive: (capability: string) => boolean;
+  readonly report?: MakeProblem;
 }
 
 const requiredCapabilities = {
@@ -137,7 +137,7 @@ const adminPaths = [
 const defaultPolicyPaths = ['cubbyhole/chatelaine', 'sys/wrapping/wrap', 'sys/tools/random'];
 
 /** The suggested fix for policy findings: reapply the policy from manifests/vault. */
-export const writePolicy = [
+export const writePolicyFix = [
   { code: 'bao policy write chatelaine manifests/vault/chatelaine.hcl' },
   ', narrowed to your paths if you did that before',
 ] satisfies Text;
@@ -146,51 +146,51 @@ function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): reado
   const all = [...paths, examplePath];
   const on = (part: string): readonly string[] => all.map((path) => `${mount}/${part}/${path}`);
   const isAnything = (): boolean => true;
-  const excesses: readonly Excess[] = [
+  const excesses: readonly ExcessRule[] = [
     {
       what: 'the bot may read values',
       paths: [...on('data'), ...staticRoles.map(credentialsPath)],
-      isTooMuch: (each) => ['read', 'sudo', 'root'].includes(each),
+      isExcessive: (each) => ['read', 'sudo', 'root'].includes(each),
     },
     {
       what: 'the bot may replace or delete whole secrets',
       paths: on('data'),
-      isTooMuch: (each) => ['update', 'delete'].includes(each),
+      isExcessive: (each) => ['update', 'delete'].includes(each),
     },
     {
       what: 'the bot may change more of a secret’s metadata than custom_metadata, and so throw versions away',
       paths: on('metadata'),
-      isTooMuch: (each) => !requiredCapabilities.metadata.some((may) => may === each),
+      isExcessive: (each) => !requiredCapabilities.metadata.some((required) => required === each),
     },
     {
       // The bot needs only `update`, to soft-delete a secret whose removal was approved.
       what: 'the bot may do more about deleting versions than to delete them so that they can be brought back',
       paths: on('delete'),
-      isTooMuch: (each) => each !== 'update',
+      isExcessive: (each) => each !== 'update',
     },
     {
       what: 'the bot may bring back or destroy versions, or change the mount',
       paths: [...forbiddenActions.flatMap(on), `${mount}/config`],
-      isTooMuch: isAnything,
+      isExcessive: isAnything,
     },
     {
       what: 'the bot may change Vault itself, and so give itself any right',
       paths: adminPaths,
-      isTooMuch: isAnything,
+      isExcessive: isAnything,
     },
-    { what: 'the bot may change Raft', paths: [raftPath], isTooMuch: (each) => each !== 'read' },
+    { what: 'the bot may change Raft', paths: [raftPath], isExcessive: (each) => each !== 'read' },
     {
       what: 'the bot may do what it does not need',
       paths: defaultPolicyPaths,
-      isTooMuch: isAnything,
-      worse: findings.warning,
+      isExcessive: isAnything,
+      report: findings.warning,
     },
   ];
-  return excesses.flatMap(({ what, paths: checkedPaths, isTooMuch, worse = findings.error }) => {
+  return excesses.flatMap(({ what, paths: checkedPaths, isExcessive, report = findings.error }) => {
     const found = checkedPaths
-      .filter((path) => capabilitiesOn(path).some(isTooMuch))
+      .filter((path) => capabilitiesOn(path).some(isExcessive))
       .map((path) => `${path}: ${capabilitiesOn(path).join(' ')}`);
-    return found.length === 0 ? [] : [worse(what, listSome(found), writePolicy)];
+    return found.length === 0 ? [] : [report(what, listSome(found), writePolicyFix)];
   });
 }
 
@@ -209,8 +209,8 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
       paths.length > 0
         ? 'the policy gives nothing on any path that ExternalSecrets read'
         : 'the policy gives nothing on new paths';
-    const worse = paths.length > 0 ? findings.error : findings.warning;
-    return [worse(what, listSome(checkedPaths.map((path) => `${mount}/data/${path}`)), writePolicy)];
+    const report = paths.length > 0 ? findings.error : findings.warning;
+    return [report(what, listSome(checkedPaths.map((path) => `${mount}/data/${path}`)), writePolicyFix)];
   }
   return [
     ...parts.flatMap((part) =>
@@ -224,7 +224,7 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
               findings.error(
                 `the policy lacks ${capability} on ${mount}/${part}`,
                 listSome(without),
-                writePolicy,
+                writePolicyFix,
               ),
             ];
       }),
@@ -235,19 +235,19 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
           findings.warning(
             `${outside.length} of ${checkedPaths.length} paths that ExternalSecrets read are outside the policy: they can't be rotated`,
             listSome(outside.map((path) => `${mount}/${path}`)),
-            writePolicy,
+            writePolicyFix,
           ),
         ]),
   ];
 }
 
-function has(given: readonly string[], capability: string): boolean {
-  return given.includes(capability) || given.includes('root');
+function has(granted: readonly string[], capability: string): boolean {
+  return granted.includes(capability) || granted.includes('root');
 }
 
 /** These permissions are optional. Without them, the bot can't rotate or check the passwords of static roles. */
 function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
-  const needed = staticRoles.flatMap((role) => rightsOnRole(role));
+  const needed = staticRoles.flatMap((role) => capabilitiesNeededFor(role));
   const missing = needed.filter(({ path, capability }) => !has(capabilitiesOn(path), capability));
   if (missing.length === 0) return [];
   const mounts = [...new Set(staticRoles.map(({ mount }) => mount))].filter((mount) => mount !== 'database');
@@ -261,12 +261,12 @@ function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Find
     findings.warning(
       'the policy lacks rights on database passwords that Vault sets: the bot can neither rotate nor check them',
       listSome(missing.map(({ path, capability }) => `${capability} on ${path}`)),
-      [...adding, ...writePolicy],
+      [...adding, ...writePolicyFix],
     ),
   ];
 }
 
-function rightsOnRole({ mount, name }: StaticRole) {
+function capabilitiesNeededFor({ mount, name }: StaticRole) {
   return [
     { path: `${mount}/static-roles/${name}`, capability: 'read' },
     { path: `${mount}/rotate-role/${name}`, capability: 'update' },
@@ -280,19 +280,22 @@ function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
     findings.warning(
       'the policy lacks read on Raft’s state: /vault status can’t show its peers',
       raftPath,
-      writePolicy,
+      writePolicyFix,
     ),
   ];
 }
 
-export function pathsToAsk(mount: VaultMount, { paths, staticRoles }: VaultReads): readonly string[] {
+export function pathsToCheck(mount: VaultMount, { paths, staticRoles }: VaultReads): readonly string[] {
   return [
     ...[...paths, examplePath].flatMap((path) => [
       ...parts.map((part) => `${mount}/${part}/${path}`),
       `${mount}/delete/${path}`,
       ...forbiddenActions.map((part) => `${mount}/${part}/${path}`),
     ]),
-    ...staticRoles.flatMap((role) => [credentialsPath(role), ...rightsOnRole(role).map(({ path }) => path)]),
+    ...staticRoles.flatMap((role) => [
+      credentialsPath(role),
+      ...capabilitiesNeededFor(role).map(({ path }) => path),
+    ]),
     `${mount}/config`,
     raftPath,
     ...adminPaths,

@@ -5,7 +5,7 @@ import type { Finding } from '../../ports/inspector.ts';
 import { checkClock, findingsFor } from '../../ports/inspector.ts';
 import type { Replica } from '../../ports/vault.ts';
 import type { ReplicaAddress } from './replicas.ts';
-import type { Wire } from './request.ts';
+import type { VaultConnection } from './request.ts';
 
 const findings = findingsFor('Vault');
 
@@ -14,18 +14,18 @@ const findings = findingsFor('Vault');
  */
 export async function inspectClocks(
   replicas: readonly ReplicaAddress[],
-  { transport, clock }: Pick<Wire, 'transport' | 'clock'>,
+  { transport, clock }: Pick<VaultConnection, 'transport' | 'clock'>,
   signal: AbortSignal,
 ): Promise<readonly Finding[]> {
   const found = await Promise.all(
     replicas.map(async ({ name, address }) => {
       const before = clock.now();
       const url = `${trimEndSlashes(address)}/v1/sys/seal-status`;
-      const attempt = { method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal };
-      const answer = await transport.send(attempt).catch(() => undefined);
-      const theirs = Date.parse(answer?.header('date') ?? '');
-      if (Number.isNaN(theirs)) return [];
-      return [checkClock(findings, name, { server: theirs, before, after: clock.now() })];
+      const request = { method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal };
+      const response = await transport.send(request).catch(() => undefined);
+      const serverTime = Date.parse(response?.header('date') ?? '');
+      if (Number.isNaN(serverTime)) return [];
+      return [checkClock(findings, name, { server: serverTime, before, after: clock.now() })];
     }),
   );
   return found.flat();
@@ -54,10 +54,13 @@ function checkReplica(replica: Replica, active: Replica | undefined): readonly F
     return [report(`${name} is sealed`, `${address} says so`, fix)];
   }
   if (state === 'sealed') {
-    const given = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} shares given`;
+    const progress = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} shares given`;
     const command = `bao operator unseal -address=${address}`;
     return [
-      report(`${name} is sealed`, `${address} says so${given}`, ['People with a share: ', { code: command }]),
+      report(`${name} is sealed`, `${address} says so${progress}`, [
+        'People with a share: ',
+        { code: command },
+      ]),
     ];
   }
   if (state === 'uninitialised') {

@@ -67,13 +67,13 @@ function checkMissing(missing: readonly string[]): readonly Finding[] {
 type ReadSecrets = readonly { readonly where: string; readonly metadata: SecretMetadata }[];
 
 /** With fewer versions than this, one day's rotations can push out the last version that was verified to work. */
-const fewVersions = 4;
+const minSafeVersions = 4;
 
 function checkVersions(existing: ReadSecrets): readonly Finding[] {
   const gone = existing.filter(({ metadata }) => metadata.versions.at(-1)?.state !== 'live');
   const [firstGone] = gone;
   const few = existing.filter(
-    ({ metadata }) => metadata.maxVersions < fewVersions && metadata.maxVersionsIs === 'exact',
+    ({ metadata }) => metadata.maxVersions < minSafeVersions && metadata.maxVersionsIs === 'exact',
   );
   const [firstFew] = few;
   return [

@@ -9,19 +9,19 @@ import { revokeToken } from './auth.ts';
 import { actorHeaders } from './bot-client.ts';
 import { inspectLogin } from './doctor-login.ts';
 import type { VaultReads } from './doctor-policy.ts';
-import { inspectRights } from './doctor-policy.ts';
+import { inspectPolicy } from './doctor-policy.ts';
 import { checkReplicas, inspectClocks } from './doctor-replicas.ts';
 import { inspectPaths } from './doctor-secrets.ts';
 import type { Kv } from './read.ts';
 import type { ReplicaAddress } from './replicas.ts';
 import { fetchReplicas } from './replicas.ts';
-import type { Wire } from './request.ts';
+import type { VaultConnection } from './request.ts';
 import { sendRequest } from './request.ts';
 
 const findings = findingsFor('Vault');
 
-export interface VaultInspection {
-  readonly wire: Wire;
+export interface VaultDoctorOptions {
+  readonly connection: VaultConnection;
   readonly mount: VaultMount;
   readonly auth: VaultAuth;
   readonly replicas: readonly ReplicaAddress[];
@@ -32,19 +32,19 @@ export interface VaultInspection {
  * Checks Vault from the bot's point of view. It logs in separately and revokes that token afterwards, because the
  * token in use may predate a breaking change to the role.
  */
-export function createVaultInspector(inspection: VaultInspection): Inspector {
-  const { wire, auth, replicas } = inspection;
+export function createVaultDoctorCheck(options: VaultDoctorOptions): Inspector {
+  const { connection, auth, replicas } = options;
   return {
     area: 'Vault',
     async inspect(call) {
-      const states = await fetchReplicas(replicas, wire, call.signal);
-      const clocks = await inspectClocks(replicas, wire, call.signal);
-      const login = await inspectLogin(wire, auth, call.signal);
+      const states = await fetchReplicas(replicas, connection, call.signal);
+      const clocks = await inspectClocks(replicas, connection, call.signal);
+      const login = await inspectLogin(connection, auth, call.signal);
       const { issued } = login;
       const rest =
         issued === undefined
           ? [findings.unknown('what the bot may do in Vault', 'it takes a login to ask')]
-          : await inspectWithToken(inspection, issued.token, call);
+          : await inspectWithToken(options, issued.token, call);
       return [...checkReplicas(states), ...clocks, ...login.findings, ...rest, ...manualChecks(auth)];
     },
   };
@@ -54,29 +54,29 @@ export function createVaultInspector(inspection: VaultInspection): Inspector {
 const maxPathsToInspect = 200;
 
 async function inspectWithToken(
-  inspection: VaultInspection,
+  options: VaultDoctorOptions,
   token: string,
   call: Call,
 ): Promise<readonly Finding[]> {
-  const { wire, mount, auth } = inspection;
+  const { connection, mount, auth } = options;
   const headers = { ...actorHeaders(call), 'x-vault-token': token };
   const kv: Kv = {
     mount,
-    clock: wire.clock,
-    ask: (attempt, request, { signal }) =>
-      sendRequest(wire, attempt, { ...request, headers: { ...request.headers, ...headers } }, signal),
+    clock: connection.clock,
+    send: (info, request, { signal }) =>
+      sendRequest(connection, info, { ...request, headers: { ...request.headers, ...headers } }, signal),
   };
   try {
-    const all = await inspection.reads(call);
+    const all = await options.reads(call);
     const paths = all.paths.slice(0, maxPathsToInspect);
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
-    const [rights, secrets] = await Promise.all([
-      inspectRights(kv, reads, call),
+    const [policy, secrets] = await Promise.all([
+      inspectPolicy(kv, reads, call),
       inspectPaths(kv, { paths, awaited: all.awaited }, call),
     ]);
-    return [...rights, ...secrets];
+    return [...policy, ...secrets];
   } finally {
-    if (auth.kind === 'kubernetes') await revokeToken(wire, headers);
+    if (auth.kind === 'kubernetes') await revokeToken(connection, headers);
   }
 }
 

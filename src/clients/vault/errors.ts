@@ -4,11 +4,11 @@ import { z } from 'zod';
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { undeleteCommand } from '../../ports/vault.ts';
-import type { Answer, NoAnswer } from '../http.ts';
-import { GoneVersion, Refusal } from './schemas.ts';
+import type { HttpResponse, NoResponse } from '../http.ts';
+import { DeletedVersion, ErrorBody } from './schemas.ts';
 
 /** Describes a Vault request for error messages and retry decisions. */
-export interface Attempt {
+export interface RequestInfo {
   /** The action as a gerund: "writing kv/media/jellyfin". */
   readonly doing: string;
   /** The path as it appears in policies. The request needs `capability` on it. */
@@ -25,55 +25,59 @@ export function isRedirect(status: number): boolean {
   return status >= 300 && status < 400;
 }
 
-const lookAtReplicas = '`/vault status` shows the replicas.';
+const statusHint = '`/vault status` shows the replicas.';
 
 /** The error for a request that got no response. */
-export function noAnswerFault(
-  asked: Attempt,
-  { isSent: sent, why }: Pick<NoAnswer, 'isSent' | 'why'>,
+export function noResponseError(
+  info: RequestInfo,
+  { isSent: sent, why }: Pick<NoResponse, 'isSent' | 'why'>,
 ): ChatelaineError {
-  return fault(asked, {
-    code: sent && asked.writes ? 'vault-no-answer' : 'vault-unreachable',
+  return vaultError(info, {
+    code: sent && info.writes ? 'vault-no-answer' : 'vault-unreachable',
     wrong: `Vault ${why}${sent ? '' : '; nothing was sent'}`,
-    next: lookAtReplicas,
-    open: sent,
+    next: statusHint,
+    mayBeApplied: sent,
   });
 }
 
-interface Words {
+interface ErrorText {
   readonly code: ErrorCode;
   readonly wrong: string;
   readonly next: string;
   /** True if it is unknown whether a write was applied. */
-  readonly open?: boolean;
+  readonly mayBeApplied?: boolean;
 }
 
-function fault(asked: Attempt, { code, wrong, next, open = false }: Words, status?: number): ChatelaineError {
-  const state = open && asked.writes ? 'The change may have been made or not.' : 'Nothing changed.';
+function vaultError(
+  info: RequestInfo,
+  { code, wrong, next, mayBeApplied = false }: ErrorText,
+  status?: number,
+): ChatelaineError {
+  const state = mayBeApplied && info.writes ? 'The change may have been made or not.' : 'Nothing changed.';
   return new ChatelaineError({
     code,
-    doing: asked.doing,
+    doing: info.doing,
     wrong,
     state,
     next,
-    isUnsure: open && asked.writes,
+    isUnsure: mayBeApplied && info.writes,
     status,
   });
 }
 
 /** The error for a failure status that the caller doesn't handle itself. */
-export function answerFault(asked: Attempt, answer: Answer): ChatelaineError {
-  return fault(asked, wordsFor(asked, answer), answer.status);
+export function responseError(info: RequestInfo, response: HttpResponse): ChatelaineError {
+  return vaultError(info, errorTextFor(info, response), response.status);
 }
 
-const unseal = 'See which replicas are sealed, and what unseals them, with /vault status.';
+const unsealHint = 'See which replicas are sealed, and what unseals them, with /vault status.';
 
 /** The error text for transient failures, by HTTP status. */
-const notYetWords: Readonly<Record<number, Words>> = {
+const transientErrors: Readonly<Record<number, ErrorText>> = {
   412: {
     code: 'vault-unreachable',
     wrong: 'the replica that answered hasn’t caught up yet (HTTP 412)',
-    next: lookAtReplicas,
+    next: statusHint,
   },
   429: {
     code: 'vault-unreachable',
@@ -82,22 +86,22 @@ const notYetWords: Readonly<Record<number, Words>> = {
   },
 };
 
-function wordsFor(asked: Attempt, answer: Answer): Words {
-  const { status } = answer;
-  if (isSealed(answer)) return { code: 'vault-sealed', wrong: 'Vault is sealed', next: unseal };
-  if (status === 403) return denied(asked);
-  if (isRedirect(status) || (status === 503 && isVaultAnswer(answer))) {
+function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
+  const { status } = response;
+  if (isSealed(response)) return { code: 'vault-sealed', wrong: 'Vault is sealed', next: unsealHint };
+  if (status === 403) return denied(info);
+  if (isRedirect(status) || (status === 503 && isFromVault(response))) {
     return {
       // A standby forwards requests, and also responds this way if the active node applied the write and then
       // crashed.
-      code: asked.writes ? 'vault-no-answer' : 'vault-unreachable',
+      code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
       wrong: 'no replica of Vault is active: only a standby answered',
-      next: lookAtReplicas,
-      open: true,
+      next: statusHint,
+      mayBeApplied: true,
     };
   }
-  const notYet = notYetWords[status];
-  if (notYet !== undefined) return notYet;
+  const transient = transientErrors[status];
+  if (transient !== undefined) return transient;
   if (status < 500) {
     return {
       code: 'vault-unexpected',
@@ -107,16 +111,16 @@ function wordsFor(asked: Attempt, answer: Answer): Words {
   }
   // Vault may have failed partway through a write, or a proxy may have timed out while Vault completed it.
   return {
-    code: asked.writes ? 'vault-no-answer' : 'vault-unreachable',
+    code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
     wrong: `Vault or something in front of it failed (HTTP ${status})`,
-    next: lookAtReplicas,
-    open: true,
+    next: statusHint,
+    mayBeApplied: true,
   };
 }
 
 /** This is the only 503 that guarantees that the request was not applied. */
-function isSealed({ status, body }: Answer): boolean {
-  const errors = Refusal.safeParse(body).data?.errors ?? [];
+function isSealed({ status, body }: HttpResponse): boolean {
+  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 503 && errors.some((each) => each.includes('Vault is sealed'));
 }
 
@@ -124,11 +128,11 @@ function isSealed({ status, body }: Answer): boolean {
  * Whether the error came from Vault itself. A service mesh or ingress may return 503 even after forwarding the
  * request.
  */
-export function isVaultAnswer({ isJson, body }: Answer): boolean {
-  return isJson && Refusal.safeParse(body).success;
+export function isFromVault({ isJson, body }: HttpResponse): boolean {
+  return isJson && ErrorBody.safeParse(body).success;
 }
 
-function denied({ capability, path }: Attempt): Words {
+function denied({ capability, path }: RequestInfo): ErrorText {
   return {
     code: 'vault-denied',
     wrong: `the bot's policy does not allow ${capability} on ${path}`,
@@ -137,18 +141,21 @@ function denied({ capability, path }: Attempt): Words {
 }
 
 /** The error for a successful response with an unexpected body, such as a proxy's page or a different API version. */
-export function unexpectedAnswer(asked: Attempt, { status }: Pick<Answer, 'status'>): ChatelaineError {
-  const words: Words = {
-    code: asked.writes ? 'vault-no-answer' : 'vault-unexpected',
+export function unexpectedResponseError(
+  info: RequestInfo,
+  { status }: Pick<HttpResponse, 'status'>,
+): ChatelaineError {
+  const text: ErrorText = {
+    code: info.writes ? 'vault-no-answer' : 'vault-unexpected',
     wrong: `the answer (HTTP ${status}) didn’t come from Vault`,
     next: 'Check whether a proxy stands between the bot and Vault.',
-    open: true,
+    mayBeApplied: true,
   };
-  return fault(asked, words, status);
+  return vaultError(info, text, status);
 }
 
 /** The error for a path that has no versions. */
-export function missingFault({ doing }: Attempt, where: string): ChatelaineError {
+export function missingError({ doing }: RequestInfo, where: string): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-missing',
     doing,
@@ -160,8 +167,8 @@ export function missingFault({ doing }: Attempt, where: string): ChatelaineError
 }
 
 /** The error for a path whose latest version was deleted or destroyed. */
-export function deletedFault(
-  { doing }: Attempt,
+export function deletedError(
+  { doing }: RequestInfo,
   where: string,
   { version, destroyed }: { readonly version: number; readonly destroyed: boolean },
 ): ChatelaineError {
@@ -178,24 +185,24 @@ export function deletedFault(
 }
 
 /** Returns the validated body of a 200 response. Throws the matching error for any other response. */
-export function parseAnswer<Schema extends z.ZodType>(
-  attempt: Attempt,
+export function parseResponse<Schema extends z.ZodType>(
+  info: RequestInfo,
   schema: Schema,
-  answer: Answer,
+  response: HttpResponse,
 ): z.infer<Schema> {
-  if (answer.status !== 200) throw answerFault(attempt, answer);
-  const parsed = schema.safeParse(answer.body);
+  if (response.status !== 200) throw responseError(info, response);
+  const parsed = schema.safeParse(response.body);
   // Discard zod's error, because it quotes the response.
-  if (!parsed.success) throw unexpectedAnswer(attempt, answer);
+  if (!parsed.success) throw unexpectedResponseError(info, response);
   return parsed.data;
 }
 
 /**
  * Creates the error for a 404 from KV v2. The body names the deleted version, or is empty if the path never had one.
  */
-export function notFoundFault(attempt: Attempt, where: string, answer: Answer): Error {
-  const gone = GoneVersion.safeParse(answer.body);
-  if (!gone.success) return missingFault(attempt, where);
-  const { data } = gone.data;
-  return deletedFault(attempt, where, 'metadata' in data ? data.metadata : data);
+export function notFoundError(info: RequestInfo, where: string, response: HttpResponse): Error {
+  const deleted = DeletedVersion.safeParse(response.body);
+  if (!deleted.success) return missingError(info, where);
+  const { data } = deleted.data;
+  return deletedError(info, where, 'metadata' in data ? data.metadata : data);
 }

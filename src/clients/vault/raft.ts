@@ -5,8 +5,8 @@ import type { Call } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
 import { parseDuration } from '../../core/text.ts';
 import type { RaftPeer, RaftView } from '../../ports/vault.ts';
-import type { Attempt } from './errors.ts';
-import { answerFault } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { responseError } from './errors.ts';
 import type { Kv } from './read.ts';
 
 /** The only Raft path that the bot may read. It contains no secrets, and doesn't need sudo. */
@@ -32,21 +32,21 @@ const State = z.object({
  * Reads the Raft state from the active node. It throws only if the call was aborted. Raft is shown alongside other
  * information, so any other failure is returned as the reason for an unknown state. Safe to repeat.
  */
-export async function readRaft(kv: Pick<Kv, 'ask'>, call: Call): Promise<RaftView> {
-  const attempt: Attempt = {
+export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftView> {
+  const info: RequestInfo = {
     doing: 'reading the state of Raft',
     path: raftPath,
     capability: 'read',
     writes: false,
   };
   try {
-    const answer = await kv.ask(attempt, { method: 'GET', path: raftPath }, call);
-    if (answer.status === 400) return unavailable('Vault’s storage is not Raft');
+    const response = await kv.send(info, { method: 'GET', path: raftPath }, call);
+    if (response.status === 400) return unavailable('Vault’s storage is not Raft');
     // The response is empty if autopilot is disabled.
-    if (answer.status === 404 || answer.status === 204)
+    if (response.status === 404 || response.status === 204)
       return unavailable('Vault’s autopilot, which tells of it, is off');
-    if (answer.status !== 200) return unavailable(answerFault(attempt, answer).wrong);
-    const state = State.safeParse(answer.body);
+    if (response.status !== 200) return unavailable(responseError(info, response).wrong);
+    const state = State.safeParse(response.body);
     if (!state.success) return unavailable('Vault’s answer is not known here');
     return toRaftView(state.data.data);
   } catch (error) {

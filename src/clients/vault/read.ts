@@ -5,8 +5,8 @@ import type { VaultMount } from '../../core/names.ts';
 import { PropertyName, VaultPath } from '../../core/names.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../../ports/vault.ts';
 import type { RequestAsBot } from './bot-client.ts';
-import type { Attempt } from './errors.ts';
-import { missingFault, notFoundFault, parseAnswer } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { missingError, notFoundError, parseResponse } from './errors.ts';
 import type { KvArea } from './request.ts';
 import { apiPath, policyPath } from './request.ts';
 import { Keys, Metadata, Subkeys } from './schemas.ts';
@@ -15,37 +15,37 @@ import { serverTime, versionState } from './version-state.ts';
 /** A KV v2 mount, with the function that sends requests to it. */
 export interface Kv {
   readonly mount: VaultMount;
-  readonly ask: RequestAsBot;
+  readonly send: RequestAsBot;
   readonly clock: Clock;
 }
 
 /** Throws vault-missing. Safe to repeat. */
 export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<SecretMetadata> {
-  const attempt = describeAttempt(kv, 'metadata', path, {
+  const info = describeRequest(kv, 'metadata', path, {
     doing: `reading the versions of ${kv.mount}/${path}`,
   });
-  const answer = await kv.ask(attempt, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
-  if (answer.status === 404) throw missingFault(attempt, `${kv.mount}/${path}`);
-  return readMetadata(parseAnswer(attempt, Metadata, answer).data, serverTime(answer, kv.clock));
+  const response = await kv.send(info, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
+  if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
+  return readMetadata(parseResponse(info, Metadata, response).data, serverTime(response, kv.clock));
 }
 
 /** Describes a KV request for error messages. It is a read unless the caller overrides that. */
-export function describeAttempt(
+export function describeRequest(
   kv: Kv,
   area: KvArea,
   path: VaultPath | '',
-  what: Pick<Attempt, 'doing'> & Partial<Attempt>,
-): Attempt {
+  what: Pick<RequestInfo, 'doing'> & Partial<RequestInfo>,
+): RequestInfo {
   return { path: policyPath(kv.mount, area, path), capability: 'read', writes: false, ...what };
 }
 
 function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
   const versions = Object.entries(data.versions)
     .map(
-      ([number, facts]): SecretVersion => ({
+      ([number, metadata]): SecretVersion => ({
         version: Number(number),
-        createdTime: facts.created_time,
-        ...versionState(facts, now),
+        createdTime: metadata.created_time,
+        ...versionState(metadata, now),
       }),
     )
     .toSorted((a, b) => a.version - b.version);
@@ -85,14 +85,14 @@ function versionLimit(
 
 /** Throws vault-missing, vault-deleted. Safe to repeat. */
 export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promise<readonly PropertyName[]> {
-  const attempt = describeAttempt(kv, 'subkeys', path, {
+  const info = describeRequest(kv, 'subkeys', path, {
     doing: `reading the property names of ${kv.mount}/${path}`,
   });
   // List only the top level. A nested object counts as one key, and the names inside it may themselves be sensitive.
   const url = `${apiPath(kv.mount, 'subkeys', path)}?depth=1`;
-  const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
-  if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
-  return Object.keys(parseAnswer(attempt, Subkeys, answer).data.subkeys)
+  const response = await kv.send(info, { method: 'GET', path: url }, call);
+  if (response.status === 404) throw notFoundError(info, `${kv.mount}/${path}`, response);
+  return Object.keys(parseResponse(info, Subkeys, response).data.subkeys)
     .flatMap((name) => PropertyName.safeParse(name).data ?? [])
     .toSorted();
 }
@@ -104,13 +104,13 @@ export async function getVersionKeys(
   version: number | 'current',
   call: Call,
 ): Promise<readonly KeyPath[]> {
-  const attempt = describeAttempt(kv, 'subkeys', path, {
+  const info = describeRequest(kv, 'subkeys', path, {
     doing: `listing the keys in ${version === 'current' ? '' : `v${version} of `}${kv.mount}/${path}`,
   });
   const url = `${apiPath(kv.mount, 'subkeys', path)}${version === 'current' ? '' : `?version=${version}`}`;
-  const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
-  if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
-  return keyPaths(parseAnswer(attempt, Subkeys, answer).data.subkeys);
+  const response = await kv.send(info, { method: 'GET', path: url }, call);
+  if (response.status === 404) throw notFoundError(info, `${kv.mount}/${path}`, response);
+  return keyPaths(parseResponse(info, Subkeys, response).data.subkeys);
 }
 
 /** Flattens nested objects into the paths of their values. */
@@ -123,15 +123,15 @@ export function keyPaths(data: object): readonly KeyPath[] {
 
 /** Lists the names directly under a prefix, sorted. Returns an empty list if there are none. Safe to repeat. */
 export async function listNames(kv: Kv, prefix: VaultPath | '', call: Call): Promise<readonly string[]> {
-  const attempt = describeAttempt(kv, 'metadata', prefix, {
+  const info = describeRequest(kv, 'metadata', prefix, {
     doing: `listing ${prefix === '' ? kv.mount : `${kv.mount}/${prefix}`}`,
     capability: 'list',
   });
   // Use GET, because some proxies block Vault's custom LIST method.
   const url = `${apiPath(kv.mount, 'metadata', prefix)}?list=true`;
-  const answer = await kv.ask(attempt, { method: 'GET', path: url }, call);
-  if (answer.status === 404) return [];
-  return parseAnswer(attempt, Keys, answer)
+  const response = await kv.send(info, { method: 'GET', path: url }, call);
+  if (response.status === 404) return [];
+  return parseResponse(info, Keys, response)
     .data.keys.filter((key) => VaultPath.safeParse(key.replace(/\/$/, '')).success)
     .toSorted();
 }

@@ -4,8 +4,8 @@ import { z } from 'zod';
 import type { Clock } from '../../core/call.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import type { Replica } from '../../ports/vault.ts';
-import type { Answer, Transport } from '../http.ts';
-import { NoAnswer, withTimeout } from '../http.ts';
+import type { HttpResponse, Transport } from '../http.ts';
+import { NoResponse, withTimeout } from '../http.ts';
 import { Leader, SealStatus } from './schemas.ts';
 
 export interface ReplicaAddress {
@@ -22,14 +22,14 @@ const replicaTimeoutMs = 2_000;
  */
 export function fetchReplicas(
   replicas: readonly ReplicaAddress[],
-  wire: { readonly transport: Pick<Transport, 'send'>; readonly clock: Clock },
+  connection: { readonly transport: Pick<Transport, 'send'>; readonly clock: Clock },
   signal: AbortSignal,
 ): Promise<readonly Replica[]> {
   return Promise.all(
     replicas.map(async (replica) => {
       try {
-        return await withTimeout(wire.clock, signal, replicaTimeoutMs, (limited) =>
-          fetchReplica(replica, wire.transport, limited),
+        return await withTimeout(connection.clock, signal, replicaTimeoutMs, (limited) =>
+          fetchReplica(replica, connection.transport, limited),
         );
       } catch (error) {
         signal.throwIfAborted();
@@ -44,7 +44,7 @@ async function fetchReplica(
   transport: Pick<Transport, 'send'>,
   signal: AbortSignal,
 ): Promise<Replica> {
-  const get = (path: string): Promise<Answer> =>
+  const get = (path: string): Promise<HttpResponse> =>
     transport.send({
       method: 'GET',
       url: `${trimEndSlashes(replica.address)}/v1/${path}`,
@@ -52,10 +52,10 @@ async function fetchReplica(
       signal,
     });
   // Only unsealed nodes need the leader status, but nearly all are unsealed, so send both requests at once.
-  const [sealAnswer, leaderAnswer] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
-  const seal = SealStatus.safeParse(sealAnswer.body).data;
-  if (sealAnswer.status !== 200 || seal === undefined) {
-    throw new NoAnswer(true, `gave an answer that is not Vault's (HTTP ${sealAnswer.status})`);
+  const [sealResponse, leaderResponse] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
+  const seal = SealStatus.safeParse(sealResponse.body).data;
+  if (sealResponse.status !== 200 || seal === undefined) {
+    throw new NoResponse(true, `gave an answer that is not Vault's (HTTP ${sealResponse.status})`);
   }
   const { version, cluster_name: clusterName } = seal;
   return {
@@ -63,20 +63,20 @@ async function fetchReplica(
     version,
     clusterName,
     unsealKey: unsealKeyOf(seal),
-    ...replicaState(seal, leaderAnswer),
+    ...replicaState(seal, leaderResponse),
   };
 }
 
 function replicaState(
   seal: z.infer<typeof SealStatus>,
-  leaderAnswer: Answer,
+  leaderResponse: HttpResponse,
 ): Pick<Replica, 'state' | 'unseal' | 'why'> {
   if (!seal.initialized) return { state: 'uninitialised' };
   // With auto-unseal, the progress and threshold count recovery keys, which can't unseal Vault.
   if (seal.sealed && seal.recovery_seal) return { state: 'sealed' };
   if (seal.sealed) return { state: 'sealed', unseal: { given: seal.progress, needed: seal.t, of: seal.n } };
-  const leader = Leader.safeParse(leaderAnswer.body).data;
-  if (leaderAnswer.status !== 200 || leader === undefined) {
+  const leader = Leader.safeParse(leaderResponse.body).data;
+  if (leaderResponse.status !== 200 || leader === undefined) {
     return { state: 'unreachable', why: 'is unsealed, but does not say whether it is active' };
   }
   return { state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby' };
@@ -101,5 +101,5 @@ function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>
 }
 
 function failureReason(error: unknown): string {
-  return error instanceof NoAnswer ? error.why : 'could not be asked';
+  return error instanceof NoResponse ? error.why : 'could not be asked';
 }

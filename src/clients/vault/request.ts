@@ -3,13 +3,13 @@
 import nodeVault from 'node-vault';
 import type { Clock } from '../../core/call.ts';
 import type { VaultMount, VaultPath } from '../../core/names.ts';
-import type { Answer, NoAnswer, Transport } from '../http.ts';
-import { exchange, isServerFault } from '../http.ts';
-import type { Attempt } from './errors.ts';
-import { isRedirect, noAnswerFault } from './errors.ts';
+import type { HttpResponse, NoResponse, Transport } from '../http.ts';
+import { exchange, isServerError } from '../http.ts';
+import type { RequestInfo } from './errors.ts';
+import { isRedirect, noResponseError } from './errors.ts';
 
-/** Sends one request and returns the response, whatever its status. Throws NoAnswer. */
-export type Ask = (request: ApiRequest, signal: AbortSignal) => Promise<Answer>;
+/** Sends one request and returns the response, whatever its status. Throws NoResponse. */
+export type Send = (request: ApiRequest, signal: AbortSignal) => Promise<HttpResponse>;
 
 /** A request to Vault's API. */
 export interface ApiRequest {
@@ -37,8 +37,8 @@ interface TransportRequest {
  * VAULT_PREFIX, VAULT_SKIP_VERIFY), silences its debug output, and bypasses its response handling, which treats any
  * path containing `sys/health` as a success.
  */
-export function openClient(address: string, namespace: string | undefined, transport: Transport): Ask {
-  const send = ({ method, uri: url, headers, json, signal }: TransportRequest): Promise<Answer> => {
+export function openClient(address: string, namespace: string | undefined, transport: Transport): Send {
+  const send = ({ method, uri: url, headers, json, signal }: TransportRequest): Promise<HttpResponse> => {
     const body = json === undefined ? undefined : JSON.stringify(json);
     return transport.send({ method, url, headers, body, signal });
   };
@@ -48,12 +48,12 @@ export function openClient(address: string, namespace: string | undefined, trans
       token: '',
       namespace: namespace ?? '',
       pathPrefix: '',
-      handleVaultResponse: (answer: unknown) => Promise.resolve(answer),
+      handleVaultResponse: (response: unknown) => Promise.resolve(response),
     },
   );
   return async ({ method, path, headers, json }, signal) => {
     const type = method === 'PATCH' ? 'application/merge-patch+json' : 'application/json';
-    const answer: unknown = await client.request({
+    const response: unknown = await client.request({
       method,
       path: `/${path}`,
       // Vault can require this header as protection against server-side request forgery, where an attacker can't set
@@ -66,12 +66,12 @@ export function openClient(address: string, namespace: string | undefined, trans
       json,
       signal,
     });
-    return answer as Answer;
+    return response as HttpResponse;
   };
 }
 
-export interface Wire {
-  readonly ask: Ask;
+export interface VaultConnection {
+  readonly send: Send;
   readonly transport: Transport;
   readonly clock: Clock;
   /** Returns a number from 0 to 1. It is Math.random except in tests. */
@@ -86,24 +86,24 @@ const timeoutMs = 10_000;
  * vault-no-answer, or any error from `exchange`.
  */
 export function sendRequest(
-  { ask, transport, clock, random }: Wire,
-  asked: Attempt,
+  { send, transport, clock, random }: VaultConnection,
+  info: RequestInfo,
   request: ApiRequest,
   caller: AbortSignal,
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const options = {
     clock,
     random,
-    doing: asked.doing,
+    doing: info.doing,
     timeoutMs,
-    isRepeatable: request.method === 'GET' || asked.isRepeatable === true,
+    isRepeatable: request.method === 'GET' || info.isRepeatable === true,
     isTransient,
-    toFault: (error: NoAnswer) => noAnswerFault(asked, error),
+    toFault: (error: NoResponse) => noResponseError(info, error),
   };
   return exchange(options, caller, async (signal) => {
-    const answer = await ask(request, signal);
-    if (isOfOneReplica(answer.status)) transport.reconnect();
-    return answer;
+    const response = await send(request, signal);
+    if (isNodeUnavailable(response.status)) transport.reconnect();
+    return response;
   });
 }
 
@@ -111,13 +111,13 @@ export function sendRequest(
  * Whether the status comes from a sealed node, or a standby without a leader. A new connection may reach a healthy
  * node.
  */
-function isOfOneReplica(status: number): boolean {
+function isNodeUnavailable(status: number): boolean {
   return status === 503 || isRedirect(status);
 }
 
 /** 412 comes from a node that hasn't yet replicated an earlier write. */
-function isTransient(answer: Answer): boolean {
-  return isServerFault(answer) || answer.status === 412 || isRedirect(answer.status);
+function isTransient(response: HttpResponse): boolean {
+  return isServerError(response) || response.status === 412 || isRedirect(response.status);
 }
 
 /**

@@ -19,7 +19,7 @@ export const Login = z.object({
 /** HashiCorp Vault and OpenBao both return the whole `auth` object from renew-self. */
 export const Renewal = z.object({ auth: z.object({ lease_duration: seconds, renewable: z.boolean() }) });
 
-export const TokenFacts = z.object({
+export const TokenLookup = z.object({
   data: z.object({
     ttl: seconds,
     renewable: z.boolean().catch(false),
@@ -28,11 +28,11 @@ export const TokenFacts = z.object({
   }),
 });
 
-export const Written = z.object({
+export const WriteResult = z.object({
   data: z.object({ version: z.int().positive(), created_time: z.string() }),
 });
 
-const VersionFacts = z.object({
+const VersionMetadata = z.object({
   created_time: z.string(),
   deletion_time: z.string().catch(''),
   destroyed: z.boolean().catch(false),
@@ -45,7 +45,7 @@ export const Metadata = z.object({
     max_versions: z.int().nonnegative(),
     cas_required: z.boolean(),
     updated_time: z.string(),
-    versions: z.record(z.string().regex(/^\d{1,9}$/), VersionFacts),
+    versions: z.record(z.string().regex(/^\d{1,9}$/), VersionMetadata),
     custom_metadata: z.record(z.string(), z.string()).nullish(),
   }),
 });
@@ -60,7 +60,7 @@ export const Keys = z.object({ data: z.object({ keys: z.array(z.string()) }) });
 export const CapabilitiesSelf = z.object({ data: z.record(z.string(), z.array(z.string())) });
 
 /** The body of a 404 for a deleted or destroyed version. A 404 for a path that doesn't exist has no `data`. */
-export const GoneVersion = z.union([
+export const DeletedVersion = z.union([
   z.object({ data: z.object({ metadata: z.object({ version: z.int(), destroyed: z.boolean() }) }) }),
   z.object({ data: z.object({ version: z.int(), destroyed: z.boolean() }) }),
 ]);
@@ -80,4 +80,4 @@ export const SealStatus = z.object({
 export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean() });
 
 /** The body of Vault's error responses, which distinguishes them from a proxy's. */
-export const Refusal = z.object({ errors: z.array(z.string()) });
+export const ErrorBody = z.object({ errors: z.array(z.string()) });

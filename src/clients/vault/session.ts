@@ -7,7 +7,7 @@ import type { Log } from '../../core/log.ts';
 import type { VaultSession } from '../../ports/vault.ts';
 import type { IssuedToken, VaultAuth } from './auth.ts';
 import { logIn, lookUpToken, renewToken, revokeToken } from './auth.ts';
-import type { Wire } from './request.ts';
+import type { VaultConnection } from './request.ts';
 
 /** For this long after a failed login, callers get the same error without another attempt. */
 const failureCacheMs = 1_000;
@@ -27,18 +27,18 @@ const maxSleepMs = 24 * 60 * 60_000;
  * during an outage.
  */
 export class Session {
-  readonly #wire: Wire;
+  readonly #connection: VaultConnection;
   readonly #auth: VaultAuth;
   readonly #log: Log;
   readonly #closing = new AbortController();
   #issued: ActiveToken | undefined;
-  #attempt: Promise<string> | undefined;
+  #pendingLogin: Promise<string> | undefined;
   #failure: { readonly error: unknown; readonly why: string; readonly at: number } | undefined;
   #wake = new AbortController();
   #loop: Promise<void> | undefined;
 
-  constructor(wire: Wire, auth: VaultAuth, log: Log) {
-    this.#wire = wire;
+  constructor(connection: VaultConnection, auth: VaultAuth, log: Log) {
+    this.#connection = connection;
     this.#auth = auth;
     this.#log = log;
   }
@@ -49,7 +49,7 @@ export class Session {
   }
 
   describe(): VaultSession {
-    const { clock } = this.#wire;
+    const { clock } = this.#connection;
     const issued = this.#activeToken();
     const known = {
       method: this.#auth.kind,
@@ -71,7 +71,7 @@ export class Session {
   async token(signal: AbortSignal): Promise<string> {
     const issued = this.#activeToken();
     if (issued !== undefined && (await this.#fileState()) === issued.fileState) return issued.token;
-    const { clock } = this.#wire;
+    const { clock } = this.#connection;
     if (this.#failure !== undefined && clock.monotonic() - this.#failure.at < failureCacheMs)
       throw this.#failure.error;
     return untilAborted(this.#logInOnce(), signal);
@@ -87,7 +87,7 @@ export class Session {
       return token === refused ? undefined : token;
     };
     if (newer() !== undefined) return newer();
-    if ((await lookUpToken(this.#wire, refused, signal)) !== undefined) return undefined;
+    if ((await lookUpToken(this.#connection, refused, signal)) !== undefined) return undefined;
     // Another caller may have got the same 403 and logged in during the lookup.
     if (newer() !== undefined) return newer();
     this.#issued = undefined;
@@ -100,34 +100,34 @@ export class Session {
     const token = this.#activeToken()?.token;
     this.#closing.abort(stopping());
     await this.#loop;
-    await this.#attempt?.catch(() => undefined);
+    await this.#pendingLogin?.catch(() => undefined);
     this.#issued = undefined;
     if (token === undefined || this.#auth.kind === 'token-file') return;
-    await revokeToken(this.#wire, { 'x-vault-token': token });
+    await revokeToken(this.#connection, { 'x-vault-token': token });
   }
 
   #activeToken(): ActiveToken | undefined {
     const issued = this.#issued;
-    if (issued === undefined || this.#wire.clock.monotonic() >= issued.endsAt) return undefined;
+    if (issued === undefined || this.#connection.clock.monotonic() >= issued.endsAt) return undefined;
     return issued;
   }
 
   /** Concurrent callers share one login. */
   #logInOnce(): Promise<string> {
-    if (this.#attempt === undefined) {
-      this.#attempt = this.#logIn().finally(() => {
-        this.#attempt = undefined;
+    if (this.#pendingLogin === undefined) {
+      this.#pendingLogin = this.#logIn().finally(() => {
+        this.#pendingLogin = undefined;
       });
       // The caller may have cancelled by the time it fails, and an unhandled rejection would crash the process.
-      this.#attempt.catch(() => undefined);
+      this.#pendingLogin.catch(() => undefined);
     }
-    return this.#attempt;
+    return this.#pendingLogin;
   }
 
   async #logIn(): Promise<string> {
     try {
       const fileState = await this.#fileState();
-      this.#store(await logIn(this.#wire, this.#auth, this.#closing.signal), fileState);
+      this.#store(await logIn(this.#connection, this.#auth, this.#closing.signal), fileState);
       this.#log.info({ method: this.#auth.kind }, 'logged in to Vault');
       // Wake the renewal loop, because the new token has a different renewal time.
       this.#wake.abort();
@@ -140,9 +140,9 @@ export class Session {
 
   #store(issued: IssuedToken, fileState: string): void {
     const ttl = issued.ttl === 0 ? Number.POSITIVE_INFINITY : issued.ttl;
-    const now = this.#wire.clock.monotonic();
+    const now = this.#connection.clock.monotonic();
     // Renew after about two thirds of the lifetime, with jitter so that bot pods don't all renew at once.
-    const renewAt = now + ttl * (0.62 + this.#wire.random() * 0.08);
+    const renewAt = now + ttl * (0.62 + this.#connection.random() * 0.08);
     this.#issued = { ...issued, endsAt: now + ttl, renewAt, fileState };
     this.#failure = undefined;
   }
@@ -150,7 +150,7 @@ export class Session {
   #recordFailure(error: unknown, message: string): void {
     if (this.#closing.signal.aborted) return;
     const why = isFault(error) ? error.wrong : 'a fault of the bot itself';
-    this.#failure = { error, why, at: this.#wire.clock.monotonic() };
+    this.#failure = { error, why, at: this.#connection.clock.monotonic() };
     this.#log.warn({ code: describeUnknown(error), reason: why }, message);
   }
 
@@ -166,9 +166,9 @@ export class Session {
   async #keepAlive(): Promise<void> {
     let failures = 0;
     while (!this.#closing.signal.aborted) {
-      const well = await this.#logInOrRenew();
-      failures = well ? 0 : failures + 1;
-      await this.#sleep(well ? this.#msUntilRenewal() : this.#backoff(failures));
+      const succeeded = await this.#logInOrRenew();
+      failures = succeeded ? 0 : failures + 1;
+      await this.#sleep(succeeded ? this.#msUntilRenewal() : this.#backoff(failures));
     }
   }
 
@@ -188,13 +188,13 @@ export class Session {
   async #renew(issued: IssuedToken): Promise<void> {
     const renewed = issued.renewable ? await this.#tryToRenew(issued) : undefined;
     if (renewed !== undefined) this.#store(renewed, await this.#fileState());
-    const isAtItsEnd = renewed === undefined || renewed.ttl < issued.ttl / 2;
-    if (renewed === undefined || (isAtItsEnd && this.#auth.kind === 'kubernetes')) await this.#logInOnce();
+    const isNearMaxTtl = renewed === undefined || renewed.ttl < issued.ttl / 2;
+    if (renewed === undefined || (isNearMaxTtl && this.#auth.kind === 'kubernetes')) await this.#logInOnce();
   }
 
   async #tryToRenew(issued: IssuedToken): Promise<IssuedToken | undefined> {
     try {
-      return await renewToken(this.#wire, issued, this.#closing.signal);
+      return await renewToken(this.#connection, issued, this.#closing.signal);
     } catch (error) {
       this.#recordFailure(error, 'renewal of the login to Vault failed');
       throw error;
@@ -202,12 +202,12 @@ export class Session {
   }
 
   #msUntilRenewal(): number {
-    return (this.#activeToken()?.renewAt ?? 0) - this.#wire.clock.monotonic();
+    return (this.#activeToken()?.renewAt ?? 0) - this.#connection.clock.monotonic();
   }
 
   #backoff(failures: number): number {
     const wait = Math.min(minBackoffMs * 2 ** (failures - 1), maxBackoffMs);
-    return wait * (0.75 + this.#wire.random() / 2);
+    return wait * (0.75 + this.#connection.random() / 2);
   }
 
   /** Sleeps for the given time, or until a login changes the renewal time. */
@@ -215,7 +215,7 @@ export class Session {
     this.#wake = new AbortController();
     const signal = AbortSignal.any([this.#closing.signal, this.#wake.signal]);
     const wait = Math.min(Math.max(milliseconds, minSleepMs), maxSleepMs);
-    await this.#wire.clock.sleep(wait, signal).catch(() => undefined);
+    await this.#connection.clock.sleep(wait, signal).catch(() => undefined);
   }
 }
 

@@ -6,8 +6,8 @@ import { systemClock } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { Transport } from '../http.ts';
-import type { Attempt } from './errors.ts';
-import { answerFault } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { responseError } from './errors.ts';
 import type { ApiRequest } from './request.ts';
 import { apiPath, openClient, sendRequest } from './request.ts';
 
@@ -19,7 +19,7 @@ export interface SettingsOptions {
   readonly clock?: Clock;
 }
 
-const Found = z.object({ data: z.record(z.string(), z.unknown()) });
+const SettingResponse = z.object({ data: z.record(z.string(), z.unknown()) });
 
 /**
  * Opens a client for policies, roles and other settings, using the user's own token. The caller chooses the paths,
@@ -27,50 +27,50 @@ const Found = z.object({ data: z.record(z.string(), z.unknown()) });
  */
 export function openSettings({ address, namespace, token, clock = systemClock }: SettingsOptions) {
   const transport = new Transport();
-  const wire = {
-    ask: openClient(trimEndSlashes(address), namespace, transport),
+  const connection = {
+    send: openClient(trimEndSlashes(address), namespace, transport),
     transport,
     clock,
     random: Math.random,
   };
-  const ask = async (attempt: Attempt, request: Pick<ApiRequest, 'method' | 'json'>, call: Call) => {
+  const send = async (info: RequestInfo, request: Pick<ApiRequest, 'method' | 'json'>, call: Call) => {
     const headers = { 'x-vault-token': token() };
-    const answer = await sendRequest(
-      wire,
-      attempt,
-      { ...request, path: apiPath(attempt.path), headers },
+    const response = await sendRequest(
+      connection,
+      info,
+      { ...request, path: apiPath(info.path), headers },
       call.signal,
     );
-    if (answer.status === 403) throw deniedToPerson(attempt);
-    return answer;
+    if (response.status === 403) throw userDeniedError(info);
+    return response;
   };
   return {
     async read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined> {
-      const attempt: Attempt = { doing: `reading ${path}`, path, capability: 'read', writes: false };
-      const answer = await ask(attempt, { method: 'GET' }, call);
+      const info: RequestInfo = { doing: `reading ${path}`, path, capability: 'read', writes: false };
+      const response = await send(info, { method: 'GET' }, call);
       // Vault returns 400 for an audit header that isn't configured.
-      if (answer.status === 404 || answer.status === 400) return undefined;
-      if (answer.status !== 200) throw answerFault(attempt, answer);
-      return Found.safeParse(answer.body).data?.data;
+      if (response.status === 404 || response.status === 400) return undefined;
+      if (response.status !== 200) throw responseError(info, response);
+      return SettingResponse.safeParse(response.body).data?.data;
     },
     async write(path: string, json: Readonly<Record<string, unknown>>, call: Call): Promise<void> {
       // Each write sets the complete desired state, so it is safe to retry.
-      const attempt: Attempt = {
+      const info: RequestInfo = {
         doing: `writing ${path}`,
         path,
         capability: 'update',
         writes: true,
         isRepeatable: true,
       };
-      const answer = await ask(attempt, { method: 'POST', json }, call);
-      if (answer.status === 404) throw notEnabled(attempt);
-      if (answer.status !== 200 && answer.status !== 204) throw answerFault(attempt, answer);
+      const response = await send(info, { method: 'POST', json }, call);
+      if (response.status === 404) throw notMountedError(info);
+      if (response.status !== 200 && response.status !== 204) throw responseError(info, response);
     },
     close: () => transport.close(),
   };
 }
 
-function deniedToPerson({ doing, capability, path }: Attempt): ChatelaineError {
+function userDeniedError({ doing, capability, path }: RequestInfo): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-denied',
     doing,
@@ -80,7 +80,7 @@ function deniedToPerson({ doing, capability, path }: Attempt): ChatelaineError {
   });
 }
 
-function notEnabled({ doing, path }: Attempt): ChatelaineError {
+function notMountedError({ doing, path }: RequestInfo): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-missing',
     doing,

@@ -2,7 +2,7 @@
 
 import type { Clock } from '../../core/call.ts';
 import type { SecretVersion } from '../../ports/vault.ts';
-import type { Answer } from '../http.ts';
+import type { HttpResponse } from '../http.ts';
 
 /** The Date header is rounded down to whole seconds. */
 const dateResolutionMs = 1000;
@@ -11,8 +11,8 @@ const dateResolutionMs = 1000;
  * The time on Vault's clock when it answered. Vault compares `deletion_time` with that clock, so a bot whose
  * clock is ahead would otherwise report a readable version as deleted. Falls back to the bot's clock.
  */
-export function serverTime(answer: Pick<Answer, 'header'>, clock: Pick<Clock, 'now'>): number {
-  const date = Date.parse(answer.header('date') ?? '');
+export function serverTime(response: Pick<HttpResponse, 'header'>, clock: Pick<Clock, 'now'>): number {
+  const date = Date.parse(response.header('date') ?? '');
   return Number.isNaN(date) ? clock.now() : date + dateResolutionMs;
 }
 
@@ -21,12 +21,12 @@ export function serverTime(answer: Pick<Answer, 'header'>, clock: Pick<Clock, 'n
  * A time that can't be parsed counts as live, so that a leaked version is never wrongly reported as deleted.
  */
 export function versionState(
-  facts: { readonly deletion_time: string; readonly destroyed: boolean },
+  metadata: { readonly deletion_time: string; readonly destroyed: boolean },
   now: number,
 ): Pick<SecretVersion, 'state' | 'expiresAt'> {
-  if (facts.destroyed) return { state: 'destroyed' };
-  if (facts.deletion_time === '') return { state: 'live' };
-  const time = Date.parse(facts.deletion_time);
+  if (metadata.destroyed) return { state: 'destroyed' };
+  if (metadata.deletion_time === '') return { state: 'live' };
+  const time = Date.parse(metadata.deletion_time);
   if (Number.isNaN(time)) return { state: 'live', expiresAt: 'unknown' };
   return time <= now ? { state: 'deleted' } : { state: 'live', expiresAt: time };
 }

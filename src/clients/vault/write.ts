@@ -10,14 +10,14 @@ import { ChatelaineError, isFault } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../ports/vault.ts';
-import type { Answer } from '../http.ts';
+import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
-import type { Attempt } from './errors.ts';
-import { answerFault, missingFault, notFoundFault, parseAnswer } from './errors.ts';
+import type { RequestInfo } from './errors.ts';
+import { missingError, notFoundError, parseResponse, responseError } from './errors.ts';
 import type { Kv } from './read.ts';
-import { describeAttempt, getMetadata } from './read.ts';
+import { describeRequest, getMetadata } from './read.ts';
 import { apiPath } from './request.ts';
-import { Refusal, Written } from './schemas.ts';
+import { ErrorBody, WriteResult } from './schemas.ts';
 
 /** Writes version 1 of a new path (cas=0). Throws vault-conflict if the path exists. Never retried automatically. */
 export async function createSecret(
@@ -27,14 +27,14 @@ export async function createSecret(
   call: Call,
 ): Promise<WrittenVersion> {
   const doing = `writing ${kv.mount}/${path} for the first time`;
-  const attempt = describeAttempt(kv, 'data', path, { doing, capability: 'create', writes: true });
+  const info = describeRequest(kv, 'data', path, { doing, capability: 'create', writes: true });
   const json = { options: { cas: 0 }, data: openValues(values) };
-  const answer = await kv.ask(attempt, { method: 'POST', path: apiPath(kv.mount, 'data', path), json }, call);
+  const response = await kv.send(info, { method: 'POST', path: apiPath(kv.mount, 'data', path), json }, call);
   // Writing to an existing path needs `update`, which the bot's policy doesn't grant. A 403 can therefore mean that
   // someone else created the path first.
-  if (answer.status === 400 || answer.status === 403)
-    await throwIfChanged(kv, { asked: attempt, path, cas: 0 }, answer, call);
-  return readWrittenVersion(attempt, answer);
+  if (response.status === 400 || response.status === 403)
+    await throwIfChanged(kv, { info, path, cas: 0 }, response, call);
+  return readWrittenVersion(info, response);
 }
 
 function openValues(values: Tree<SecretValue>): Record<string, unknown> {
@@ -53,8 +53,8 @@ function openValues(values: Tree<SecretValue>): Record<string, unknown> {
  */
 async function throwIfChanged(
   kv: Kv,
-  { asked: attempt, path, cas }: { readonly asked: Attempt; readonly path: VaultPath; readonly cas: number },
-  { status }: Answer,
+  { info, path, cas }: { readonly info: RequestInfo; readonly path: VaultPath; readonly cas: number },
+  { status }: HttpResponse,
   call: Call,
 ): Promise<void> {
   const now = await getMetadata(kv, path, call).catch((error: unknown) =>
@@ -66,7 +66,7 @@ async function throwIfChanged(
     newest === undefined ? 'another version' : `v${newest.version} at ${newest.createdTime.slice(0, 19)}Z`;
   throw new ChatelaineError({
     code: 'vault-conflict',
-    doing: attempt.doing,
+    doing: info.doing,
     wrong: `somebody else wrote ${which}${cas === 0 ? '' : `, after this request was read at v${cas}`}`,
     state: 'Nothing changed.',
     next: 'Check who wrote it, then ask again if it is still needed.',
@@ -74,8 +74,8 @@ async function throwIfChanged(
   });
 }
 
-function readWrittenVersion(attempt: Attempt, answer: Answer): WrittenVersion {
-  const { version, created_time: createdTime } = parseAnswer(attempt, Written, answer).data;
+function readWrittenVersion(info: RequestInfo, response: HttpResponse): WrittenVersion {
+  const { version, created_time: createdTime } = parseResponse(info, WriteResult, response).data;
   return { version, createdTime };
 }
 
@@ -89,21 +89,20 @@ export async function patchSecret(
   change: { readonly values: Tree<SecretValue>; readonly cas: number },
   call: Call,
 ): Promise<WrittenVersion> {
-  const attempt = describeAttempt(kv, 'data', path, {
+  const info = describeRequest(kv, 'data', path, {
     doing: `writing ${kv.mount}/${path}`,
     capability: 'patch',
     writes: true,
   });
   const json = { options: { cas: change.cas }, data: openValues(change.values) };
-  const answer = await kv.ask(
-    attempt,
+  const response = await kv.send(
+    info,
     { method: 'PATCH', path: apiPath(kv.mount, 'data', path), json },
     call,
   );
-  if (answer.status === 404) throw notFoundFault(attempt, `${kv.mount}/${path}`, answer);
-  if (answer.status === 400)
-    await throwIfChanged(kv, { asked: attempt, path, cas: change.cas }, answer, call);
-  return readWrittenVersion(attempt, answer);
+  if (response.status === 404) throw notFoundError(info, `${kv.mount}/${path}`, response);
+  if (response.status === 400) await throwIfChanged(kv, { info, path, cas: change.cas }, response, call);
+  return readWrittenVersion(info, response);
 }
 
 /** Sets keys of custom_metadata, and removes those that are null. Throws vault-missing. Safe to repeat. */
@@ -113,20 +112,20 @@ export async function annotate(
   entries: Readonly<Record<string, string | null>>,
   call: Call,
 ): Promise<void> {
-  const attempt = describeAttempt(kv, 'metadata', path, {
+  const info = describeRequest(kv, 'metadata', path, {
     doing: `noting facts about ${kv.mount}/${path}`,
     capability: 'patch',
     writes: true,
     isRepeatable: true,
   });
   const json = { custom_metadata: entries };
-  const answer = await kv.ask(
-    attempt,
+  const response = await kv.send(
+    info,
     { method: 'PATCH', path: apiPath(kv.mount, 'metadata', path), json },
     call,
   );
-  if (answer.status === 404) throw missingFault(attempt, `${kv.mount}/${path}`);
-  if (answer.status !== 204 && answer.status !== 200) throw answerFault(attempt, answer);
+  if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
+  if (response.status !== 204 && response.status !== 200) throw responseError(info, response);
 }
 
 /**
@@ -140,36 +139,36 @@ export async function deleteVersions(
   call: Call,
 ): Promise<void> {
   const names = versions.map((version) => `v${version}`).join(', ');
-  const attempt = describeAttempt(kv, 'delete', path, {
+  const info = describeRequest(kv, 'delete', path, {
     doing: `deleting ${names} of ${kv.mount}/${path}, so that it can be brought back`,
     capability: 'update',
     writes: true,
     isRepeatable: true,
   });
   const request = { method: 'POST', path: apiPath(kv.mount, 'delete', path), json: { versions } } as const;
-  const answer = await kv.ask(attempt, request, call);
-  if (answer.status !== 204 && answer.status !== 200) throw answerFault(attempt, answer);
+  const response = await kv.send(info, request, call);
+  if (response.status !== 204 && response.status !== 200) throw responseError(info, response);
 }
 
 /**
  * Tells Vault to generate a new password and set it in the database. Throws vault-missing. Never retried
  * automatically.
  */
-export async function rotateStaticRole(ask: RequestAsBot, role: StaticRole, call: Call): Promise<void> {
+export async function rotateStaticRole(send: RequestAsBot, role: StaticRole, call: Call): Promise<void> {
   const path = `${role.mount}/rotate-role/${role.name}`;
-  const attempt: Attempt = {
+  const info: RequestInfo = {
     doing: `having Vault set a new password for its role ${role.name}`,
     path,
     capability: 'update',
     writes: true,
   };
-  const answer = await ask(attempt, { method: 'POST', path: apiPath(path), json: {} }, call);
-  if (answer.status === 204 || answer.status === 200) return;
-  if (isMissing(answer)) throw missingFault(attempt, path);
-  throw answerFault(attempt, answer);
+  const response = await send(info, { method: 'POST', path: apiPath(path), json: {} }, call);
+  if (response.status === 204 || response.status === 200) return;
+  if (isMissing(response)) throw missingError(info, path);
+  throw responseError(info, response);
 }
 
-function isMissing({ status, body }: Answer): boolean {
-  const errors = Refusal.safeParse(body).data?.errors ?? [];
+function isMissing({ status, body }: HttpResponse): boolean {
+  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 400 && errors.some((each) => each.includes('no static role found'));
 }

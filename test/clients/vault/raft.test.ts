@@ -4,7 +4,7 @@ import type { RaftView } from '../../../src/ports/vault.ts';
 import { call } from './names.ts';
 
 async function read(status: number, body: unknown): Promise<RaftView> {
-  return readRaft({ ask: async () => ({ status, body, isJson: true, header: () => undefined }) }, call());
+  return readRaft({ send: async () => ({ status, body, isJson: true, header: () => undefined }) }, call());
 }
 
 const server = (more: object = {}) => ({

@@ -22,6 +22,8 @@ spec:
               properties:
                 interval: { type: string, pattern: '^([0-9.]+(ms|s|m|h))+$' }
                 url: { type: string, pattern: '^(https?|ssh)://' }
+                # The bot tests its admission policy with a dry-run change to this field.
+                timeout: { type: string, pattern: '^([0-9.]+(ms|s|m))+$', default: 60s }
                 suspend: { type: boolean }
                 ignore: { type: string }
                 sparseCheckout: { type: array, items: { type: string } }

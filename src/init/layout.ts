@@ -24,10 +24,10 @@ export interface AppLayout {
   /** The Flux Kustomization that applies the root, if known. */
   readonly covering?: Kustomization;
   /**
-   * How Flux will decrypt a new app's files. 'as all' means that decryption is already set up for every app. A map is
+   * How Flux will decrypt a new app's files. 'inherited' means that decryption is already set up for every app. A map is
    * the `spec.decryption` to copy from another app's Kustomization. Absent if Flux can't decrypt them.
    */
-  readonly decryption?: 'as all' | PlainMap;
+  readonly decryption?: 'inherited' | PlainMap;
 }
 
 /** An app's manifest, with the namespace and app name inferred from its path. */
@@ -120,7 +120,7 @@ function perAppLayout(
     each: { file, folder },
     hasAppFolders: true,
     covering: kustomizationApplying(applied, root),
-    decryption: decrypting.length > siblings.length / 2 ? 'as all' : manifests.flatMap(decryptionIn)[0],
+    decryption: decrypting.length > siblings.length / 2 ? 'inherited' : manifests.flatMap(decryptionIn)[0],
   };
 }
 
@@ -141,7 +141,7 @@ function sharedLayout(
     root,
     covering,
     hasAppFolders: Number(mostCommon(depths) ?? 2) >= 2,
-    decryption: isDecrypted ? 'as all' : undefined,
+    decryption: isDecrypted ? 'inherited' : undefined,
   };
 }
 

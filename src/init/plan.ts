@@ -1,7 +1,7 @@
 /** Plans the files that `init` writes to install Chatelaine with Flux. */
 
 import { basename, dirname, join, relative } from 'node:path/posix';
-import { Document, isCollection, isMap, isSeq, YAMLSeq } from 'yaml';
+import { isMap } from 'yaml';
 import type { Formatting } from '../proposals/manifests/formatting.ts';
 import { inferFormatting, writeManifest, writeYaml } from '../proposals/manifests/formatting.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
@@ -15,19 +15,14 @@ import {
   readDocuments,
   textOf,
 } from '../proposals/manifests/yaml.ts';
+import type { Chart } from './chart-source.ts';
+import { chartSource, imageValue } from './chart-source.ts';
 import type { Checkout, NewFile } from './checkout.ts';
+import { compactStyle } from './compact-yaml.ts';
 import type { AppFile, AppLayout } from './layout.ts';
 import { commonManifest, isUnder } from './layout.ts';
 import type { ReleaseLocation } from './release.ts';
 import { releaseName, valueAt } from './release.ts';
-
-export interface Chart {
-  /** `oci://ghcr.io/owner/charts/chatelaine`, or a Git repository URL if no chart has been published. */
-  readonly url: string;
-  readonly version: string;
-  /** For a chart from Git, the image that the user has built: `registry.example.org/chatelaine:0.1.0`. */
-  readonly image?: string | undefined;
-}
 
 export interface PlanOptions {
   readonly checkout: Checkout;
@@ -116,88 +111,6 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
       why: 'where its chart comes from',
     },
   ];
-}
-
-/** Returns the Flux source for the chart, and the HelmRelease fields that reference it. */
-function chartSource(chart: Chart, interval: unknown) {
-  const { url, version } = chart;
-  const isPublished = url.startsWith('oci://');
-  const kind = isPublished ? 'OCIRepository' : 'GitRepository';
-  const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
-  const spec = isPublished
-    ? {
-        layerSelector: { mediaType, operation: 'copy' },
-        ref: { tag: version },
-        url,
-        ...signatureVerification(chart),
-      }
-    : { ignore: '/*\n!/manifests\n', ref: { branch: 'main' }, url };
-  const fromFolder = {
-    chart: './manifests/chart',
-    reconcileStrategy: 'Revision',
-    sourceRef: { kind, name: releaseName },
-  };
-  return {
-    kind,
-    manifest: {
-      apiVersion: 'source.toolkit.fluxcd.io/v1',
-      kind,
-      metadata: { name: releaseName },
-      spec: { interval, ...spec },
-    },
-    reference: isPublished ? { chartRef: { kind, name: releaseName } } : { chart: { spec: fromFolder } },
-  };
-}
-
-/** A published chart already specifies its image, so only a chart from Git needs this value. */
-function imageValue({ image }: Chart): object {
-  const colon = image?.lastIndexOf(':') ?? -1;
-  return image === undefined
-    ? {}
-    : { image: { repository: image.slice(0, colon), tag: image.slice(colon + 1) } };
-}
-
-/** Formats lists of names and flat list items in flow style, as people write them: `may: [read, rotate]`. */
-function compactStyle(value: unknown): unknown {
-  if (Array.isArray(value)) {
-    return value.some(isRecord)
-      ? value.map((each) => (isFlat(each) ? flowStyle(each) : compactStyle(each)))
-      : flowStyle(value);
-  }
-  if (!isRecord(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, compactStyle(each)]));
-}
-
-function isFlat(value: unknown): boolean {
-  return isRecord(value) && Object.values(value).every((each) => typeof each !== 'object');
-}
-
-function flowStyle(value: unknown): unknown {
-  const { contents } = new Document(value);
-  if (isCollection(contents)) contents.flow = true;
-  return isSeq(contents) ? Object.assign(new UnpaddedList(), contents) : contents;
-}
-
-/**
- * A flow list without padding. Linters expect `[read, rotate]` but `{ name: vault-0 }`, and the YAML library has one
- * padding setting for both.
- */
-class UnpaddedList extends YAMLSeq {
-  override toString(...[context, ...rest]: Parameters<YAMLSeq['toString']>): string {
-    return super.toString(context && { ...context, flowCollectionPadding: '' }, ...rest);
-  }
-}
-
-/**
- * Makes Flux install only charts signed by that repository's release workflow. For other registries the signer is
- * unknown, so nothing is verified.
- */
-function signatureVerification({ url }: Chart): object {
-  const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
-  if (owner === undefined) return {};
-  const subject = String.raw`^https://github\.com/${owner}/chatelaine/\.github/workflows/release\.yaml@refs/tags/v.+$`;
-  const issuer = String.raw`^https://token\.actions\.githubusercontent\.com$`;
-  return { verify: { provider: 'cosign', matchOIDCIdentity: [{ issuer, subject }] } };
 }
 
 /** Creates or updates the kustomization file in Chatelaine's own directory. */

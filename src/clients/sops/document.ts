@@ -29,7 +29,7 @@ export interface Pair {
   readonly value: Tree;
 }
 
-/*
+/**
  * A document as SOPS models it: ordered, with comments among the entries. JavaScript objects can't represent this,
  * because they reorder keys like `10`, and the file's MAC covers the leaves in order.
  */

@@ -13,7 +13,7 @@ import { Login, Renewal, TokenLookup } from './schemas.ts';
 export type VaultAuth =
   | {
       readonly kind: 'kubernetes';
-      /** Where the auth method is mounted: `kubernetes`. */
+      /** The mount path of the auth method: `kubernetes`. */
       readonly mount: string;
       readonly role: string;
       /** The ServiceAccount token. It is read again for each login, because the kubelet replaces it. */

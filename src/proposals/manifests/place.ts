@@ -11,9 +11,7 @@ import { otherClusterNotes } from './other-clusters.ts';
 import type { Survey } from './survey.ts';
 import { checkPlace, surveyAround } from './survey.ts';
 
-/*
- * The location chosen for a new object's file.
- */
+/** The location chosen for a new object's file. */
 
 export interface Placement {
   readonly survey: Survey;

@@ -94,7 +94,7 @@ export function findPair(map: unknown, key: string): YAMLMap['items'][number] | 
   return map.items.find((each) => isScalar(each.key) && each.key.value === key);
 }
 
-/** Where a node's own content ends, without the comments and blank lines after it. */
+/** Returns the offset where a node's content ends, excluding trailing comments and blank lines. */
 export function nodeEnd(node: unknown): number {
   if (isCollection(node) && node.flow !== true) {
     const last: unknown = (node as YAMLSeq).items.at(-1);
@@ -126,18 +126,18 @@ export function applyEdits(text: string, edits: readonly Edit[]): string {
     );
 }
 
-/** Where the line of a position starts. */
+/** Returns the start offset of the line that contains a position. */
 export function lineStart(text: string, at: number): number {
   return text.lastIndexOf('\n', at - 1) + 1;
 }
 
-/** Where the next line starts; in the last line, the end of the text. */
+/** Returns the start offset of the next line, or the end of the text if there is none. */
 export function nextLineStart(text: string, at: number): number {
   const found = text.indexOf('\n', at);
   return found === -1 ? text.length : found + 1;
 }
 
-/** Where the line after a value starts. A block scalar includes its own line break. */
+/** Returns the start offset of the line after a value. A block scalar includes its own line break. */
 export function lineStartAfter(text: string, end: number): number {
   return end > 0 && text[end - 1] === '\n' ? end : nextLineStart(text, end);
 }

@@ -1,0 +1,62 @@
+/** Builds the Flux source from which the Helm chart is installed. */
+
+import { releaseName } from './release.ts';
+
+export interface Chart {
+  /** `oci://ghcr.io/owner/charts/chatelaine`, or a Git repository URL if no chart has been published. */
+  readonly url: string;
+  readonly version: string;
+  /** For a chart from Git, the image that the user has built: `registry.example.org/chatelaine:0.1.0`. */
+  readonly image?: string | undefined;
+}
+
+/** Returns the Flux source for the chart, and the HelmRelease fields that reference it. */
+export function chartSource(chart: Chart, interval: unknown) {
+  const { url, version } = chart;
+  const isPublished = url.startsWith('oci://');
+  const kind = isPublished ? 'OCIRepository' : 'GitRepository';
+  const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
+  const spec = isPublished
+    ? {
+        layerSelector: { mediaType, operation: 'copy' },
+        ref: { tag: version },
+        url,
+        ...signatureVerification(chart),
+      }
+    : { ignore: '/*\n!/manifests\n', ref: { branch: 'main' }, url };
+  const fromFolder = {
+    chart: './manifests/chart',
+    reconcileStrategy: 'Revision',
+    sourceRef: { kind, name: releaseName },
+  };
+  return {
+    kind,
+    manifest: {
+      apiVersion: 'source.toolkit.fluxcd.io/v1',
+      kind,
+      metadata: { name: releaseName },
+      spec: { interval, ...spec },
+    },
+    reference: isPublished ? { chartRef: { kind, name: releaseName } } : { chart: { spec: fromFolder } },
+  };
+}
+
+/** A published chart already specifies its image, so only a chart from Git needs this value. */
+export function imageValue({ image }: Chart): object {
+  const colon = image?.lastIndexOf(':') ?? -1;
+  return image === undefined
+    ? {}
+    : { image: { repository: image.slice(0, colon), tag: image.slice(colon + 1) } };
+}
+
+/**
+ * Makes Flux install only charts signed by that repository's release workflow. For other registries the signer is
+ * unknown, so nothing is verified.
+ */
+function signatureVerification({ url }: Chart): object {
+  const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
+  if (owner === undefined) return {};
+  const subject = String.raw`^https://github\.com/${owner}/chatelaine/\.github/workflows/release\.yaml@refs/tags/v.+$`;
+  const issuer = String.raw`^https://token\.actions\.githubusercontent\.com$`;
+  return { verify: { provider: 'cosign', matchOIDCIdentity: [{ issuer, subject }] } };
+}

@@ -1,20 +1,25 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { connectGit, type GitAdapter, type GitAuth } from './clients/git/connect.ts';
-import { connectKubernetes, type KubernetesAdapter } from './clients/kubernetes/connect.ts';
+import type { GitAdapter, GitAuth } from './clients/git/connect.ts';
+import { connectGit } from './clients/git/connect.ts';
 import type { ClusterAccess } from './clients/kubernetes/connection.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
-import { connectVault, type VaultAdapter } from './clients/vault/connect.ts';
+import type { VaultAdapter } from './clients/vault/connect.ts';
+import { connectVault } from './clients/vault/connect.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { Configuration, SecretSource } from './config/schema.ts';
 import type { Clock } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { fillSecretPath } from './core/names.ts';
-import { RecordStore, type Signer, type SigningKeys, signers } from './engine/records.ts';
-import type { Leases } from './ports/cluster.ts';
+import type { Signer, SigningKeys } from './engine/records.ts';
+import { RecordStore, signers } from './engine/records.ts';
+import type { KubernetesAdapter } from './integrations/connect.ts';
+import { connectKubernetes } from './integrations/connect.ts';
+import type { Leases } from './ports/leases.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
-import { deletedPathRecords, type GitOps, proposalRecords } from './proposals/proposal.ts';
+import type { GitOps } from './proposals/proposal.ts';
+import { deletedPathRecords, proposalRecords } from './proposals/proposal.ts';
 
 export interface StartOptions {
   readonly loaded: LoadedConfiguration;

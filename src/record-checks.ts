@@ -1,5 +1,6 @@
 import { openHomes } from './dispatcher/home.ts';
-import { checkOf, checkOfJournals, type RecordCheck } from './engine/inspect-records.ts';
+import type { RecordCheck } from './engine/inspect-records.ts';
+import { checkOf, checkOfJournals } from './engine/inspect-records.ts';
 import type { Operation } from './engine/operation.ts';
 import { announcedFreezes } from './freeze/announcements.ts';
 import { freezeRecord } from './freeze/freeze.ts';
@@ -8,7 +9,9 @@ import { sealRecord } from './incidents/seal-incidents.ts';
 import { snapshotRecord } from './incidents/snapshots.ts';
 import { deletedPathKind, proposalKind } from './proposals/proposal.ts';
 import { confirmationRecords } from './recovery/readiness.ts';
-import { lastNight, lastReminder, rolePolicies } from './secrets/overdue.ts';
+import { lastReminder } from './rotation/reminder.ts';
+import { rolePolicies } from './rotation/role-policies.ts';
+import { lastNight } from './rotation/schedule.ts';
 import { valueRequests } from './web/one-time-links.ts';
 
 /** Every kind of record that this release stores. The doctor reports a signed record of any other kind. */

@@ -1,45 +1,46 @@
-import type { KubernetesAdapter } from './clients/kubernetes/connect.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
-import { type LoadedConfiguration, maxSnapshotAge, mentionedUsers } from './config/load.ts';
+import type { LoadedConfiguration } from './config/load.ts';
+import { maxSnapshotAge, mentionedUsers } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import type { Call } from './core/call.ts';
-import { type Card, faultCard } from './core/card.ts';
+import type { Card } from './core/card.ts';
+import { faultCard } from './core/card.ts';
 import { isFault } from './core/errors.ts';
-import { type Actor, PropertyName, VaultPath } from './core/names.ts';
-import { type DailyHours, isWithin } from './core/text.ts';
+import type { Actor } from './core/names.ts';
+import { PropertyName, VaultPath } from './core/names.ts';
+import type { DailyHours } from './core/time.ts';
+import { isWithin } from './core/time.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';
-import {
-  everyWhileLeading,
-  Leadership,
-  type LeadershipOptions,
-  type Loop,
-  type Role,
-  supervise,
-} from './engine/leader-election.ts';
+import type { LeadershipOptions, Loop, Role } from './engine/leader-election.ts';
+import { everyWhileLeading, Leadership, supervise } from './engine/leader-election.ts';
 import type { Operations } from './engine/operation.ts';
 import type { RecordStore } from './engine/records.ts';
-import { type AnnounceOptions, announceFreezes, type FreezeStatus, type Freezes } from './freeze/freeze.ts';
-import { FailureWatch, type WatchFailuresOptions } from './incidents/failures.ts';
-import { SnapshotWatch, type WatchSnapshotsOptions } from './incidents/snapshots.ts';
-import { SealWatch, type WatchSealsOptions } from './incidents/watch-seals.ts';
+import type { AnnounceOptions, FreezeStatus, Freezes } from './freeze/freeze.ts';
+import { announceFreezes } from './freeze/freeze.ts';
+import type { WatchFailuresOptions } from './incidents/failures.ts';
+import { FailureWatch } from './incidents/failures.ts';
+import type { WatchSnapshotsOptions } from './incidents/snapshots.ts';
+import { SnapshotWatch } from './incidents/snapshots.ts';
+import type { WatchSealsOptions } from './incidents/watch-seals.ts';
+import { SealWatch } from './incidents/watch-seals.ts';
+import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import type { Vault } from './ports/vault.ts';
-import { defaultApplyTimeoutMs, type GitOps, secretsAwaitingValues } from './proposals/proposal.ts';
+import type { GitOps } from './proposals/proposal.ts';
+import { defaultApplyTimeoutMs, secretsAwaitingValues } from './proposals/proposal.ts';
 import { remindDeletedPaths } from './proposals/removal.ts';
-import { ProposalWatch, type WatchProposalsOptions } from './proposals/watch.ts';
-import {
-  type AutoRotationOptions,
-  OverdueCount,
-  type OverdueRotation,
-  type ReminderOptions,
-  RotationSurvey,
-  readerOf,
-  remindOfOverdueRotations,
-  rotateWhatIsDue,
-} from './secrets/overdue.ts';
-import { findMissingProperties } from './secrets/plan.ts';
-import { stateOfDue } from './secrets/rotate-many.ts';
+import type { WatchProposalsOptions } from './proposals/watch.ts';
+import { ProposalWatch } from './proposals/watch.ts';
+import { stateOfDue } from './rotation/batch.ts';
+import type { OverdueRotation } from './rotation/inventory.ts';
+import { RotationSurvey, readerOf } from './rotation/inventory.ts';
+import { OverdueCount } from './rotation/overdue-count.ts';
+import type { ReminderOptions } from './rotation/reminder.ts';
+import { remindOfOverdueRotations } from './rotation/reminder.ts';
+import type { AutoRotationOptions } from './rotation/schedule.ts';
+import { rotateWhatIsDue } from './rotation/schedule.ts';
+import { findMissingProperties } from './secrets/plan-write.ts';
 
 interface WatchParts {
   readonly operations: Operations;

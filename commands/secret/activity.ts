@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { count, parseDuration } from '../../src/core/text.ts';
+import { count } from '../../src/core/text.ts';
+import { dayMs, parseDuration } from '../../src/core/time.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/home.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
@@ -7,8 +8,6 @@ import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/freeze.ts';
 import { scanProposals } from '../../src/proposals/proposal.ts';
 import { parseDays } from '../../src/secrets/metadata.ts';
-
-const dayMs = 24 * 60 * 60_000;
 
 export const activity = defineCommand({
   name: 'secret activity',

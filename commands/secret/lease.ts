@@ -1,10 +1,13 @@
 import { z } from 'zod';
+import type { AccessState } from '../../src/access/access.ts';
+import { describeLength, formatRole } from '../../src/access/access.ts';
 import { ChatelaineError, isFault } from '../../src/core/errors.ts';
-import { type Actor, RoleName } from '../../src/core/names.ts';
-import { parseDuration } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import type { Actor } from '../../src/core/names.ts';
+import { RoleName } from '../../src/core/names.ts';
+import { parseDuration } from '../../src/core/time.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { AccessRole } from '../../src/ports/vault.ts';
-import { type AccessState, describeLength, formatRole } from '../../src/secrets/access.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
 

@@ -1,16 +1,21 @@
 import { z } from 'zod';
-import { type Card, lazyRows, mentionPeople, type Table, type Text } from '../../src/core/card.ts';
+import type { Card, Table, Text } from '../../src/core/card.ts';
+import { lazyRows, mentionPeople } from '../../src/core/card.ts';
 import { formatObjectName, Namespace } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
-import { count, describeDuration, plural } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import { count, plural } from '../../src/core/text.ts';
+import { describeDuration } from '../../src/core/time.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { describeOutage } from '../../src/incidents/seal-incidents.ts';
 import { pathsOf } from '../../src/permissions/visible-secrets.ts';
-import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
-import { type OverdueRotation, overdueName, type RotationReport } from '../../src/secrets/overdue.ts';
+import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
+import { overdueName } from '../../src/rotation/inventory.ts';
 
 /** Answered from the cache; only Vault's replicas are asked. */
 export const list = defineCommand({

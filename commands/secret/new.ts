@@ -1,25 +1,24 @@
 import { z } from 'zod';
 import type { Answer, Card } from '../../src/core/card.ts';
-import { type ChatelaineError, isFault } from '../../src/core/errors.ts';
+import type { ChatelaineError } from '../../src/core/errors.ts';
+import { isFault } from '../../src/core/errors.ts';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
-import {
-  type CommandContext,
-  defineCommand,
-  reasonArgument,
-  typedName,
-} from '../../src/dispatcher/command.ts';
-import type { ExternalSecret } from '../../src/ports/cluster.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
+import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
 import { startApply } from '../../src/proposals/apply.ts';
 import { planEdit } from '../../src/proposals/edit.ts';
-import { type Category, categories } from '../../src/proposals/manifests/manifests.ts';
+import type { Category } from '../../src/proposals/manifests/manifests.ts';
+import { categories } from '../../src/proposals/manifests/manifests.ts';
 import { planAddition, secretToExtend } from '../../src/proposals/plan-addition.ts';
-import { type NewSecretRequest, planNewSecret } from '../../src/proposals/plan-new.ts';
+import type { NewSecretRequest } from '../../src/proposals/plan-new.ts';
+import { planNewSecret } from '../../src/proposals/plan-new.ts';
 import { askForValues, startProposal } from '../../src/proposals/propose.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
+import type { ValueSourceKind } from '../../src/secrets/sources.ts';
 import {
   propertyNames,
   userProvidedNames,
-  type ValueSourceKind,
   valueSourceKinds,
   valueSources,
 } from '../../src/secrets/sources.ts';

@@ -11,6 +11,7 @@ import {
 } from '../../src/dispatcher/command.ts';
 import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
+import { findReplaceable } from '../../src/rotation/kv.ts';
 import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, policyCommand } from '../../src/secrets/location-question.ts';
 import {
@@ -24,7 +25,6 @@ import {
 import { parseDays, rotationPolicyPatch } from '../../src/secrets/metadata.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { assertUnprotected } from '../../src/secrets/protection.ts';
-import { findReplaceable } from '../../src/secrets/rotate.ts';
 
 const args = z
   .object({

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { renewCertificate } from '../../src/certificates/renew.ts';
 import { type Answer, type Card } from '../../src/core/card.ts';
 import { ChatelaineError, isFault } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
@@ -17,7 +18,11 @@ import { FreezeScope } from '../../src/permissions/scope.ts';
 import { findSecretOrCertificate, type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { credentialsPath, type StaticRole } from '../../src/ports/vault.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
-import { renewCertificate } from '../../src/secrets/certificates.ts';
+import { answerMany } from '../../src/rotation/batch.ts';
+import { planSwitch, type SwitchRequest } from '../../src/rotation/dual-login.ts';
+import { planUserRotation } from '../../src/rotation/dynamic-role.ts';
+import { planRotation } from '../../src/rotation/kv.ts';
+import { planRoleRotation } from '../../src/rotation/static-role.ts';
 import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
 import {
@@ -26,11 +31,6 @@ import {
   policyCommand,
 } from '../../src/secrets/location-question.ts';
 import { rotationLocations } from '../../src/secrets/locations.ts';
-import { planRotation } from '../../src/secrets/rotate.ts';
-import { answerMany } from '../../src/secrets/rotate-many.ts';
-import { planRoleRotation } from '../../src/secrets/rotate-role.ts';
-import { planUserRotation } from '../../src/secrets/rotate-user.ts';
-import { planSwitch, type SwitchRequest } from '../../src/secrets/switch-login.ts';
 
 const args = z.object({
   target: secretTarget(),

@@ -1,8 +1,10 @@
 import { z } from 'zod';
 import type { Call } from '../../src/core/call.ts';
-import { type Answer, plainText } from '../../src/core/card.ts';
+import type { Answer } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
+import { touchedFields } from '../../src/delivery/cards.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
 import {
-  type CommandContext,
   defineCommand,
   reasonArgument,
   secretProperties,
@@ -11,16 +13,10 @@ import {
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import { approvedValues } from '../../src/proposals/propose.ts';
-import { touchedFields } from '../../src/secrets/card.ts';
-import {
-  commandByHand,
-  planSet,
-  type SetByHandState,
-  type SetOptions,
-  type SetRequest,
-  type SetState,
-} from '../../src/secrets/set.ts';
-import { type ValueSubject, valueLinkCard } from '../../src/secrets/value-request.ts';
+import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
+import { commandByHand, planSet } from '../../src/secrets/set.ts';
+import type { ValueSubject } from '../../src/secrets/value-request.ts';
+import { valueLinkCard } from '../../src/secrets/value-request.ts';
 import { describeSubject } from '../../src/secrets/write.ts';
 
 /** How long a person has to write the value with Vault's own CLI. */

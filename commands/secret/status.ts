@@ -1,47 +1,39 @@
 import { z } from 'zod';
-import { type Action, type Card, type Field, mentionPeople, type Text } from '../../src/core/card.ts';
+import { showCertificate } from '../../src/certificates/status-cards.ts';
+import type { Action, Card, Field, Text } from '../../src/core/card.ts';
+import { mentionPeople } from '../../src/core/card.ts';
 import { isFault } from '../../src/core/errors.ts';
-import { formatObjectName, PropertyName, type VaultPath } from '../../src/core/names.ts';
+import type { VaultPath } from '../../src/core/names.ts';
+import { formatObjectName, PropertyName } from '../../src/core/names.ts';
 import type { ResultEntry, ResultFacts } from '../../src/core/result.ts';
-import { describeDuration, nameOrCount, plural } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
+import { nameOrCount, plural } from '../../src/core/text.ts';
+import { describeDuration } from '../../src/core/time.ts';
+import { keepsPreviousValue } from '../../src/delivery/restart-decision.ts';
+import { formatWorkload } from '../../src/delivery/state.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
-import { type SignedSource, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
-import { findSecretOrCertificate, type Secret } from '../../src/permissions/visible-secrets.ts';
+import type { SignedSource } from '../../src/dispatcher/signed-state.ts';
+import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { findSecretOrCertificate } from '../../src/permissions/visible-secrets.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
-import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
-import {
-  credentialsPath,
-  type DynamicRole,
-  describeMaxVersions,
-  isExpiringSoon,
-  newUserPath,
-  type SecretMetadata,
-  type StaticRole,
-} from '../../src/ports/vault.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
+import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
-import { showCertificate } from '../../src/secrets/certificates.ts';
-import { formatWorkload } from '../../src/secrets/deliver.ts';
-import { locationWords, readLocations, type StoredLocation } from '../../src/secrets/locations.ts';
-import { type LoginTurn, readLoginTurn } from '../../src/secrets/login-turns.ts';
-import {
-  type RotationPolicy,
-  readProvenVersion,
-  readRotationPolicies,
-  readVersionRecords,
-} from '../../src/secrets/metadata.ts';
+import { describeEnd, longestLife } from '../../src/rotation/dynamic-role.ts';
+import type { LoginTurn } from '../../src/secrets/active-login.ts';
+import { readLoginTurn } from '../../src/secrets/active-login.ts';
+import type { StoredLocation } from '../../src/secrets/locations.ts';
+import { locationWords, readLocations } from '../../src/secrets/locations.ts';
+import type { RotationPolicy } from '../../src/secrets/metadata.ts';
+import { readProvenVersion, readRotationPolicies, readVersionRecords } from '../../src/secrets/metadata.ts';
 import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
-import { keepsPreviousValue, propertiesNamedByReaders } from '../../src/secrets/plan.ts';
-import { describeEnd, longestLife } from '../../src/secrets/rotate-user.ts';
-import {
-  hasRead,
-  isBehind,
-  type Newest,
-  type NewestVersion,
-  newestPassword,
-  newestUser,
-  newestVersion,
-} from '../../src/secrets/sync.ts';
+import type { Newest, NewestVersion } from '../../src/secrets/newest.ts';
+import { hasRead, isBehind, newestPassword, newestUser, newestVersion } from '../../src/secrets/newest.ts';
+import { propertiesNamedByReaders } from '../../src/secrets/plan-write.ts';
 import { expiryLines } from '../../src/secrets/version-expiry.ts';
 
 /** Reads no value, only Vault's metadata, the cache and the Certificate. */

@@ -1,15 +1,12 @@
 import { z } from 'zod';
-import { type Card, formatWords } from '../../src/core/card.ts';
-import { describeDuration } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import type { Card } from '../../src/core/card.ts';
+import { formatWords } from '../../src/core/card.ts';
+import { describeDuration } from '../../src/core/time.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
-import {
-  type Freeze,
-  freezeLine,
-  type Thawed,
-  thawCommand,
-  unreadableRemedy,
-} from '../../src/freeze/freeze.ts';
+import type { Freeze, Thawed } from '../../src/freeze/freeze.ts';
+import { freezeLine, thawCommand, unreadableRemedy } from '../../src/freeze/freeze.ts';
 import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
 import {
   describeWrites,

@@ -1,22 +1,23 @@
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
-import { formatObjectName, type PropertyName } from '../../src/core/names.ts';
+import type { PropertyName } from '../../src/core/names.ts';
+import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
+import { byWhatIsDone, nameWorkloads } from '../../src/delivery/cards.ts';
+import type { DatabaseSide, DatabaseUserProgress } from '../../src/delivery/databases.ts';
+import { findDatabaseSide } from '../../src/delivery/databases.ts';
+import type { DeliveryPlan } from '../../src/delivery/plan.ts';
+import { planDelivery } from '../../src/delivery/plan.ts';
+import type { ConsumerProgress, ReaderProgress } from '../../src/delivery/state.ts';
+import { formatWorkload } from '../../src/delivery/state.ts';
 import { defineCommand, secretProperties, secretTarget } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { type ExternalSecret, staleCacheLines } from '../../src/ports/cluster.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
-import { byWhatIsDone, nameWorkloads } from '../../src/secrets/card.ts';
-import {
-  type DatabaseSide,
-  type DatabaseUserProgress,
-  findDatabaseSide,
-} from '../../src/secrets/databases.ts';
-import { type ConsumerProgress, formatWorkload, type ReaderProgress } from '../../src/secrets/deliver.ts';
-import { type DeliveryPlan, planDelivery } from '../../src/secrets/plan.ts';
-import { planDeliveryTo, planRoleDelivery } from '../../src/secrets/rotate-role.ts';
+import { planDeliveryTo, planRoleDelivery } from '../../src/rotation/static-role.ts';
 
 /** Previews a rotation. */
 export const uses = defineCommand({

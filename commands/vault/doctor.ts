@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Answer, Card, Text } from '../../src/core/card.ts';
 import { count, plural } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { areas, type Finding, inspectAll } from '../../src/ports/inspector.ts';
+import { areas, type Finding, inspectAll } from '../../src/ports/doctor.ts';
 
 /** Checks the whole installation with the bot's own credentials. Changes nothing. */
 export const doctor = defineCommand({

@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { Card, Inline, Text } from '../../src/core/card.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
-import { count, describeDuration } from '../../src/core/text.ts';
+import { count } from '../../src/core/text.ts';
+import { describeDuration } from '../../src/core/time.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
@@ -12,7 +13,8 @@ import {
   describeProblem,
   takesShares,
 } from '../../src/incidents/seal-incidents.ts';
-import { type ExternalSecret, type Store, staleCacheLines } from '../../src/ports/cluster.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import type { ExternalSecret, Store } from '../../src/ports/secret-sync.ts';
 import type { RaftPeer, RaftView, Replica, VaultSession } from '../../src/ports/vault.ts';
 
 /** Asks every replica itself, because the service in front of them hides the sealed ones. */

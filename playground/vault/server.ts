@@ -1,6 +1,6 @@
 /** Authorizes and routes requests to the mock Vault. */
 
-import { parseDuration } from '../../src/core/text.ts';
+import { parseDuration } from '../../src/core/time.ts';
 import type { Received, Reply } from '../http-stand-in.ts';
 import { AccessLogins } from './access.ts';
 import type { Auth, KubernetesRole, ReviewToken } from './auth.ts';

@@ -5,7 +5,7 @@ import { isOwnPath, reachesEveryPath } from '../permissions/permissions.ts';
 import { matchesPattern } from '../permissions/scope.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import { type Finding, findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
+import { type Finding, findingsFor, type Inspector, listSome } from '../ports/doctor.ts';
 import type { Configuration } from './schema.ts';
 
 export interface ConfigurationInspection {

@@ -10,10 +10,11 @@ import {
   SecretPathTemplate,
   VaultMount,
 } from '../core/names.ts';
-import { isTimeZone } from '../core/text.ts';
-import { type Right, renamedRights, rights } from '../permissions/permissions.ts';
+import { isTimeZone } from '../core/time.ts';
+import type { Right } from '../permissions/permissions.ts';
+import { renamedRights, rights } from '../permissions/permissions.ts';
+import { weekdays } from '../rotation/reminder.ts';
 import { maxVersionRecords } from '../secrets/metadata.ts';
-import { weekdays } from '../secrets/overdue.ts';
 
 /*
  * The schema of the configuration. The reference page, the JSON schema for editors and the checks at startup are all

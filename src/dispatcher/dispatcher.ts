@@ -1,40 +1,40 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { type Clock, withDeadline } from '../core/call.ts';
-import {
-  type Action,
-  type Answer,
-  type Card,
-  type CardState,
-  faultCard,
-  internalError,
-} from '../core/card.ts';
-import { ChatelaineError, describeUnknown, type ErrorCode, isFault, isTransient } from '../core/errors.ts';
+import type { Clock } from '../core/call.ts';
+import { withDeadline } from '../core/call.ts';
+import type { Action, Answer, Card, CardState } from '../core/card.ts';
+import { faultCard, internalError } from '../core/card.ts';
+import type { ErrorCode } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
-import { type Actor, formatObjectName, PropertyName } from '../core/names.ts';
-import { errorFacts, type ResultFacts } from '../core/result.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName, PropertyName } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
+import { errorFacts } from '../core/result.ts';
 import { quote } from '../core/text.ts';
-import { isFromTerminal, type RecordStore } from '../engine/records.ts';
-import { type Freezes, findBlockingFreeze, frozenError } from '../freeze/freeze.ts';
+import type { RecordStore } from '../engine/records.ts';
+import { isFromTerminal } from '../engine/records.ts';
+import type { Freezes } from '../freeze/freeze.ts';
+import { findBlockingFreeze, frozenError } from '../freeze/freeze.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Touched } from '../permissions/scope.ts';
-import { type Secret, type Secrets, secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { RotationSurvey } from '../secrets/overdue.ts';
-import {
-  type Command,
-  type CommandContext,
-  checkArguments,
-  type Dispatcher,
-  type DispatchRequest,
-  isJournaled,
-  isReadOnly,
-  type ParseResult,
-  type RawArguments,
+import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
+import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
+import { RotationSurvey } from '../rotation/inventory.ts';
+import type {
+  Command,
+  CommandContext,
+  Dispatcher,
+  DispatchRequest,
+  ParseResult,
+  RawArguments,
 } from './command.ts';
+import { checkArguments, isJournaled, isReadOnly } from './command.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
-import { type OperationSnapshot, operationFacts } from './operation-facts.ts';
+import type { OperationSnapshot } from './operation-facts.ts';
+import { operationFacts } from './operation-facts.ts';
 import { findChoices, findNamedSecret, parseCommand, resolveArguments } from './parse.ts';
 import { regenerateButton } from './regenerate.ts';
 import { visibleFacts } from './visible-facts.ts';

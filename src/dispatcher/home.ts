@@ -1,16 +1,11 @@
 import { z } from 'zod';
-import { type Call, type Clock, within } from '../core/call.ts';
-import {
-  type Action,
-  type Card,
-  faultCard,
-  type Inline,
-  type Link,
-  mentionPeople,
-  type Text,
-} from '../core/card.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import type { Action, Card, Inline, Link, Text } from '../core/card.ts';
+import { faultCard, mentionPeople } from '../core/card.ts';
 import { isFault } from '../core/errors.ts';
-import { type Actor, formatObjectName } from '../core/names.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
 import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
@@ -18,21 +13,12 @@ import type { FreezeStatus, Freezes } from '../freeze/freeze.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-incidents.ts';
 import type { Permissions, Right } from '../permissions/permissions.ts';
 import { describeWrites, describeWritesFirst } from '../permissions/scope.ts';
-import { pathsOf, type Secrets } from '../permissions/visible-secrets.ts';
-import {
-  type GitOps,
-  type ProposalProgress,
-  type ProposalRecord,
-  proposalSubject,
-  scanProposals,
-  secretsAwaitingValues,
-} from '../proposals/proposal.ts';
-import {
-  type DatedVersion,
-  type OverdueRotation,
-  type RotationSurvey,
-  readerOf,
-} from '../secrets/overdue.ts';
+import type { Secrets } from '../permissions/visible-secrets.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { GitOps, ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
+import { proposalSubject, scanProposals, secretsAwaitingValues } from '../proposals/proposal.ts';
+import type { DatedVersion, OverdueRotation, RotationSurvey } from '../rotation/inventory.ts';
+import { readerOf } from '../rotation/inventory.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
 import type { Homes } from './command.ts';
 

@@ -1,17 +1,17 @@
+import { RenewState } from '../certificates/renew.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
+import type { DatabaseUserProgress } from '../delivery/databases.ts';
+import type { ConsumerProgress, DeliveryState, ReaderProgress } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { RenewState } from '../secrets/certificates.ts';
-import type { DatabaseUserProgress } from '../secrets/databases.ts';
-import type { ConsumerProgress, DeliveryState, ReaderProgress } from '../secrets/deliver.ts';
-import { RotateState } from '../secrets/rotate.ts';
-import { RotateManyState } from '../secrets/rotate-many.ts';
-import { RotateRoleState } from '../secrets/rotate-role.ts';
-import { RotateUserState } from '../secrets/rotate-user.ts';
+import { RotateManyState } from '../rotation/batch.ts';
+import { SwitchLoginState } from '../rotation/dual-login.ts';
+import { RotateUserState } from '../rotation/dynamic-role.ts';
+import { RotateState } from '../rotation/kv.ts';
+import { RotateRoleState } from '../rotation/static-role.ts';
 import { SetByHandState, SetState } from '../secrets/set.ts';
-import { SwitchLoginState } from '../secrets/switch-login.ts';
-import { SyncState } from '../secrets/sync.ts';
+import { SyncState } from '../secrets/sync-state.ts';
 
 /* Derives the facts of a command's result from the state of its operation. */
 

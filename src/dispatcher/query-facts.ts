@@ -1,7 +1,8 @@
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry } from '../core/result.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { Cluster, ExternalSecret } from '../ports/cluster.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
 
 /* The facts that several read-only commands put in their results. */
 

@@ -1,5 +1,5 @@
 import type { Call, Clock } from '../core/call.ts';
-import type { Lease, Leases } from '../ports/cluster.ts';
+import type { Lease, Leases } from '../ports/leases.ts';
 
 /*
  * Decides whether the operation behind an unsigned journal has stopped. This release never resumes one, so its

@@ -1,8 +1,10 @@
 import { isFault } from '../core/errors.ts';
-import type { Lease } from '../ports/cluster.ts';
-import { type Finding, findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
+import type { Finding, Inspector } from '../ports/doctor.ts';
+import { findingsFor, listSome } from '../ports/doctor.ts';
+import type { Lease } from '../ports/leases.ts';
 import { journals } from './journal.ts';
-import { type Operation, whyNotResumable } from './operation.ts';
+import type { Operation } from './operation.ts';
+import { whyNotResumable } from './operation.ts';
 import type { RecordKind, RecordStore } from './records.ts';
 import type { RejectedRecord } from './rejected-record.ts';
 

@@ -4,11 +4,13 @@ import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
 import { StoredActor } from '../core/names.ts';
-import { describeDuration } from '../core/text.ts';
-import type { Lease, NewLease } from '../ports/cluster.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Lease, NewLease } from '../ports/leases.ts';
 import { isAbandoned } from './abandoned-journal.ts';
-import { isFromTerminal, labelsFor, type ReadRecord, type RecordKind, type RecordStore } from './records.ts';
-import { describeRejected, type RejectedRecord, remedyFor } from './rejected-record.ts';
+import type { ReadRecord, RecordKind, RecordStore } from './records.ts';
+import { isFromTerminal, labelsFor } from './records.ts';
+import type { RejectedRecord } from './rejected-record.ts';
+import { describeRejected, remedyFor } from './rejected-record.ts';
 
 export interface JournalOptions {
   readonly records: RecordStore;

@@ -1,8 +1,9 @@
-import { type Call, type Clock, within } from '../core/call.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
 import { describeUnknown, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { describeDuration } from '../core/text.ts';
-import type { Lease, Leases, NewLease } from '../ports/cluster.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Lease, Leases, NewLease } from '../ports/leases.ts';
 
 export interface LeadershipOptions {
   readonly leases: Leases;

@@ -1,30 +1,25 @@
-import { type Call, retryWhileUnavailable, within } from '../core/call.ts';
-import { type Card, plainText } from '../core/card.ts';
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable, within } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import type { Lease } from '../ports/cluster.ts';
+import type { Lease } from '../ports/leases.ts';
 import type { KeptRequest } from '../ports/surface.ts';
+import type { JournalEntry, JournalOptions } from './journal.ts';
 import {
   acquireLocks,
   Journal,
-  type JournalEntry,
-  type JournalOptions,
   journalName,
   journals,
   lockRole,
   phaseOf,
   readJournalState,
 } from './journal.ts';
-import {
-  maxTakeOvers,
-  type Operation,
-  type Operations,
-  requestKind,
-  type StartRequest,
-  takenOverTooOften,
-  whyNotResumable,
-} from './operation.ts';
-import { type OperationResult, type RunOptions, runOperation } from './run.ts';
+import type { Operation, Operations, StartRequest } from './operation.ts';
+import { maxTakeOvers, requestKind, takenOverTooOften, whyNotResumable } from './operation.ts';
+import type { OperationResult, RunOptions } from './run.ts';
+import { runOperation } from './run.ts';
 
 export interface OperationsOptions extends RunOptions {
   readonly kinds: readonly Operation[];

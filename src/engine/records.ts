@@ -4,15 +4,11 @@ import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
-import type { Lease, Leases, NewLease } from '../ports/cluster.ts';
-import {
-  firstFormat,
-  formatRecordText,
-  maxPlainBytes,
-  parseRecordText,
-  type RecordText,
-} from './record-text.ts';
-import { type RejectedRecord, rejectedError } from './rejected-record.ts';
+import type { Lease, Leases, NewLease } from '../ports/leases.ts';
+import type { RecordText } from './record-text.ts';
+import { firstFormat, formatRecordText, maxPlainBytes, parseRecordText } from './record-text.ts';
+import type { RejectedRecord } from './rejected-record.ts';
+import { rejectedError } from './rejected-record.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
 
 /*

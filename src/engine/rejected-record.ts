@@ -1,5 +1,5 @@
 import { ChatelaineError } from '../core/errors.ts';
-import type { Lease } from '../ports/cluster.ts';
+import type { Lease } from '../ports/leases.ts';
 
 /* A stored record that the bot can't use, and what it tells people about one. */
 

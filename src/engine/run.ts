@@ -1,23 +1,26 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Call, type Clock, retryWhileUnavailable, withDeadline, within } from '../core/call.ts';
-import { type Card, internalError } from '../core/card.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { retryWhileUnavailable, withDeadline, within } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { internalError } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
-import { describeDuration } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { CardChange, OperationSurface } from '../ports/surface.ts';
-import { acquireLocks, type Journal, type JournalEntry, readJournalState, releaseLocks } from './journal.ts';
-import {
-  type CreateGate,
-  type EndedOperation,
-  type FinalState,
-  type Gate,
-  type Operation,
-  type OperationStatus,
-  openGate,
-  type Ports,
-  type StepContext,
+import type { Journal, JournalEntry } from './journal.ts';
+import { acquireLocks, readJournalState, releaseLocks } from './journal.ts';
+import type {
+  CreateGate,
+  EndedOperation,
+  FinalState,
+  Gate,
+  Operation,
+  OperationStatus,
+  Ports,
+  StepContext,
 } from './operation.ts';
+import { openGate } from './operation.ts';
 import type { RecordStore } from './records.ts';
 import { keepUnknownFields, parseStored } from './unknown-fields.ts';
 

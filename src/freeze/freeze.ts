@@ -1,22 +1,27 @@
 import { z } from 'zod';
-import { type Call, type Clock, within } from '../core/call.ts';
-import { type Card, formatWords, type Text } from '../core/card.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import type { Card, Text } from '../core/card.ts';
+import { formatWords } from '../core/card.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { type Actor, StoredActor } from '../core/names.ts';
-import { describeDuration } from '../core/text.ts';
-import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
+import type { Actor } from '../core/names.ts';
+import { StoredActor } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { ReadRecord, RecordKind, RecordStore, Records } from '../engine/records.ts';
-import { describeRejected, type RejectedRecord, remedyFor } from '../engine/rejected-record.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+import { describeRejected, remedyFor } from '../engine/rejected-record.ts';
 import type { Permissions } from '../permissions/permissions.ts';
+import type { Touched } from '../permissions/scope.ts';
 import {
   blocks,
   describeWrites,
   describeWritesFirst,
   everything,
   FreezeScope,
-  type Touched,
 } from '../permissions/scope.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { Announcements } from './announcements.ts';

@@ -1,14 +1,19 @@
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
-import { type Action, type Card, capitalise, formatWords, type Inline, type Text } from '../core/card.ts';
+import type { Action, Card, Inline, Text } from '../core/card.ts';
+import { capitalise, formatWords } from '../core/card.ts';
 import { isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { formatObjectName, type ObjectName } from '../core/names.ts';
-import { count, describeDuration } from '../core/text.ts';
-import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
+import type { ObjectName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { count } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
-import type { Cluster, SyncFailure } from '../ports/cluster.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { SyncFailure } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import {
   addRateLimitedEntry,

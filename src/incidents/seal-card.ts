@@ -1,9 +1,14 @@
 import type { Action, Card, Inline, Text } from '../core/card.ts';
-import { type Actor, formatObjectName } from '../core/names.ts';
-import { count, describeDuration, parseDuration, plural } from '../core/text.ts';
-import type { ExternalSecret } from '../ports/cluster.ts';
-import { podTarget, type Replica, unsealCommand } from '../ports/vault.ts';
-import { duplicateCard, type Entry, lateLine, timelineCard } from './incident.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { count, plural } from '../core/text.ts';
+import { describeDuration, parseDuration } from '../core/time.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { Replica } from '../ports/vault.ts';
+import { podTarget, unsealCommand } from '../ports/vault.ts';
+import type { Entry } from './incident.ts';
+import { duplicateCard, lateLine, timelineCard } from './incident.ts';
+import type { Healing, SealIncident, SealState, SecretsDue } from './seal-incidents.ts';
 import {
   autoUnsealLine,
   describeHealed,
@@ -12,12 +17,8 @@ import {
   describeOutage,
   describeProblem,
   describeReplica,
-  type Healing,
   isHealed,
   isNothingToHeal,
-  type SealIncident,
-  type SealState,
-  type SecretsDue,
   takesShares,
   unhealedLines,
   unhealedTitle,

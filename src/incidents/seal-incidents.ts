@@ -1,10 +1,11 @@
 import { z } from 'zod';
-import { count, describeAge, describeDuration, plural } from '../core/text.ts';
+import { count, plural } from '../core/text.ts';
+import { describeAge, describeDuration } from '../core/time.ts';
 import type { Replica } from '../ports/vault.ts';
+import type { Entry } from './incident.ts';
 import {
   addEntry,
   addRateLimitedEntry,
-  type Entry,
   earliest,
   incidentFields,
   isoTime,

@@ -1,18 +1,20 @@
 import { z } from 'zod';
-import { type Call, type Clock } from '../core/call.ts';
+import type { Call, Clock } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
 import type { Log } from '../core/log.ts';
 import { formatObjectName } from '../core/names.ts';
-import { describeDuration } from '../core/text.ts';
-import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
-import { resumeCommand, type SnapshotStatus, type Snapshots } from '../ports/cluster.ts';
+import { resumeCommand } from '../ports/cluster.ts';
+import type { SnapshotStatus, Snapshots } from '../ports/snapshots.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
+import type { Entry } from './incident.ts';
 import {
   addEntry,
   addRateLimitedEntry,
   duplicateCard,
-  type Entry,
   incidentFields,
   isoTime,
   lateLine,

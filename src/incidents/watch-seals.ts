@@ -1,35 +1,36 @@
 import pLimit from 'p-limit';
-import { type Call, type Clock, within } from '../core/call.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { type Actor, formatObjectName } from '../core/names.ts';
-import { describeDuration } from '../core/text.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
-import {
-  type Cluster,
-  describeGenerated,
-  type ExternalSecret,
-  notLiveReason,
-  type Store,
-} from '../ports/cluster.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ExternalSecret, Store } from '../ports/secret-sync.ts';
+import { describeGenerated, notLiveReason } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { isoTime } from './incident.ts';
-import { IncidentStore, type Reconciled } from './publisher.ts';
+import type { Reconciled } from './publisher.ts';
+import { IncidentStore } from './publisher.ts';
 import { duplicateSealCard, nextRefreshes, sealCard, sealEntryCard } from './seal-card.ts';
+import type {
+  Healing,
+  Observation,
+  ObservedReplica,
+  SealIncident,
+  SealState,
+  Unhealed,
+} from './seal-incidents.ts';
 import {
   applyHealing,
   debounceReplicas,
   emptyPollHistory,
   findOpenIncident,
-  type Healing,
-  type Observation,
-  type ObservedReplica,
-  type SealIncident,
-  type SealState,
   sealRecord,
-  type Unhealed,
   updateHealing,
   updateSeals,
 } from './seal-incidents.ts';

@@ -6,8 +6,9 @@ import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { rights } from '../permissions/permissions.ts';
-import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/inspector.ts';
-import { type AppLayout, mostCommon } from './layout.ts';
+import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/doctor.ts';
+import type { AppLayout } from './layout.ts';
+import { mostCommon } from './layout.ts';
 
 /** A repository on a Git host, as inferred from a remote URL. */
 export interface GitRemote {

@@ -2,16 +2,15 @@ import type { Call } from '../core/call.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
 import { journalName } from '../engine/journal.ts';
 import type { RecordStore } from '../engine/records.ts';
-import { type Freeze, type FreezeState, freezeRecord, maxFreezes, withFreeze } from '../freeze/freeze.ts';
-import type { Lease } from '../ports/cluster.ts';
-import {
-  type DeletedPath,
-  deletedPathRecords,
-  type ProposalRecord,
-  proposalRecords,
-} from '../proposals/proposal.ts';
-import { type Confirmation, confirmationRecords } from '../recovery/readiness.ts';
-import { isOldFormat, type OldLease, type OldRecord, oldFreezesAnnotation } from './old-leases.ts';
+import type { Freeze, FreezeState } from '../freeze/freeze.ts';
+import { freezeRecord, maxFreezes, withFreeze } from '../freeze/freeze.ts';
+import type { Lease } from '../ports/leases.ts';
+import type { DeletedPath, ProposalRecord } from '../proposals/proposal.ts';
+import { deletedPathRecords, proposalRecords } from '../proposals/proposal.ts';
+import type { Confirmation } from '../recovery/readiness.ts';
+import { confirmationRecords } from '../recovery/readiness.ts';
+import type { OldLease, OldRecord } from './old-leases.ts';
+import { isOldFormat, oldFreezesAnnotation } from './old-leases.ts';
 
 /*
  * Applies an admin's answers to one old Lease. The signed record is always saved before the old one is removed, so an

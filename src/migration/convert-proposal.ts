@@ -1,6 +1,7 @@
 import type { Call, Clock } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
+import { dayMs } from '../core/time.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import { findApprovers, firstApproval } from '../proposals/approval.ts';
 import type { GitOps, ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
@@ -29,8 +30,6 @@ export interface ProposalSources {
 export type ProposalConversion =
   | { readonly converted: ProposalRecord; readonly state?: Proposal['state'] }
   | { readonly problem: string };
-
-const dayMs = 24 * 60 * 60_000;
 
 /** Changes nothing. A Git host that can't be read is a problem, not an exception. */
 export async function convertProposal(

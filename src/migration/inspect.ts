@@ -3,7 +3,7 @@ import { Namespace } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Permissions, Scope } from '../permissions/permissions.ts';
-import { type Finding, findingsFor, type Inspector } from '../ports/inspector.ts';
+import { type Finding, findingsFor, type Inspector } from '../ports/doctor.ts';
 import { summarise, targetOf } from './describe.ts';
 import { findOldLeases, type OldContent, type OldLease } from './old-leases.ts';
 

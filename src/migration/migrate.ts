@@ -3,7 +3,7 @@ import { type Call, untilAborted } from '../core/call.ts';
 import { isFault } from '../core/errors.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
-import { listSome } from '../ports/inspector.ts';
+import { listSome } from '../ports/doctor.ts';
 import { exitCodes, sanitise } from '../terminal/cli.ts';
 import { applyDecision, type Decision } from './apply.ts';
 import type { ProposalSources } from './convert-proposal.ts';

@@ -4,7 +4,8 @@ import { maxFreezes, maxReasonLength } from '../freeze/freeze.ts';
 import { FreezeScope } from '../permissions/scope.ts';
 import { categories } from '../proposals/manifests/manifests.ts';
 import { confirmable, noteProblem } from '../recovery/readiness.ts';
-import { alphabets, keyPairKinds, maxValueLength, recipeProblem, valueKinds } from '../secrets/generate.ts';
+import { alphabets, maxValueLength, recipeProblem, valueKinds } from '../secrets/generate.ts';
+import { keyPairKinds } from '../secrets/key-pairs.ts';
 import { sanitise } from '../terminal/cli.ts';
 
 /*

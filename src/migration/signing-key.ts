@@ -1,7 +1,8 @@
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { RecordStore, type RecordStoreOptions } from '../engine/records.ts';
-import type { Lease } from '../ports/cluster.ts';
+import type { RecordStoreOptions } from '../engine/records.ts';
+import { RecordStore } from '../engine/records.ts';
+import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
 
 /*

@@ -1,19 +1,14 @@
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
-import {
-  type Actor,
-  formatObjectName,
-  lowerCase,
-  Namespace,
-  type ObjectName,
-  type PropertyName,
-  ResourceName,
-  type VaultPath,
-} from '../core/names.ts';
+import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
+import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { Certificate, Certificates } from '../ports/certificates.ts';
-import type { Cluster, ExternalSecret, Workload } from '../ports/cluster.ts';
-import { credentialsPath, type DynamicRole, newUserPath, type StaticRole } from '../ports/vault.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { DynamicRole, StaticRole } from '../ports/vault.ts';
+import { credentialsPath, newUserPath } from '../ports/vault.ts';
+import type { Workload } from '../ports/workloads.ts';
 import type { Permissions, Right } from './permissions.ts';
 
 export interface SecretsOptions {

@@ -1,6 +1,6 @@
 import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, ResourceName } from '../core/names.ts';
-import type { ReadyCondition } from './cluster.ts';
+import type { ReadyCondition } from './secret-sync.ts';
 
 /** Reads from cert-manager, and one write: renewing a certificate. Nothing is cached. */
 export interface Certificates {

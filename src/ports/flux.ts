@@ -1,14 +1,8 @@
 import type { Call } from '../core/call.ts';
-import {
-  type CommitId,
-  formatObjectName,
-  type Namespace,
-  type ObjectName,
-  type RepositoryName,
-  type ResourceName,
-} from '../core/names.ts';
+import type { CommitId, Namespace, ObjectName, RepositoryName, ResourceName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import { trimSlashes } from '../core/text.ts';
-import type { ReadyCondition } from './cluster.ts';
+import type { ReadyCondition } from './secret-sync.ts';
 
 /** Reads from Flux, and one write: the request to apply something now. Nothing is cached. */
 export interface Flux {

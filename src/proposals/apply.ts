@@ -1,18 +1,18 @@
-import { type Call, retryWhileUnavailable } from '../core/call.ts';
-import { type Action, type Card, formatWords, replyFor, sentence, type Text } from '../core/card.ts';
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
+import type { Action, Card, Text } from '../core/card.ts';
+import { formatWords, replyFor, sentence } from '../core/card.ts';
 import { isFault, isTransient } from '../core/errors.ts';
-import { type CommitId, formatObjectName, type VaultPath } from '../core/names.ts';
+import type { CommitId, VaultPath } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import type { Random } from '../core/secret-value.ts';
 import { plural } from '../core/text.ts';
-import {
-  defineOperation,
-  type Operation,
-  type OperationStatus,
-  type StepContext,
-} from '../engine/operation.ts';
-import type { ExternalSecret } from '../ports/cluster.ts';
-import { type ApplyOutcome, findApplyingKustomization, findCoverage } from '../ports/flux.ts';
-import { syncReaders } from '../secrets/deliver.ts';
+import { syncReaders } from '../delivery/sync.ts';
+import type { Operation, OperationStatus, StepContext } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
+import type { ApplyOutcome } from '../ports/flux.ts';
+import { findApplyingKustomization, findCoverage } from '../ports/flux.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
 import { generatedSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { isWriteFinished, recordProven } from '../secrets/write.ts';
 import { approvalOfFirstValues } from './approval.ts';
@@ -25,17 +25,13 @@ import {
   setValuesAction,
 } from './card.ts';
 import { valueMissing } from './plan-addition.ts';
+import type { GitOps, ProposalContext, ProposalProgress, ProposeState, StepProgress } from './proposal.ts';
 import {
   ApplyState,
   checkProposer,
   defaultApplyTimeoutMs,
-  type GitOps,
-  type ProposalContext,
-  type ProposalProgress,
-  type ProposeState,
   requireGitHost,
   requireGitOps,
-  type StepProgress,
   touchedByProposal,
 } from './proposal.ts';
 import { softDelete } from './removal.ts';

@@ -1,18 +1,14 @@
 import { z } from 'zod';
 import { ChatelaineError, isFault } from '../core/errors.ts';
-import {
-  formatObjectName,
-  Namespace,
-  type ObjectName,
-  type PropertyName,
-  ResourceName,
-  type VaultPath,
-} from '../core/names.ts';
-import type { Database, ExternalSecret } from '../ports/cluster.ts';
-import { assertEditKeepsValues } from '../secrets/regeneration.ts';
+import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
+import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
+import { assertEditKeepsValues } from '../delivery/regeneration.ts';
+import type { Database } from '../ports/databases.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
 import { propertyTemplate } from './manifests/build-external-secret.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
-import { type ProposalContext, requireGitOps } from './proposal.ts';
+import type { ProposalContext } from './proposal.ts';
+import { requireGitOps } from './proposal.ts';
 import { assertNameIsFree, assertSecretIsFree, withPlanned } from './repository.ts';
 
 /* How a password in Vault becomes that of a database's user: its operator takes it from a Secret. */

@@ -1,9 +1,10 @@
 /** Adapts the values of a proposal to the decoding strategies of the ExternalSecrets that will read them. */
 import type { VaultPath } from '../core/names.ts';
-import type { ExternalSecret } from '../ports/cluster.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
 import { assertKeyPairArrives, decodingsOf, recipeThatArrives } from '../secrets/decoding.ts';
 import { createRecipe } from '../secrets/generate.ts';
-import { propertyNames, type ValueSource } from '../secrets/sources.ts';
+import type { ValueSource } from '../secrets/sources.ts';
+import { propertyNames } from '../secrets/sources.ts';
 
 /** Throws not-rotatable if a generated value can't arrive intact. Entered values are checked when they are entered. */
 export function sourcesThatArrive(

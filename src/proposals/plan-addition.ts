@@ -1,33 +1,24 @@
 import { ChatelaineError } from '../core/errors.ts';
-import {
-  BranchName,
-  formatObjectName,
-  type ObjectName,
-  type PropertyName,
-  type VaultPath,
-} from '../core/names.ts';
+import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
+import { BranchName, formatObjectName } from '../core/names.ts';
 import { plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret, SecretRead } from '../ports/cluster.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
+import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
 import { assertNoneHidesNested } from '../secrets/nested-keys.ts';
-import { assertCanAdd } from '../secrets/plan.ts';
-import { type ApprovedProperties, commandByHand } from '../secrets/set.ts';
+import { assertCanAdd } from '../secrets/plan-write.ts';
+import type { ApprovedProperties } from '../secrets/set.ts';
+import { commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { existingKeys, existingProperties } from '../secrets/write.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
 import { sourcesThatArrive } from './decoded-values.ts';
 import type { Plan, ProposalFacts } from './manifests/manifests.ts';
-import { isStoredInVault, type NewSecretRequest, parseTarget } from './plan-new.ts';
-import {
-  type GitOps,
-  type ProposalContext,
-  type ProposalProgress,
-  type ProposeState,
-  proposedObject,
-  requireGitOps,
-} from './proposal.ts';
+import type { NewSecretRequest } from './plan-new.ts';
+import { isStoredInVault, parseTarget } from './plan-new.ts';
+import type { GitOps, ProposalContext, ProposalProgress, ProposeState } from './proposal.ts';
+import { proposedObject, requireGitOps } from './proposal.ts';
 import { approvedValues } from './propose.ts';
 import { readBase } from './repository.ts';
 import { plannedWrite } from './values.ts';

@@ -1,15 +1,20 @@
 import { isFault } from '../core/errors.ts';
-import { formatObjectName, type PropertyName, RoleName, VaultPath } from '../core/names.ts';
-import { type Secret, singlePath } from '../permissions/visible-secrets.ts';
-import { activeLogin, type ExternalSecret } from '../ports/cluster.ts';
+import type { PropertyName } from '../core/names.ts';
+import { formatObjectName, RoleName, VaultPath } from '../core/names.ts';
+import { readersForDatabases } from '../delivery/databases.ts';
+import { assertEditKeepsValues } from '../delivery/regeneration.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import { singlePath } from '../permissions/visible-secrets.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
+import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
-import { readersForDatabases } from '../secrets/databases.ts';
-import { assertEditKeepsValues } from '../secrets/regeneration.ts';
 import { existingProperties } from '../secrets/write.ts';
-import { findCluster, type Login, loginRefused, planLogin } from './database-login.ts';
+import type { Login } from './database-login.ts';
+import { findCluster, loginRefused, planLogin } from './database-login.ts';
 import type { DualLoginRequest, DualLoginUser, ProposalFacts } from './manifests/manifests.ts';
 import { propertiesRead, proposalText, stateForChange } from './plan-addition.ts';
-import { type ProposalContext, type ProposeState, requireGitOps } from './proposal.ts';
+import type { ProposalContext, ProposeState } from './proposal.ts';
+import { requireGitOps } from './proposal.ts';
 import { readBase } from './repository.ts';
 
 export interface AdoptionRequest {

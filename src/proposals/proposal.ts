@@ -1,33 +1,27 @@
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, errorCodes, isFault } from '../core/errors.ts';
+import type { ObjectName } from '../core/names.ts';
 import {
   BranchName,
   CommitId,
   Namespace,
-  type ObjectName,
   PropertyName,
   RepoPath,
   ResourceName,
   StoredActor,
   VaultPath,
 } from '../core/names.ts';
+import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import type { Ports, RequestContext, StepContext } from '../engine/operation.ts';
-import {
-  isFromTerminal,
-  KeptPlace,
-  type RecordKind,
-  type RecordListing,
-  type RecordStore,
-  type Records,
-  type StoredRecord,
-} from '../engine/records.ts';
+import type { RecordKind, RecordListing, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import { isFromTerminal, KeptPlace } from '../engine/records.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { GitHost, LoginsByPerson } from '../ports/git-host.ts';
-import { ConsumerProgress, ReaderProgress } from '../secrets/deliver.ts';
 import { ValueSource } from '../secrets/sources.ts';
 import { WriteProgress } from '../secrets/write.ts';
-import { categories, type Manifests, type Plan } from './manifests/manifests.ts';
+import type { Manifests, Plan } from './manifests/manifests.ts';
+import { categories } from './manifests/manifests.ts';
 
 const StepProgress = z.strictObject({
   state: z.enum(['waiting', 'working', 'done', 'failed', 'skipped', 'unsure']),

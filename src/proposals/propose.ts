@@ -1,39 +1,31 @@
-import { type Call, retryWhileUnavailable } from '../core/call.ts';
-import { type Answer, type Card, faultLines } from '../core/card.ts';
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
+import type { Answer, Card } from '../core/card.ts';
+import { faultLines } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
 import { RepoPath } from '../core/names.ts';
-import {
-  defineOperation,
-  maxTakeOvers,
-  type Operation,
-  type OperationStatus,
-  type Operations,
-  type StepContext,
-  takenOverTooOften,
-} from '../engine/operation.ts';
+import { dayMs } from '../core/time.ts';
+import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
+import { defineOperation, maxTakeOvers, takenOverTooOften } from '../engine/operation.ts';
 import { parseStored } from '../engine/unknown-fields.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { ApprovedProperties } from '../secrets/set.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
+import type { AnsweredRequest, ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
 import {
-  type AnsweredRequest,
   outcomeOfCard,
   refusedOutcome,
-  type ValueHandler,
-  type ValueRequests,
-  type ValueSubject,
   valueLinkCard,
   writingId,
   writtenOutcome,
 } from '../secrets/value-request.ts';
 import { findApprovers, findReviewers, firstApproval } from './approval.ts';
 import { approverLines, describeProposed, editCard, proposalCard, waitingCard } from './card.ts';
-import { NewSecretRequest, type PlanningContext, planNewSecret, previewNewSecret } from './plan-new.ts';
+import type { PlanningContext } from './plan-new.ts';
+import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
+import type { GitOps, ProposalContext, ProposalRecord } from './proposal.ts';
 import {
   checkProposer,
-  type GitOps,
-  type ProposalContext,
-  type ProposalRecord,
   ProposeState,
   proposalSubject,
   requireGitHost,
@@ -41,7 +33,8 @@ import {
   touchedByProposal,
 } from './proposal.ts';
 import { assertNotProposed } from './repository.ts';
-import { assertNotPublished, type PublicText } from './values.ts';
+import type { PublicText } from './values.ts';
+import { assertNotPublished } from './values.ts';
 
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
 
@@ -231,8 +224,6 @@ async function open(context: StepContext<ProposeState>, gitops: GitOps): Promise
     },
   });
 }
-
-const dayMs = 24 * 60 * 60_000;
 
 /** How long the API server may take to store the Lease in which a proposal waits. */
 const leaseTimeoutMs = 60_000;

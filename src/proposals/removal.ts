@@ -1,32 +1,37 @@
-import { type Call, type Clock, retryWhileUnavailable } from '../core/call.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { formatObjectName, type ObjectName, type PropertyName, VaultPath } from '../core/names.ts';
-import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
+import type { ObjectName, PropertyName } from '../core/names.ts';
+import { formatObjectName, VaultPath } from '../core/names.ts';
+import { dayMs } from '../core/time.ts';
+import { assertEditKeepsValues } from '../delivery/regeneration.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RequestContext, StepContext } from '../engine/operation.ts';
 import type { StoredRecord } from '../engine/records.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret, Workload } from '../ports/cluster.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
 import type { Surface } from '../ports/surface.ts';
-import { undeleteCommand, type Vault } from '../ports/vault.ts';
-import { assertEditKeepsValues } from '../secrets/regeneration.ts';
+import type { Vault } from '../ports/vault.ts';
+import { undeleteCommand } from '../ports/vault.ts';
+import type { Workload } from '../ports/workloads.ts';
 import { destroyCommand } from './card.ts';
-import { type Category, kindByCategory, type Plan, type RepositorySnapshot } from './manifests/manifests.ts';
+import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
+import { kindByCategory } from './manifests/manifests.ts';
 import { mentions } from './manifests/references.ts';
 import { propertiesRead, proposalText, stateForChange, vaultPathOf } from './plan-addition.ts';
 import { parseTarget } from './plan-new.ts';
-import {
-  type ApplyState,
-  DeletedPath,
-  type DeletedPaths,
-  type GitOps,
-  type ProposalContext,
-  type ProposeState,
-  requireGitHost,
-  requireGitOps,
-  type StepProgress,
+import type {
+  ApplyState,
+  DeletedPaths,
+  GitOps,
+  ProposalContext,
+  ProposeState,
+  StepProgress,
 } from './proposal.ts';
+import { DeletedPath, requireGitHost, requireGitOps } from './proposal.ts';
 import { readBase, snapshotAt } from './repository.ts';
 
 export interface RemovalRequest {
@@ -265,8 +270,6 @@ async function reasonInGit(
   if (unreadable.length > 0) return `${unreadable.join(', ')} of ${host.base} can’t be read, and may name it`;
   return isComplete ? undefined : 'the repository can’t be looked through to its end, and may name it';
 }
-
-const dayMs = 24 * 60 * 60_000;
 
 /** Returns when the grace period ends. */
 async function scheduleReminder(

@@ -1,11 +1,17 @@
-import { type Call, type Clock, within } from '../core/call.ts';
-import { type Card, replyFor } from '../core/card.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { replyFor } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { type CommitId, isSameLogin, RepoPath } from '../core/names.ts';
-import { everyWhileLeading, type Loop, type Role } from '../engine/leader-election.ts';
+import type { CommitId } from '../core/names.ts';
+import { isSameLogin, RepoPath } from '../core/names.ts';
+import { dayMs } from '../core/time.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { Operations } from '../engine/operation.ts';
-import { type BlockingFreeze, type Freezes, findBlockingFreeze } from '../freeze/freeze.ts';
+import type { BlockingFreeze, Freezes } from '../freeze/freeze.ts';
+import { findBlockingFreeze } from '../freeze/freeze.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
@@ -14,6 +20,7 @@ import type { Vault } from '../ports/vault.ts';
 import { existingProperties } from '../secrets/write.ts';
 import { applyCommit } from './apply.ts';
 import { firstApproval, readApproval, showApproval } from './approval.ts';
+import type { MergeProblem } from './card.ts';
 import {
   abandonedMergeCard,
   awaitingFluxCard,
@@ -24,19 +31,13 @@ import {
   frozenProposalCard,
   heldMergeCard,
   heldMergeNotice,
-  type MergeProblem,
   unapprovedMerge,
   valuesNeededCard,
   waitingCard,
 } from './card.ts';
 import { EditWatch } from './edit.ts';
-import {
-  type GitOps,
-  type ProposalProgress,
-  type ProposalRecord,
-  type StoredProposal,
-  touchedByProposal,
-} from './proposal.ts';
+import type { GitOps, ProposalProgress, ProposalRecord, StoredProposal } from './proposal.ts';
+import { touchedByProposal } from './proposal.ts';
 import { deleteOwnBranch, discardRebase, finishReplacing, rebase } from './rebase.ts';
 import { missingValues } from './values.ts';
 
@@ -585,8 +586,6 @@ const roundTimeoutMs = 60 * checkTimeoutMs;
 
 /** How long Flux may take to list what it has applied. */
 const listingMs = 10_000;
-
-const dayMs = 24 * 60 * 60_000;
 
 /** How long before expiry the card warns about it. */
 const expiryNoticeMs = 2 * dayMs;

@@ -1,11 +1,13 @@
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Inline, Step, Text } from '../core/card.ts';
-import { type Actor, StoredActor } from '../core/names.ts';
+import type { Actor } from '../core/names.ts';
+import { StoredActor } from '../core/names.ts';
 import { containsUnsealShare } from '../core/pasted-keys.ts';
-import { describeDuration } from '../core/text.ts';
-import { isFromTerminal, type RecordKind, type RecordStore, type Records } from '../engine/records.ts';
-import type { SnapshotStatus } from '../ports/cluster.ts';
+import { dayMs, describeDuration } from '../core/time.ts';
+import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
+import { isFromTerminal } from '../engine/records.ts';
+import type { SnapshotStatus } from '../ports/snapshots.ts';
 import type { Replica } from '../ports/vault.ts';
 
 export interface ReadinessFacts {
@@ -161,8 +163,6 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
     state: missing.length === 0 ? 'done' : confirmed.length === 0 ? 'failed' : 'unsure',
   };
 }
-
-const dayMs = 86_400_000;
 
 function isExpired({ item, at }: Confirmation, now: number): boolean {
   return now - Date.parse(at) > confirmationTexts[item].validDays * dayMs;

@@ -1,10 +1,12 @@
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
-import { type Card, faultLines, type Step } from '../core/card.ts';
+import type { Card, Step } from '../core/card.ts';
+import { faultLines } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { describeDuration } from '../core/text.ts';
-import { defineOperation, type OperationStatus, type StepContext } from '../engine/operation.ts';
-import type { Snapshots } from '../ports/cluster.ts';
+import { describeDuration } from '../core/time.ts';
+import type { OperationStatus, StepContext } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
+import type { Snapshots } from '../ports/snapshots.ts';
 
 export const TakeSnapshotState = z.strictObject({
   /** `vault/vault-snapshots` */

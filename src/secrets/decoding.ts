@@ -1,16 +1,13 @@
 /** Makes sure that a new value reaches the Secret intact when an ExternalSecret decodes what it reads. */
 import { ChatelaineError } from '../core/errors.ts';
-import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
+import type { VaultPath } from '../core/names.ts';
+import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
-import {
-  anyName,
-  type Decoding,
-  type ExternalSecret,
-  extractedAs,
-  type SecretRead,
-} from '../ports/cluster.ts';
+import type { Decoding, ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import { anyName, extractedAs } from '../ports/secret-sync.ts';
 import type { KeyTree } from '../ports/vault.ts';
-import type { KeyPairKind, Recipe } from './generate.ts';
+import type { Recipe } from './generate.ts';
+import type { KeyPairKind } from './key-pairs.ts';
 import { isNestedKey } from './nested-keys.ts';
 
 /** One way in which an ExternalSecret decodes a key. */

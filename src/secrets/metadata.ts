@@ -1,19 +1,12 @@
 import { createHash } from 'node:crypto';
 import { PropertyName } from '../core/names.ts';
-import type { DatabaseUserName } from '../ports/cluster.ts';
+import { dayMs } from '../core/time.ts';
+import type { DatabaseUserName } from '../ports/databases.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
-import {
-  alphabets,
-  type KeyPairKind,
-  keyPairKinds,
-  keyPairNames,
-  keyPairRecipeKey,
-  maxValueLength,
-  type Recipe,
-  recipeKey,
-  recipeProblem,
-  valueKinds,
-} from './generate.ts';
+import type { Recipe } from './generate.ts';
+import { alphabets, maxValueLength, recipeKey, recipeProblem, valueKinds } from './generate.ts';
+import type { KeyPairKind } from './key-pairs.ts';
+import { keyPairKinds, keyPairNames, keyPairRecipeKey } from './key-pairs.ts';
 
 export type CustomMetadata = Readonly<Record<string, string>>;
 
@@ -253,8 +246,6 @@ const rotatedKey = 'chatelaine-rotated';
 
 /** Not a valid name of a property. */
 const wholeSecret = '*';
-
-const dayMs = 24 * 60 * 60_000;
 
 export const maxDays = 3650;
 

@@ -5,8 +5,9 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { formatObjectName, PropertyName, type VaultPath } from '../core/names.ts';
-import type { ExternalSecret, SecretRead } from '../ports/cluster.ts';
+import type { VaultPath } from '../core/names.ts';
+import { formatObjectName, PropertyName } from '../core/names.ts';
+import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
 import type { KeyPath, KeyTree, Tree, Vault } from '../ports/vault.ts';
 import type { Protection } from './protection.ts';
 

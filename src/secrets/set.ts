@@ -1,42 +1,42 @@
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { type Call, retryWhileUnavailable } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step, Text } from '../core/card.ts';
 import { ChatelaineError, isFault } from '../core/errors.ts';
 import { Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { plural } from '../core/text.ts';
-import {
-  defineOperation,
-  lockWithRetry,
-  type Operation,
-  type OperationStatus,
-  type Operations,
-  type StepContext,
-} from '../engine/operation.ts';
+import type { PlanContext } from '../delivery/context.ts';
+import { assertNoQuotes, noteSeenSecrets } from '../delivery/databases.ts';
+import { prepareDelivery, takeRolloutTickets } from '../delivery/prepare.ts';
+import { restartConsumers } from '../delivery/restart.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import { provenMs } from '../delivery/state.ts';
+import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
+import { defineOperation, lockWithRetry } from '../engine/operation.ts';
 import { parseStored } from '../engine/unknown-fields.ts';
-import { type Secret, secretsVisibleTo, singlePath } from '../permissions/visible-secrets.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import { secretsVisibleTo, singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata, SecretValues } from '../ports/vault.ts';
-import { versionCard } from './card.ts';
-import { assertNoQuotes, noteSeenSecrets } from './databases.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from './decoding.ts';
-import { prepareDelivery, provenMs, restartConsumers, takeRolloutTickets } from './deliver.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, readLocations } from './locations.ts';
 import { readVersionRecords } from './metadata.ts';
 import { chooseKey, findLeaves, KeyChoice } from './nested-keys.ts';
 import { nestedPatchCommand } from './nested-patch-command.ts';
-import { type PlanContext, planVersion, type RestartMode, type VersionContext } from './plan.ts';
-import { assertUnprotected, encryptionKey, type Protection, unreadableLocation } from './protection.ts';
+import type { VersionContext } from './plan-write.ts';
+import { planVersion } from './plan-write.ts';
+import type { Protection } from './protection.ts';
+import { assertUnprotected, encryptionKey, unreadableLocation } from './protection.ts';
+import type { AnsweredRequest, PendingValues, ValueHandler } from './value-request.ts';
 import {
-  type AnsweredRequest,
   failedWriteResult,
   outcomeOfCard,
   outcomeOfWrite,
-  type PendingValues,
   refusedOutcome,
-  type ValueHandler,
   writingId,
 } from './value-request.ts';
+import { versionCard } from './version-cards.ts';
 import {
   describeSubject,
   isWriteFinished,

@@ -3,22 +3,12 @@ import { ChatelaineError } from '../core/errors.ts';
 import { PropertyName } from '../core/names.ts';
 import type { Random, SecretValue } from '../core/secret-value.ts';
 import type { SecretValues } from '../ports/vault.ts';
-import {
-  type Alphabet,
-  alphabets,
-  createKeyPairRecipe,
-  createRecipe,
-  describeRecipe,
-  generate,
-  generateKeyPair,
-  type KeyPairKind,
-  keyPairKinds,
-  keyPairNames,
-  type Recipe,
-  type ValueKind,
-  valueKinds,
-} from './generate.ts';
-import { keyPairsPatch, type MetadataPatch, recipesPatch } from './metadata.ts';
+import type { Alphabet, Recipe, ValueKind } from './generate.ts';
+import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from './generate.ts';
+import type { KeyPairKind } from './key-pairs.ts';
+import { createKeyPairRecipe, generateKeyPair, keyPairKinds, keyPairNames } from './key-pairs.ts';
+import type { MetadataPatch } from './metadata.ts';
+import { keyPairsPatch, recipesPatch } from './metadata.ts';
 
 /** Where the value of a requested property comes from. Stored in journals, so it has no value in it. */
 export const ValueSource = z.discriminatedUnion('by', [

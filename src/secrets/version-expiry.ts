@@ -1,7 +1,7 @@
 /* Tells users that Vault's `delete_version_after` setting will delete the newest version of a secret. */
 
 import type { Text } from '../core/card.ts';
-import { describeDuration } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 
 /** Returns no lines if the newest version doesn't expire. `where` includes the mount. */

@@ -1,28 +1,21 @@
 import { z } from 'zod';
-import { type Call, retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import { retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
-import { type PropertyName, VaultPath } from '../core/names.ts';
+import type { PropertyName } from '../core/names.ts';
+import { VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
+import { DatabaseUserProgress } from '../delivery/databases.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { ConsumerProgress, ReaderProgress, runsEverywhere, touchedNames } from '../delivery/state.ts';
+import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Touched } from '../permissions/scope.ts';
 import type { KeyTree, SecretValues, Vault } from '../ports/vault.ts';
-import { DatabaseUserProgress } from './databases.ts';
-import {
-  ConsumerProgress,
-  type DeliveryState,
-  ReaderProgress,
-  runsEverywhere,
-  syncReaders,
-  touchedNames,
-} from './deliver.ts';
-import {
-  lastRotationPatch,
-  type MetadataPatch,
-  provenVersionPatch,
-  seenSecretsPatch,
-  versionRecordPatch,
-} from './metadata.ts';
-import { isNestedKey, type KeyChoice, nestValues, readKeyTree } from './nested-keys.ts';
+import type { MetadataPatch } from './metadata.ts';
+import { lastRotationPatch, provenVersionPatch, seenSecretsPatch, versionRecordPatch } from './metadata.ts';
+import type { KeyChoice } from './nested-keys.ts';
+import { isNestedKey, nestValues, readKeyTree } from './nested-keys.ts';
 
 /**
  * intended: a request may have been sent, and may have succeeded. unknown: there is a new version, and we

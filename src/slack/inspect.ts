@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Log } from '../core/log.ts';
-import { type Finding, findingsFor, type Inspector, listSome } from '../ports/inspector.ts';
+import { type Finding, findingsFor, type Inspector, listSome } from '../ports/doctor.ts';
 import {
   createSlackCall,
   eventScopes,

@@ -1,23 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { userInfo } from 'node:os';
-import {
-  type Answer,
-  type Card,
-  type Field,
-  plainText,
-  type Step,
-  stateMark,
-  stepMark,
-  type Table,
-} from '../core/card.ts';
+import type { Answer, Card, Field, Step, Table } from '../core/card.ts';
+import { plainText, stateMark, stepMark } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import type { CommandResult } from '../core/result.ts';
-import { describeDuration } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
 import type { Command, Dispatcher } from '../dispatcher/command.ts';
 import { parseCommand } from '../dispatcher/parse.ts';
 import type { OperationSurface } from '../ports/surface.ts';
-import { type Report, reportAnswer, reportUsage } from './result.ts';
+import type { Report } from './result.ts';
+import { reportAnswer, reportUsage } from './result.ts';
 
 export interface CliContext {
   readonly dispatcher: Dispatcher;

@@ -10,13 +10,8 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { PropertyName, StoredActor } from '../core/names.ts';
-import {
-  isFromTerminal,
-  type RecordKind,
-  type RecordStore,
-  type Records,
-  type StoredRecord,
-} from '../engine/records.ts';
+import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import { isFromTerminal } from '../engine/records.ts';
 import type { ValueRequest, ValueRequests } from '../secrets/value-request.ts';
 
 export interface RequestStoreOptions {

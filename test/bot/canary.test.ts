@@ -7,17 +7,21 @@ import { pageOnLoopback } from '../../playground/configuration.ts';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import { type CommandRunner, startTerminal } from '../../src/app.ts';
+import type { CommandRunner } from '../../src/app.ts';
+import { startTerminal } from '../../src/app.ts';
 import { loadConfiguration } from '../../src/config/load.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { createLog } from '../../src/core/log.ts';
 import type { Dispatcher } from '../../src/dispatcher/command.ts';
-import { keyPairKinds } from '../../src/secrets/generate.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
-import { type App, withApps } from './apps.ts';
+import { keyPairKinds } from '../../src/secrets/key-pairs.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
+import type { App } from './apps.ts';
+import { withApps } from './apps.ts';
 import { askForForm } from './ask.ts';
 import { keepObjects, keptPlaces, ownTokens, receivedPlaces, secretValues } from './everywhere.ts';
-import { formsOf, hunt, type Place, type Quarry } from './hunt.ts';
+import type { Place, Quarry } from './hunt.ts';
+import { formsOf, hunt } from './hunt.ts';
 
 /*
  * Every command is driven, in calm and with every fault, where all secret values are known; then they are looked for

@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
 import { people } from '../../playground/slack/seed.ts';
-import { bech32 } from '../../src/secrets/generate.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import { bech32 } from '../../src/secrets/key-pairs.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
 import { askForForm, formText } from './ask.ts';
 
 let world: BotWorld;

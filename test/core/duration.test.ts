@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeDuration } from '../../src/core/text.ts';
+import { describeDuration } from '../../src/core/time.ts';
 
 test.each([
   [-3_600_000, 'an unknown time'],

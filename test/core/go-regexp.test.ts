@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { replaceAllAsGo } from '../../src/core/text.ts';
+import { replaceAllAsGo } from '../../src/core/go-regexp.ts';
 import { rewrites } from '../contract/external-secrets/rewrites.ts';
 
 // The contract with External Secrets has the real one do the same.

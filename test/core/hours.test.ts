@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isTimeZone, isWithin } from '../../src/core/text.ts';
+import { isTimeZone, isWithin } from '../../src/core/time.ts';
 
 test.each([
   [22, 7, ['22', '23', '00', '06'], ['07', '12', '21']],

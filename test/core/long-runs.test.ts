@@ -1,11 +1,14 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
-import { readExternalSecret } from '../../src/clients/kubernetes/external-secret.ts';
-import { readGitSource, readKustomization } from '../../src/clients/kubernetes/flux-objects.ts';
-import { readGenerator, readStore, viewSecret } from '../../src/clients/kubernetes/vault-references.ts';
-import { readServiceAccount, readWorkload } from '../../src/clients/kubernetes/workload.ts';
 import { oneLine as oneLineOfRules } from '../../src/clients/sops/rules.ts';
-import { oneLine, parseDuration, quote } from '../../src/core/text.ts';
+import { oneLine, quote } from '../../src/core/text.ts';
+import { parseDuration } from '../../src/core/time.ts';
+import { readExternalSecret } from '../../src/integrations/external-secrets/external-secret.ts';
+import { viewSecret } from '../../src/integrations/external-secrets/secret-view.ts';
+import { readGenerator, readStore } from '../../src/integrations/external-secrets/stores.ts';
+import { readGitSource, readKustomization } from '../../src/integrations/flux/objects.ts';
+import { readWorkload } from '../../src/integrations/workloads/workload.ts';
+import { readServiceAccount } from '../../src/integrations/workloads/workload-index.ts';
 import { isSameRepository } from '../../src/ports/flux.ts';
 
 /*

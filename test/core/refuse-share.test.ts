@@ -9,7 +9,7 @@ import {
   shareRefusal,
 } from '../../src/core/pasted-keys.ts';
 import { fieldsOf, refusalForPastedKeys } from '../../src/dispatcher/command.ts';
-import { bech32 } from '../../src/secrets/generate.ts';
+import { bech32 } from '../../src/secrets/key-pairs.ts';
 import { openHouse } from '../support/house.ts';
 
 /** As random as a share: fast-check prefers runs of equal bytes, which no Shamir share has. */

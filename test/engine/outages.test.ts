@@ -2,19 +2,10 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
 import { Journal } from '../../src/engine/journal.ts';
-import type { Lease, Leases } from '../../src/ports/cluster.ts';
+import type { Lease, Leases } from '../../src/ports/leases.ts';
 import { recordsIn } from '../support/records.ts';
-import {
-  fault,
-  type Hooks,
-  leaveJournal,
-  phaseOf,
-  Replica,
-  rotateState,
-  startRotation,
-  until,
-  World,
-} from './world.ts';
+import type { Hooks } from './world.ts';
+import { fault, leaveJournal, phaseOf, Replica, rotateState, startRotation, until, World } from './world.ts';
 
 const replicas: Replica[] = [];
 function replica(...args: ConstructorParameters<typeof Replica>): Replica {

@@ -4,7 +4,7 @@ import { type Card, plainText } from '../../src/core/card.ts';
 import type { Namespace, ResourceName } from '../../src/core/names.ts';
 import { type Freeze, Freezes } from '../../src/freeze/freeze.ts';
 import { everything, FreezeScope } from '../../src/permissions/scope.ts';
-import type { RotateState } from '../../src/secrets/rotate.ts';
+import type { RotateState } from '../../src/rotation/kv.ts';
 import {
   fault,
   leaveJournal,

@@ -6,7 +6,7 @@ import {
   updateFailures,
 } from '../../src/incidents/failures.ts';
 import { removePublishedEntry, timelineCard } from '../../src/incidents/incident.ts';
-import type { SyncFailure } from '../../src/ports/cluster.ts';
+import type { SyncFailure } from '../../src/ports/secret-sync.ts';
 import { renderCard } from '../../src/terminal/cli.ts';
 import { objectName } from '../support/fake-cluster.ts';
 

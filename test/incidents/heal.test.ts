@@ -1,14 +1,23 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
-import { type Call, systemClock } from '../../src/core/call.ts';
-import { formatObjectName, type ObjectName } from '../../src/core/names.ts';
+import type { Call } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
+import type { ObjectName } from '../../src/core/names.ts';
+import { formatObjectName } from '../../src/core/names.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
 import { everything } from '../../src/permissions/scope.ts';
-import type { ReadyCondition, Store, StoreName, SyncOutcome, SyncTicket } from '../../src/ports/cluster.ts';
+import type {
+  ReadyCondition,
+  Store,
+  StoreName,
+  SyncOutcome,
+  SyncTicket,
+} from '../../src/ports/secret-sync.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
 import { recordsIn } from '../support/records.ts';
-import { says, startWatchWorld, thread, type WatchWorld } from './watch-world.ts';
+import type { WatchWorld } from './watch-world.ts';
+import { says, startWatchWorld, thread } from './watch-world.ts';
 
 const failed = (since = new Date()): ReadyCondition => ({
   status: 'False',

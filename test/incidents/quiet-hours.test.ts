@@ -1,11 +1,13 @@
 import { afterEach, expect, test } from 'vitest';
-import { type Clock, systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
 import type { Replica } from '../../src/ports/vault.ts';
-import { RotationSurvey } from '../../src/secrets/overdue.ts';
-import { startWatch, type Watch } from '../../src/watch.ts';
+import { RotationSurvey } from '../../src/rotation/inventory.ts';
+import type { Watch } from '../../src/watch.ts';
+import { startWatch } from '../../src/watch.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 import { FakeLeases } from '../support/fake-leases.ts';

@@ -1,10 +1,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
-import { type Clock, systemClock } from '../../src/core/call.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { SnapshotWatch } from '../../src/incidents/snapshots.ts';
-import type { SnapshotStatus } from '../../src/ports/cluster.ts';
+import type { SnapshotStatus } from '../../src/ports/snapshots.ts';
 import type { ThreadedSurface } from '../../src/ports/surface.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeSnapshots } from '../support/fake-snapshots.ts';

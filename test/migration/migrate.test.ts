@@ -3,30 +3,24 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { type Actor, BranchName } from '../../src/core/names.ts';
+import type { Actor } from '../../src/core/names.ts';
+import { BranchName } from '../../src/core/names.ts';
 import type { SigningKeys } from '../../src/engine/records.ts';
 import { Freezes, maxFreezes } from '../../src/freeze/freeze.ts';
 import { createOldRecordInspector } from '../../src/migration/inspect.ts';
 import { migrate } from '../../src/migration/migrate.ts';
 import { assertBotKey } from '../../src/migration/signing-key.ts';
 import type { Permissions } from '../../src/permissions/permissions.ts';
-import type { Lease } from '../../src/ports/cluster.ts';
 import type { GitHost, Proposal } from '../../src/ports/git-host.ts';
+import type { Lease } from '../../src/ports/leases.ts';
 import { deletedPathRecords, proposalRecords } from '../../src/proposals/proposal.ts';
 import { Confirmations } from '../../src/recovery/readiness.ts';
 import { exitCodes } from '../../src/terminal/cli.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';
 import { botKeys, recordsIn, signed } from '../support/records.ts';
-import {
-  type Answerer,
-  acceptAll,
-  capturedAt,
-  except,
-  oldLeases,
-  oldPulls,
-  scriptedTerminal,
-} from './old-release.ts';
+import type { Answerer } from './old-release.ts';
+import { acceptAll, capturedAt, except, oldLeases, oldPulls, scriptedTerminal } from './old-release.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };
 const clock = { ...systemClock, now: () => capturedAt };

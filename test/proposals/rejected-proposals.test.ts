@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import type { Lease } from '../../src/ports/cluster.ts';
+import type { Lease } from '../../src/ports/leases.ts';
 import { idAfterMerge } from '../../src/proposals/watch.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { shownText } from '../support/house.ts';
-import { openProposingHouse, type ProposingHouse } from '../support/proposing-house.ts';
+import type { ProposingHouse } from '../support/proposing-house.ts';
+import { openProposingHouse } from '../support/proposing-house.ts';
 import { contentOf, signed, signedInFormat } from '../support/records.ts';
 
 const add = 'secret new media/jellyfin another-key --category application';

@@ -1,20 +1,17 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultPath } from '../../src/core/names.ts';
-import type { ExternalSecret } from '../../src/ports/cluster.ts';
+import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
 import { deletedPathRecords } from '../../src/proposals/proposal.ts';
 import { remindDeletedPaths } from '../../src/proposals/removal.ts';
 import { externalSecret, objectName } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
 import { mediaPerson, shownText } from '../support/house.ts';
-import {
-  openProposingHouse,
-  type ProposingHouse,
-  readByName,
-  readWhole,
-} from '../support/proposing-house.ts';
+import type { ProposingHouse } from '../support/proposing-house.ts';
+import { openProposingHouse, readByName, readWhole } from '../support/proposing-house.ts';
 import { recordsIn } from '../support/records.ts';
 import { until } from '../support/until.ts';
 

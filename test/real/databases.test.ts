@@ -4,7 +4,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { converse } from '../../playground/text-client.ts';
-import type { Finding } from '../../src/ports/inspector.ts';
+import type { Finding } from '../../src/ports/doctor.ts';
 import { bot } from '../servers/cluster.ts';
 import { programPath } from '../servers/locate.ts';
 import { applyManifests } from '../servers/manifests.ts';

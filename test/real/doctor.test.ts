@@ -2,7 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { type Clock, systemClock } from '../../src/core/call.ts';
-import type { Area, Finding } from '../../src/ports/inspector.ts';
+import type { Area, Finding } from '../../src/ports/doctor.ts';
 import { bot } from '../servers/cluster.ts';
 import { applyManifests, readManifests } from '../servers/manifests.ts';
 import { until } from '../servers/until.ts';

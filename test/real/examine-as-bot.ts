@@ -4,7 +4,7 @@ import { readConfiguration } from '../../src/config/load.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { startExamination } from '../../src/doctor.ts';
-import { type Area, type Finding, inspectAll } from '../../src/ports/inspector.ts';
+import { type Area, type Finding, inspectAll } from '../../src/ports/doctor.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 

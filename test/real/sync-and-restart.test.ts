@@ -1,11 +1,12 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { syncedResourceVersion } from '../../src/clients/kubernetes/deliver.ts';
+import { syncedResourceVersion } from '../../src/integrations/external-secrets/synced-version.ts';
 import type { Answer, Api } from '../servers/api.ts';
 import { bot } from '../servers/cluster.ts';
 import { startKubelet } from '../servers/kubelet.ts';
 import { until } from '../servers/until.ts';
 import { externalSecret, parent, paths, prepareWorld } from './kubernetes-world.ts';
-import { policyInForce, useCluster, type VaultCall, vaultAsBot, vaultCall } from './support.ts';
+import type { VaultCall } from './support.ts';
+import { policyInForce, useCluster, vaultAsBot, vaultCall } from './support.ts';
 
 const cluster = useCluster(({ adminApi }) => prepareWorld(adminApi));
 let asBot: Api;

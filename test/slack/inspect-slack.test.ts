@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { app, homelab, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
-import type { Finding } from '../../src/ports/inspector.ts';
+import type { Finding } from '../../src/ports/doctor.ts';
 import { createSlackInspector, type SlackInspection } from '../../src/slack/inspect.ts';
 import { type LogLine, recordLog } from './start-bot.ts';
 

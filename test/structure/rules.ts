@@ -4,7 +4,21 @@ import type { Source } from './read-source.ts';
 /** A rule of the structure: what is wrong with a file, one line each; nothing where all is well. */
 export type Rule = (source: Source) => readonly string[];
 
-const features = ['src/freeze', 'src/secrets', 'src/recovery', 'src/proposals', 'src/incidents'];
+const foundation = ['src/core', 'src/ports', 'src/permissions', 'src/engine'];
+
+const features = [
+  'delivery',
+  'secrets',
+  'rotation',
+  'certificates',
+  'access',
+  'freeze',
+  'recovery',
+  'proposals',
+  'incidents',
+].map((name) => `src/${name}`);
+
+const integration = ['src/core', 'src/ports', 'src/clients/kubernetes'];
 
 /** They do no input or output, and share one vocabulary. */
 const domainFolders = [
@@ -21,19 +35,24 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
   'src/ports': ['src/core'],
   'src/clients': ['src/core', 'src/ports'],
+  'src/integrations': [...integration, 'src/clients'],
   'src/permissions': ['src/core', 'src/ports'],
   'src/engine': ['src/core', 'src/ports', 'src/permissions'],
-  'src/freeze': ['src/core', 'src/ports', 'src/permissions', 'src/engine'],
-  'src/secrets': ['src/core', 'src/ports', 'src/permissions', 'src/engine'],
-  'src/recovery': ['src/core', 'src/ports', 'src/permissions', 'src/engine'],
-  'src/incidents': ['src/core', 'src/ports', 'src/permissions', 'src/engine'],
-  'src/proposals': ['src/core', 'src/ports', 'src/permissions', 'src/engine', 'src/secrets', 'src/freeze'],
-  'src/dispatcher': ['src/core', 'src/ports', 'src/permissions', 'src/engine', ...features],
-  commands: ['src/core', 'src/ports', 'src/permissions', 'src/engine', ...features, 'src/dispatcher'],
+  'src/freeze': foundation,
+  'src/delivery': foundation,
+  'src/secrets': [...foundation, 'src/delivery'],
+  'src/rotation': [...foundation, 'src/delivery', 'src/secrets'],
+  'src/certificates': foundation,
+  'src/access': foundation,
+  'src/recovery': foundation,
+  'src/incidents': foundation,
+  'src/proposals': [...foundation, 'src/delivery', 'src/secrets', 'src/freeze'],
+  'src/dispatcher': [...foundation, ...features],
+  commands: [...foundation, ...features, 'src/dispatcher'],
   'src/slack': ['src/core', 'src/ports', 'src/dispatcher'],
   'src/terminal': ['src/core', 'src/ports', 'src/dispatcher'],
   'src/web': ['src/core', 'src/ports', 'src/engine', 'src/secrets'],
-  'src/config': ['src/core', 'src/ports', 'src/permissions', 'src/secrets'],
+  'src/config': ['src/core', 'src/ports', 'src/permissions', 'src/secrets', 'src/rotation'],
   // It stands on the planner of proposals, and on the configuration that it writes.
   'src/init': [
     'src/core',
@@ -43,7 +62,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/config',
     'src/terminal',
   ],
-  'src/migration': ['src/core', 'src/ports', 'src/permissions', 'src/engine', ...features, 'src/terminal'],
+  'src/migration': [...foundation, ...features, 'src/terminal'],
   playground: ['src/core', 'src/permissions'],
   'playground/main.ts': ['src', 'playground'],
   // Real servers are built and started by the tests' own code, which the product must not ship. Only the playground

@@ -1,6 +1,6 @@
 import type { KubeObject, Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { buildFolder, prepareManifests } from '../../playground/kubernetes/flux/build.ts';
-import { folderOf, readKustomization } from '../../src/clients/kubernetes/flux-objects.ts';
+import { folderOf, readKustomization } from '../../src/integrations/flux/objects.ts';
 import type { Kustomization } from '../../src/ports/flux.ts';
 
 /** What a cluster gets from a repository, at once and without a cluster. */

@@ -1,38 +1,36 @@
 import { once } from 'node:events';
 import type { Call } from '../../src/core/call.ts';
-import {
-  formatObjectName,
-  Namespace,
-  type ObjectName,
-  PropertyName,
-  ResourceName,
-  VaultPath,
-} from '../../src/core/names.ts';
+import type { ObjectName } from '../../src/core/names.ts';
+import { formatObjectName, Namespace, PropertyName, ResourceName, VaultPath } from '../../src/core/names.ts';
+import type { PolicyStatus } from '../../src/ports/admission.ts';
+import type { Cluster } from '../../src/ports/cluster.ts';
 import type {
-  Cluster,
   Database,
   DatabaseUser,
   DatabaseUserName,
-  ExternalSecret,
-  FluxKind,
   PasswordOutcome,
-  PolicyStatus,
-  RolloutOutcome,
-  RolloutTicket,
+  ValueChange,
+} from '../../src/ports/databases.ts';
+import type {
+  ExternalSecret,
   SecretOwner,
   SecretRead,
-  Snapshots,
   Store,
   StoreName,
   SyncFailure,
   SyncOutcome,
   SyncTarget,
   SyncTicket,
-  ValueChange,
+} from '../../src/ports/secret-sync.ts';
+import type { Snapshots } from '../../src/ports/snapshots.ts';
+import type { StaticRole } from '../../src/ports/vault.ts';
+import type {
+  FluxKind,
+  RolloutOutcome,
+  RolloutTicket,
   Workload,
   WorkloadName,
-} from '../../src/ports/cluster.ts';
-import type { StaticRole } from '../../src/ports/vault.ts';
+} from '../../src/ports/workloads.ts';
 
 /** `media/jellyfin` as an object's name. */
 export function objectName(text: string): ObjectName {

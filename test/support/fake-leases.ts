@@ -1,4 +1,4 @@
-import type { Lease, Leases, NewLease } from '../../src/ports/cluster.ts';
+import type { Lease, Leases, NewLease } from '../../src/ports/leases.ts';
 import { fault } from './fake-vault.ts';
 
 /** Leases in memory, with the API server's optimistic concurrency; test/clients/kubernetes/leases.test.ts holds them to it. */

@@ -1,10 +1,10 @@
+import type { PolicyStatus } from '../../src/ports/admission.ts';
 import type {
-  PolicyStatus,
   SnapshotOutcome,
   SnapshotStatus,
   Snapshots,
   SnapshotTicket,
-} from '../../src/ports/cluster.ts';
+} from '../../src/ports/snapshots.ts';
 import { objectName } from './fake-cluster.ts';
 
 /** The snapshots' CronJob in memory. */

@@ -12,8 +12,8 @@ import { createOperations, type RunningOperations } from '../../src/engine/opera
 import type { RecordStore } from '../../src/engine/records.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
 import { type Grant, permissionsFrom, type Right, rights } from '../../src/permissions/permissions.ts';
+import type { Inspector } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
-import type { Inspector } from '../../src/ports/inspector.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import type { GitOps } from '../../src/proposals/proposal.ts';

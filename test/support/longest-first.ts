@@ -41,8 +41,8 @@ const waiting = [
   'slack/connection',
   'e2e/page',
   'incidents/alerts',
-  'clients/kubernetes/flux',
-  'clients/kubernetes/sync',
+  'integrations/flux/flux',
+  'integrations/external-secrets/force-sync',
   'playground/act-by-line',
 ];
 

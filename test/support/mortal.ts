@@ -1,6 +1,6 @@
 import type { RunOptions } from '../../src/engine/run.ts';
-import type { Leases } from '../../src/ports/cluster.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
+import type { Leases } from '../../src/ports/leases.ts';
 
 /** What a dead replica's calls do: nothing, for ever. */
 const never = new Promise<never>(() => undefined);

@@ -1,8 +1,10 @@
 import { z } from 'zod';
-import { type Clock, systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { RecordStore, type RecordStoreOptions } from '../../src/engine/records.ts';
-import type { Lease, Leases } from '../../src/ports/cluster.ts';
+import type { RecordStoreOptions } from '../../src/engine/records.ts';
+import { RecordStore } from '../../src/engine/records.ts';
+import type { Lease, Leases } from '../../src/ports/leases.ts';
 import { FakeLeases } from './fake-leases.ts';
 
 export const botKeys = {

@@ -1,5 +1,5 @@
 import { RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
-import type { LoginInTurn } from '../../src/ports/cluster.ts';
+import type { LoginInTurn } from '../../src/ports/secret-sync.ts';
 import { externalSecret, workload } from './fake-cluster.ts';
 import type { House } from './house.ts';
 

@@ -1,6 +1,6 @@
 /** Collects the values that an ExternalSecret's `data` and `dataFrom` refer to. */
 
-import { replaceAllAsGo } from '../../../src/core/text.ts';
+import { replaceAllAsGo } from '../../../src/core/go-regexp.ts';
 import type { StoreRef } from './find-store.ts';
 import type { Values } from './provider.ts';
 import { ProviderError, VaultReader } from './provider.ts';

@@ -3,8 +3,8 @@
 import type { Call, Clock } from '../../core/call.ts';
 import type { BranchName, RepositoryName } from '../../core/names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
+import type { Inspector } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson } from '../../ports/git-host.ts';
-import type { Inspector } from '../../ports/inspector.ts';
 import { Transport } from '../http.ts';
 import type { Connection } from './dialect.ts';
 import { createGitDoctorCheck } from './doctor.ts';

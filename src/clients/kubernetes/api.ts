@@ -1,17 +1,11 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isFault } from '../../core/errors.ts';
-import {
-  type Ask,
-  type Asked,
-  describeWhere,
-  pathOf,
-  type ResourceKind,
-  resources,
-  type Send,
-  unexpectedAnswer,
-  type Where,
-} from './request.ts';
+import type { Asked } from './errors.ts';
+import { unexpectedAnswer } from './errors.ts';
+import type { Ask, Send } from './request.ts';
+import type { ResourceKind, Where } from './resources.ts';
+import { describeWhere, pathOf, resources } from './resources.ts';
 
 /**
  * Everything that the bot can ask of the API server. It can really patch only a few annotations, and the

@@ -8,7 +8,7 @@ import type { Clock } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { trimEndSlashes } from '../../core/text.ts';
-import { clockSkew } from '../../ports/inspector.ts';
+import { clockSkew } from '../../ports/doctor.ts';
 
 /** The connection pool and the token that requests and watches share. */
 export interface Connection {

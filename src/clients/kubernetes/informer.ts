@@ -5,7 +5,9 @@ import { describeUnknown, isFault } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { listAll } from './api.ts';
 import type { Connection } from './connection.ts';
-import { pathOf, type ResourceKind, resources, type Send } from './request.ts';
+import type { Send } from './request.ts';
+import type { ResourceKind } from './resources.ts';
+import { pathOf, resources } from './resources.ts';
 
 export interface InformerContext {
   readonly connection: Connection;

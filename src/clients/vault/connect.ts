@@ -7,7 +7,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
-import type { Inspector } from '../../ports/inspector.ts';
+import type { Inspector } from '../../ports/doctor.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { Transport } from '../http.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';

@@ -3,8 +3,8 @@
 import type { Call } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
 import { count } from '../../core/text.ts';
-import type { Finding } from '../../ports/inspector.ts';
-import { findingsFor, listSome } from '../../ports/inspector.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SecretMetadata } from '../../ports/vault.ts';
 import { isExpiringSoon, undeleteCommand } from '../../ports/vault.ts';
 import type { VaultReads } from './doctor-policy.ts';

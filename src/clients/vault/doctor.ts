@@ -2,8 +2,8 @@
 
 import type { Call } from '../../core/call.ts';
 import type { VaultMount } from '../../core/names.ts';
-import type { Finding, Inspector } from '../../ports/inspector.ts';
-import { findingsFor } from '../../ports/inspector.ts';
+import type { Finding, Inspector } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
 import type { VaultAuth } from './auth.ts';
 import { revokeToken } from './auth.ts';
 import { actorHeaders } from './bot-client.ts';

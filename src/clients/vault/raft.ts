@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isFault } from '../../core/errors.ts';
-import { parseDuration } from '../../core/text.ts';
+import { parseDuration } from '../../core/time.ts';
 import type { RaftPeer, RaftView } from '../../ports/vault.ts';
 import type { RequestInfo } from './errors.ts';
 import { responseError } from './errors.ts';

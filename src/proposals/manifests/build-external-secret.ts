@@ -1,6 +1,6 @@
 /** Builds a new ExternalSecret object. */
 
-import { parseDuration } from '../../core/text.ts';
+import { parseDuration } from '../../core/time.ts';
 import { planRefused } from './errors.ts';
 import type { ManifestSettings, NewExternalSecret, RequestedProperty } from './manifests.ts';
 

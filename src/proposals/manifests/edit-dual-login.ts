@@ -1,6 +1,6 @@
 /** Converts an ExternalSecret from one database user to a dual login. */
 
-import { activeLogin } from '../../ports/cluster.ts';
+import { activeLogin } from '../../ports/secret-sync.ts';
 import { propertyTemplate } from './build-external-secret.ts';
 import { startTemplate } from './edit-database-login.ts';
 import type { EditTarget, OpenExternalSecret } from './edit-external-secret.ts';

@@ -2,7 +2,8 @@
 
 import type { YAMLSeq } from 'yaml';
 import { isSeq } from 'yaml';
-import { replaceAllAsGo, templateActions } from '../../core/text.ts';
+import { replaceAllAsGo } from '../../core/go-regexp.ts';
+import { templateActions } from '../../core/text.ts';
 import { dataEntry, isGoIdentifier, isSecretKey, propertyTemplate } from './build-external-secret.ts';
 import { writesDefaults } from './conventions.ts';
 import type { ObjectInFile, OpenObject } from './edit-object.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Leases } from '../../../src/ports/cluster.ts';
+import type { Leases } from '../../../src/ports/leases.ts';
+import { call, codeOf, startCluster } from '../../integrations/cluster.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
-import { call, codeOf, startCluster } from './cluster.ts';
 
 const journal = {
   name: 'op-1',

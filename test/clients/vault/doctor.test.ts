@@ -5,7 +5,7 @@ import { connectVault } from '../../../src/clients/vault/connect.ts';
 import { systemClock } from '../../../src/core/call.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { RoleName, VaultMount, type VaultPath } from '../../../src/core/names.ts';
-import type { Finding } from '../../../src/ports/inspector.ts';
+import type { Finding } from '../../../src/ports/doctor.ts';
 import type { StaticRole } from '../../../src/ports/vault.ts';
 import { mount } from './names.ts';
 import { openWorld, type World } from './world.ts';

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { type HttpStandIn, type Reply, startHttpStandIn } from '../../../playground/http-stand-in.ts';
 import type { ErrorCode } from '../../../src/core/errors.ts';
-import { fault } from '../kubernetes/cluster.ts';
+import { fault } from '../../integrations/cluster.ts';
 import { FakeClock } from './fake-clock.ts';
 import { call, canary, jellyfin, mount, values } from './names.ts';
 import { eventually, faultOf, openWorld, type World } from './world.ts';

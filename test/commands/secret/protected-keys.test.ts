@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
-import { stateOfDue } from '../../../src/secrets/rotate-many.ts';
+import { stateOfDue } from '../../../src/rotation/batch.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import { admin, canary, type House, openHouse } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';

@@ -6,7 +6,7 @@ import {
   type Inspector,
   inspectAll,
   listSome,
-} from '../../../src/ports/inspector.ts';
+} from '../../../src/ports/doctor.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { mediaPerson, openHouse, shell, shownText, stranger } from '../../support/house.ts';
 

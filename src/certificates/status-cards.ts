@@ -1,0 +1,83 @@
+/** The status card of a certificate. */
+
+import type { Card, Field, Text } from '../core/card.ts';
+import { isFault } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import type { Certificate } from '../ports/certificates.ts';
+import { describeIssuer, findIssuer } from './renew.ts';
+
+/** Issuer, names, validity and problems of a certificate. */
+export async function showCertificate(context: RequestContext, certificate: Certificate): Promise<Card> {
+  const name = formatObjectName(certificate);
+  const now = context.clock.now();
+  const left = Date.parse(certificate.notAfter ?? '') - now;
+  const good = certificate.ready.status === 'True' && left > 0;
+  const issuer = await describeIssuerStatus(context, certificate);
+  return {
+    state: certificate.issuing.now ? 'info' : good ? 'success' : 'warning',
+    title: titleOf(certificate, name, left),
+    fields: [
+      { label: 'Issuer', value: issuer },
+      { label: 'Names', value: certificate.dnsNames.join(', ') || 'none' },
+      { label: 'Secret', value: `${certificate.namespace}/${certificate.secret}` },
+      ...timeFields(certificate),
+    ],
+    lines: good ? [] : await problemLines(context, certificate),
+    actions: certificate.issuing.now ? [] : [{ label: 'Renew', command: `secret rotate ${name}` }],
+  };
+}
+
+async function describeIssuerStatus(
+  { certificates, call }: RequestContext,
+  certificate: Certificate,
+): Promise<string> {
+  const name = describeIssuer(certificate);
+  try {
+    const issuer = findIssuer(certificate, await certificates.issuers(call));
+    if (issuer === 'missing') return `${name}, which is not there`;
+    if (issuer === undefined) return name;
+    const { type, ready } = issuer;
+    return `${name} (${type}), ${ready.status === 'True' ? 'Ready' : `not Ready: ${ready.message || ready.reason}`}`;
+  } catch (error) {
+    if (!isFault(error) || call.signal.aborted) throw error;
+    return `${name}, not known: ${error.wrong}`;
+  }
+}
+
+function titleOf({ ready, issuing, revision, notAfter }: Certificate, name: string, left: number): string {
+  if (issuing.now) return `Certificate ${name} is being issued`;
+  if (notAfter !== undefined && left <= 0)
+    return `Certificate ${name} expired ${describeDuration(-left)} ago`;
+  if (ready.status !== 'True') return `Certificate ${name} is not Ready (${ready.reason || 'nothing known'})`;
+  return `Certificate ${name} is Ready as revision ${revision}, valid for ${describeDuration(left)}`;
+}
+
+function timeFields({ notBefore, notAfter, renewalTime, lastFailure }: Certificate): readonly Field[] {
+  const field = (label: string, time: string | undefined): readonly Field[] =>
+    time === undefined ? [] : [{ label, value: [{ time }] satisfies Text }];
+  return [
+    ...field('Issued', notBefore),
+    ...field('Expires', notAfter),
+    ...field('Renews itself', renewalTime),
+    ...field('Last failure', lastFailure),
+  ];
+}
+
+/** What cert-manager says is wrong. */
+async function problemLines(
+  { certificates, call }: RequestContext,
+  certificate: Certificate,
+): Promise<readonly string[]> {
+  const { ready, issuing } = certificate;
+  const request = await certificates.lastRequest(certificate, call).catch((error: unknown) => {
+    if (isFault(error) && !call.signal.aborted) return undefined;
+    throw error;
+  });
+  return [
+    ...(ready.message === '' ? [] : [`cert-manager says “${ready.message}”`]),
+    ...(issuing.message === '' ? [] : [`Of the issuance it says “${issuing.message}”`]),
+    ...(request?.why === undefined ? [] : [`Its request says “${request.why}”`]),
+  ];
+}

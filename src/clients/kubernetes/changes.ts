@@ -1,0 +1,74 @@
+/** Lets a caller wait for the next change to one cached object. */
+
+import type { Clock } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import type { ObjectName } from '../../core/names.ts';
+import type { ResourceKind } from './resources.ts';
+
+/** Notifies whoever is waiting for an object when the cache receives a change to it. */
+export class Changes {
+  readonly #listeners = new Map<string, Set<() => void>>();
+
+  /** Calls the listener after each change, until the returned function is called. */
+  listen(kind: ResourceKind, name: ObjectName, listener: () => void): () => void {
+    const key = keyOf(kind, name);
+    const set = this.#listeners.get(key) ?? new Set();
+    this.#listeners.set(key, set.add(listener));
+    return () => {
+      set.delete(listener);
+      if (set.size === 0) this.#listeners.delete(key);
+    };
+  }
+
+  publish(kind: ResourceKind, name: { readonly namespace: string; readonly name: string }): void {
+    for (const listener of this.#listeners.get(keyOf(kind, name)) ?? []) listener();
+  }
+}
+
+function keyOf(
+  kind: ResourceKind,
+  { namespace, name }: { readonly namespace: string; readonly name: string },
+) {
+  return `${kind}/${namespace}/${name}`;
+}
+
+/** Waits for changes of one object. A change between two waits is not lost. */
+export class ChangeWaiter {
+  readonly #clock: Clock;
+  readonly #unlisten: () => void;
+  #changed = false;
+  #wake: (() => void) | undefined;
+
+  constructor(changes: Changes, kind: ResourceKind, name: ObjectName, clock: Clock) {
+    this.#clock = clock;
+    this.#unlisten = changes.listen(kind, name, () => {
+      this.#changed = true;
+      this.#wake?.();
+    });
+  }
+
+  /** Resolves at the next change, after this many milliseconds, or on abort. Never rejects. */
+  async next(milliseconds: number, signal: AbortSignal): Promise<void> {
+    if (!this.#changed && !signal.aborted) {
+      const early = new AbortController();
+      this.#wake = () => early.abort();
+      await this.#clock
+        .sleep(Math.max(0, milliseconds), AbortSignal.any([signal, early.signal]))
+        .catch(() => undefined);
+      this.#wake = undefined;
+    }
+    this.#changed = false;
+  }
+
+  close(): void {
+    this.#unlisten();
+  }
+}
+
+/**
+ * Whether a wait ended because its time was up, which is an outcome. Our other reasons (the process is
+ * stopping, a lease was lost) must be thrown.
+ */
+export function isTimeout({ reason }: AbortSignal): boolean {
+  return !isFault(reason) || reason.code === 'deadline-passed';
+}

@@ -1,0 +1,171 @@
+/** Turns API server failures into errors for users. */
+
+import { z } from 'zod';
+import type { ErrorCode } from '../../core/errors.ts';
+import { ChatelaineError } from '../../core/errors.ts';
+import type { Answer, NoAnswer } from '../http.ts';
+import { retryAfterMs } from '../http.ts';
+import type { ResourceKind, Where } from './resources.ts';
+import { resources } from './resources.ts';
+
+/** A request to the API server, in words for people. */
+export interface Asked {
+  readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
+  readonly where: Where | 'version';
+  /** As a gerund: "annotating media/jellyfin". */
+  readonly doing: string;
+}
+
+const nothingChanged = 'Nothing changed.';
+
+/** The error for an unsuccessful answer, whose body is only searched for a policy's name and never shown. */
+export function refusalFault(asked: Asked, answer: Answer, now: number): ChatelaineError {
+  const { status } = answer;
+  const denial = policyDenial(answer);
+  const pause = status === 429 ? retryAfterMs(answer) : undefined;
+  const at = { doing: asked.doing, status, retryAt: pause === undefined ? undefined : now + pause };
+  if (denial !== undefined) {
+    return new ChatelaineError({
+      ...at,
+      code: 'kubernetes-refused-by-policy',
+      wrong: `the admission policy ${denial.policy} refused it`,
+      state: nothingChanged,
+      next: 'Compare the policy in the cluster with the one in manifests/chart/templates.',
+      candidates: [denial.policy],
+    });
+  }
+  const words = describeRefusal(asked, status);
+  return new ChatelaineError({ ...at, state: nothingChanged, ...words });
+}
+
+interface Denial {
+  readonly policy: string;
+}
+
+/**
+ * The ValidatingAdmissionPolicy that refused the request, if one did. The API server has no code for this,
+ * only this cause (staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/validating/dispatcher.go), and
+ * the policy chooses the status code.
+ */
+export function policyDenial({ body }: Pick<Answer, 'body'>): Denial | undefined {
+  for (const { message } of causesOf(body)) {
+    const policy =
+      /^ValidatingAdmissionPolicy '([^']{1,253})' (?:with binding '[^']{1,253}' )?denied request:/.exec(
+        message,
+      )?.[1];
+    if (policy !== undefined) return { policy };
+  }
+  return undefined;
+}
+
+const Status = z.object({
+  details: z
+    .object({ causes: z.array(z.object({ message: z.string().catch('') })).catch([]) })
+    .catch({ causes: [] }),
+});
+
+function causesOf(body: unknown): readonly { readonly message: string }[] {
+  return Status.safeParse(body).data?.details.causes ?? [];
+}
+
+interface RefusalText {
+  readonly code: ErrorCode;
+  readonly wrong: string;
+  readonly next: string;
+  readonly state?: string;
+}
+
+const unknownState = 'The change may have been made or not. It is safe to ask again.';
+
+function describeRefusal(asked: Asked, status: number): RefusalText {
+  if (status === 401) {
+    return {
+      code: 'kubernetes-denied',
+      wrong: 'the API server rejects the bot’s token',
+      next: "Check the bot's ServiceAccount and its token.",
+    };
+  }
+  if (status === 403) {
+    return {
+      code: 'kubernetes-denied',
+      wrong: `the bot's account may not ${asked.verb} ${resourceOf(asked)}`,
+      next: 'The chart installs its roles: `/vault doctor` shows the command.',
+    };
+  }
+  if (status === 404) {
+    return {
+      code: 'kubernetes-missing',
+      wrong: missingReason(asked),
+      next: 'See what there is with `/secret list`.',
+    };
+  }
+  if (status === 409) {
+    return { code: 'kubernetes-conflict', wrong: 'somebody else changed it meanwhile', next: 'Ask again.' };
+  }
+  if (status === 429 || status >= 500) {
+    return {
+      code: 'kubernetes-unreachable',
+      wrong: `the API server is failing (HTTP ${status})`,
+      next: "Check the cluster's control plane, then ask again.",
+      // A gateway, or a server that gave up halfway, may still have made the change.
+      ...(status === 429 || isRead(asked) ? {} : { state: unknownState }),
+    };
+  }
+  return {
+    code: 'kubernetes-unexpected',
+    wrong: `the API server gave an unexpected answer (HTTP ${status})`,
+    next: "Look at the API server's log for this request.",
+  };
+}
+
+function resourceOf({ where }: Asked): string {
+  if (where === 'version') return 'the version';
+  const { plural } = resources[where.kind];
+  const what = where.subresource === undefined ? plural : `${plural}/${where.subresource}`;
+  return where.namespace === undefined ? what : `${what} in ${where.namespace}`;
+}
+
+function missingReason({ where }: Asked): string {
+  if (where === 'version') return 'there is no such address on the API server';
+  if (where.name !== undefined) return `there is no ${where.kind} of that name`;
+  return `the cluster does not know ${resources[where.kind].plural}${installHint(where.kind)}`;
+}
+
+const installers: readonly (readonly [group: string, maker: string])[] = [
+  ['external-secrets.io', 'External Secrets'],
+  ['toolkit.fluxcd.io', 'Flux'],
+  ['cert-manager.io', 'cert-manager'],
+];
+
+function installHint(kind: ResourceKind): string {
+  const installer = installers.find(([group]) => resources[kind].base.includes(group))?.[1];
+  return installer === undefined ? '' : `: ${installer} is not installed`;
+}
+
+function isRead({ verb }: Asked): boolean {
+  return verb === 'get' || verb === 'list' || verb === 'watch';
+}
+
+/** The error for a request that got no answer. */
+export function noAnswerFault(asked: Asked, { isSent, why }: NoAnswer): ChatelaineError {
+  return new ChatelaineError({
+    code: 'kubernetes-unreachable',
+    doing: asked.doing,
+    wrong: `the API server ${why}`,
+    state: isSent && !isRead(asked) ? unknownState : nothingChanged,
+    isUnsure: isSent && !isRead(asked),
+    next: 'Check that the API server is up and that the bot can reach it, then ask again.',
+  });
+}
+
+/** The error for a successful response with unexpected content. */
+export function unexpectedAnswer(asked: Asked): ChatelaineError {
+  return new ChatelaineError({
+    code: 'kubernetes-unexpected',
+    doing: asked.doing,
+    wrong: 'the API server’s answer makes no sense',
+    state: isRead(asked) ? nothingChanged : unknownState,
+    isUnsure: !isRead(asked),
+    next: 'Check whether a proxy stands between the bot and the API server.',
+  });
+}

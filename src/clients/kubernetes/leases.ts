@@ -1,0 +1,111 @@
+/** Reads and writes the Leases in the bot's namespace. */
+
+import { z } from 'zod';
+import { isFault } from '../../core/errors.ts';
+import type { Leases, NewLease } from '../../ports/leases.ts';
+import type { KubernetesApi } from './api.ts';
+import { listPages, undefinedIfMissing } from './api.ts';
+import { unexpectedAnswer } from './errors.ts';
+
+const StringMap = z.record(z.string(), z.string()).catch({});
+
+const Lease = z.object({
+  metadata: z.object({
+    name: z.string(),
+    uid: z.string(),
+    resourceVersion: z.string(),
+    creationTimestamp: z.string(),
+    labels: StringMap,
+    annotations: StringMap,
+  }),
+  spec: z.object({
+    holderIdentity: z.string().catch(''),
+    leaseDurationSeconds: z.number().catch(0),
+    renewTime: z.string().catch(''),
+    leaseTransitions: z.number().catch(0),
+  }),
+});
+
+/**
+ * Leases in the bot's own namespace, with optimistic concurrency: every write names the uid and the
+ * resourceVersion that were read, so that the API server refuses it (409) if somebody else has written since.
+ */
+export function createLeases(api: KubernetesApi, namespace: string): Leases {
+  const whereOf = (name: string) => ({ kind: 'Lease', namespace, name }) as const;
+  return {
+    async create(lease, call) {
+      const where = { kind: 'Lease', namespace } as const;
+      return parseLease(await api.createLease(where, buildManifest(lease, namespace), call), lease.name);
+    },
+    async replace(lease, call) {
+      const manifest = buildManifest(lease, namespace);
+      const { uid, resourceVersion } = lease;
+      const body = { ...manifest, metadata: { ...manifest.metadata, uid, resourceVersion } };
+      const where = whereOf(lease.name);
+      try {
+        return parseLease(await api.replaceLease(where, body, call), lease.name);
+      } catch (error) {
+        // The API server answers 409 for a missing Lease, too. Then reading it throws kubernetes-missing.
+        if (isFault(error, 'kubernetes-conflict'))
+          await api.get(where, `saving the lease ${lease.name}`, call);
+        throw error;
+      }
+    },
+    async get(name, call) {
+      const answer = await undefinedIfMissing(api.get(whereOf(name), `reading the lease ${name}`, call));
+      return answer === undefined ? undefined : parseLease(answer, name);
+    },
+    async list({ key, value }, call) {
+      const leases: Lease[] = [];
+      const where = { kind: 'Lease', namespace } as const;
+      const asked = { verb: 'list', where, doing: 'listing the leases of operations' } as const;
+      const fetch = (page: Readonly<Record<string, string>>) =>
+        api.get(where, asked.doing, call, {
+          labelSelector: value === undefined ? key : `${key}=${value}`,
+          ...page,
+        });
+      for await (const { items } of listPages(asked, fetch)) {
+        const page = z.array(Lease).safeParse(items ?? []);
+        if (!page.success) throw unexpectedAnswer(asked);
+        leases.push(...page.data.map(toLease));
+      }
+      return leases.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+    },
+    async remove(lease, call) {
+      await undefinedIfMissing(api.removeLease(whereOf(lease.name), lease, call));
+    },
+  };
+}
+
+function parseLease(answer: unknown, name: string): Lease {
+  const lease = Lease.safeParse(answer);
+  if (lease.success) return toLease(lease.data);
+  throw unexpectedAnswer({ verb: 'get', where: { kind: 'Lease', name }, doing: `reading the lease ${name}` });
+}
+
+function toLease({ metadata, spec }: z.infer<typeof Lease>): Lease {
+  const { creationTimestamp: createdAt, ...identity } = metadata;
+  return {
+    ...identity,
+    createdAt,
+    holder: spec.holderIdentity,
+    durationSeconds: spec.leaseDurationSeconds,
+    renewTime: spec.renewTime,
+    transitions: spec.leaseTransitions,
+  };
+}
+
+function buildManifest(lease: NewLease, namespace: string) {
+  const { name, labels, annotations } = lease;
+  return {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name, namespace, labels, annotations },
+    spec: {
+      holderIdentity: lease.holder,
+      leaseDurationSeconds: lease.durationSeconds,
+      renewTime: lease.renewTime,
+      leaseTransitions: lease.transitions,
+    },
+  };
+}

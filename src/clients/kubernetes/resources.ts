@@ -1,0 +1,71 @@
+/** The Kubernetes resources that the bot uses, with their API paths. */
+
+import type { StoreName } from '../../ports/secret-sync.ts';
+
+/** Every kind that the bot asks the API server for, and where its objects are. */
+export const resources = {
+  ExternalSecret: { base: '/apis/external-secrets.io/v1', plural: 'externalsecrets' },
+  SecretStore: { base: '/apis/external-secrets.io/v1', plural: 'secretstores' },
+  ClusterSecretStore: { base: '/apis/external-secrets.io/v1', plural: 'clustersecretstores' },
+  VaultDynamicSecret: {
+    base: '/apis/generators.external-secrets.io/v1alpha1',
+    plural: 'vaultdynamicsecrets',
+  },
+  Deployment: { base: '/apis/apps/v1', plural: 'deployments' },
+  StatefulSet: { base: '/apis/apps/v1', plural: 'statefulsets' },
+  DaemonSet: { base: '/apis/apps/v1', plural: 'daemonsets' },
+  CronJob: { base: '/apis/batch/v1', plural: 'cronjobs' },
+  Kustomization: { base: '/apis/kustomize.toolkit.fluxcd.io/v1', plural: 'kustomizations' },
+  HelmRelease: { base: '/apis/helm.toolkit.fluxcd.io/v2', plural: 'helmreleases' },
+  GitRepository: { base: '/apis/source.toolkit.fluxcd.io/v1', plural: 'gitrepositories' },
+  Certificate: { base: '/apis/cert-manager.io/v1', plural: 'certificates' },
+  CertificateRequest: { base: '/apis/cert-manager.io/v1', plural: 'certificaterequests' },
+  Issuer: { base: '/apis/cert-manager.io/v1', plural: 'issuers' },
+  ClusterIssuer: { base: '/apis/cert-manager.io/v1', plural: 'clusterissuers' },
+  // CloudNativePG's.
+  Cluster: { base: '/apis/postgresql.cnpg.io/v1', plural: 'clusters' },
+  DatabaseRole: { base: '/apis/postgresql.cnpg.io/v1', plural: 'databaseroles' },
+  // Several groups have a User. MariaDB's own object isn't asked for: its status has a hash of root's password.
+  'MariaDB User': { base: '/apis/k8s.mariadb.com/v1alpha1', plural: 'users' },
+  'RabbitMQ User': { base: '/apis/rabbitmq.com/v1beta1', plural: 'users' },
+  Job: { base: '/apis/batch/v1', plural: 'jobs' },
+  ServiceAccount: { base: '/api/v1', plural: 'serviceaccounts' },
+  Event: { base: '/api/v1', plural: 'events' },
+  Lease: { base: '/apis/coordination.k8s.io/v1', plural: 'leases' },
+  // Only with a person's own kubeconfig, before the bot is installed.
+  Namespace: { base: '/api/v1', plural: 'namespaces' },
+  Pod: { base: '/api/v1', plural: 'pods' },
+  // Reviews of the caller's own account, which anybody may create and which are not stored.
+  SelfSubjectReview: { base: '/apis/authentication.k8s.io/v1', plural: 'selfsubjectreviews' },
+  SelfSubjectAccessReview: { base: '/apis/authorization.k8s.io/v1', plural: 'selfsubjectaccessreviews' },
+  SelfSubjectRulesReview: { base: '/apis/authorization.k8s.io/v1', plural: 'selfsubjectrulesreviews' },
+} as const;
+
+export type ResourceKind = keyof typeof resources;
+
+/** An object, or a whole collection if there is no name. */
+export interface Where {
+  readonly kind: ResourceKind;
+  readonly namespace?: string;
+  readonly name?: string;
+  /** Only the object's status, which needs a separate right. */
+  readonly subresource?: 'status';
+}
+
+/** Names are encoded, although they have all been validated before they get here. */
+export function pathOf({ kind, namespace, name, subresource }: Where): string {
+  const { base, plural } = resources[kind];
+  const inNamespace = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+  const object = name === undefined ? '' : `/${encodeURIComponent(name)}`;
+  return `${base}${inNamespace}/${plural}${object}${subresource === undefined ? '' : `/${subresource}`}`;
+}
+
+export function whereOfStore({ kind, namespace, name }: StoreName): Where {
+  return { kind, name, namespace };
+}
+
+/** For people: `ExternalSecret media/jellyfin`, `deployments`. */
+export function describeWhere({ kind, namespace, name }: Where): string {
+  if (name !== undefined) return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
+  return `${resources[kind].plural}${namespace === undefined ? '' : ` in ${namespace}`}`;
+}

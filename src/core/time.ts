@@ -1,0 +1,100 @@
+/** Parses and formats times and durations. */
+
+import { count } from './text.ts';
+
+export const dayMs = 24 * 60 * 60_000;
+
+const usualSkewMs = 5_000;
+
+/** A duration for people: `94 ms`, `1.9 s`, `3 min 12 s`. */
+export function describeDuration(milliseconds: number): string {
+  // Timestamps of other programs may be invalid, or by a clock that is ahead of ours.
+  if (!Number.isFinite(milliseconds) || milliseconds < -usualSkewMs) return 'an unknown time';
+  // Each limit is where rounding would reach the next unit: never `1000 ms` or `100.0 s`.
+  if (milliseconds < 999.5) return `${Math.max(0, Math.round(milliseconds))} ms`;
+  if (milliseconds < 99_950) return `${(milliseconds / 1000).toFixed(1)} s`;
+  const seconds = Math.round(milliseconds / 1000);
+  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ${seconds % 60} s`;
+  const minutes = Math.round(seconds / 60);
+  if (minutes < 48 * 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  return `${Math.round(minutes / (24 * 60))} days`;
+}
+
+const unitMs: Readonly<Record<string, number>> = {
+  ns: 1e-6,
+  us: 1e-3,
+  µs: 1e-3,
+  μs: 1e-3,
+  ms: 1,
+  s: 1_000,
+  m: 60_000,
+  h: 3_600_000,
+};
+
+/**
+ * Parses a Go duration (`1h30m`, `-1.5s`, `0`) into milliseconds; NaN if it isn't one. Threat: whoever may
+ * write an ExternalSecret chooses this text. Parsing takes linear time, because a number can only end where a
+ * unit begins.
+ */
+export function parseDuration(text: string): number {
+  const [, sign, amount = ''] = /^([+-]?)(.*)$/.exec(text.trim()) ?? [];
+  if (amount === '0') return 0;
+  if (!/^(?:(?:\d+(?:\.\d*)?|\.\d+)(?:ns|us|µs|μs|ms|s|m|h))+$/.test(amount)) return Number.NaN;
+  const sum = [...amount.matchAll(/([\d.]+)([^\d.]+)/g)].reduce(
+    (total, [, many = '', unit = '']) => total + Number(many) * (unitMs[unit] ?? 0),
+    0,
+  );
+  return sign === '-' ? -sum : sum;
+}
+
+/** `1h0m0s`, as Go writes it, as `1h`. */
+export function shortDuration(text: string): string {
+  return text.replace(/(?<=[hm])0s$/, '').replace(/(?<=h)0m$/, '');
+}
+
+/** The longer the age, the coarser the text, because a message is edited whenever its text changes. */
+export function describeAge(milliseconds: number): string {
+  const minutes = Math.max(0, Math.floor(milliseconds / 60_000));
+  if (minutes < 1) return 'less than a minute';
+  if (minutes < 60) return `${minutes} min`;
+  if (minutes < 24 * 60) return `${Math.floor(minutes / 60)} h ${Math.floor((minutes % 60) / 10) * 10} min`;
+  return count(Math.floor(minutes / (24 * 60)), 'day');
+}
+
+/** Hours of each day, in local time; over midnight if they begin later than they end. */
+export interface DailyHours {
+  /** From 0 to 23. */
+  readonly from: number;
+  /** No longer one of them; up to 24. */
+  readonly to: number;
+  /** An IANA time zone: `Europe/Berlin`. */
+  readonly zone: string;
+}
+
+export function isWithin(now: number, { from, to, zone }: DailyHours): boolean {
+  const { hour } = localTime(now, zone);
+  return from < to ? hour >= from && hour < to : hour >= from || hour < to;
+}
+
+/** `2026-11-23`, and the hour from 0 to 23. */
+export function localTime(now: number, zone: string): { readonly date: string; readonly hour: number } {
+  const parts = new Intl.DateTimeFormat('en-GB', {
+    timeZone: zone,
+    hourCycle: 'h23',
+    year: 'numeric',
+    month: '2-digit',
+    day: '2-digit',
+    hour: '2-digit',
+  }).formatToParts(now);
+  const of = (type: Intl.DateTimeFormatPartTypes): string =>
+    parts.find((part) => part.type === type)?.value ?? '';
+  return { date: `${of('year')}-${of('month')}-${of('day')}`, hour: Number(of('hour')) };
+}
+
+export function isTimeZone(zone: string): boolean {
+  try {
+    return new Intl.DateTimeFormat('en-GB', { timeZone: zone }).resolvedOptions().timeZone !== '';
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,32 @@
+/** Looks up whether the admission policy lets the bot sync or restart. */
+
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { PolicyStatus } from '../ports/admission.ts';
+import type { GuardedKind } from '../ports/cluster.ts';
+import type { WorkloadKind } from '../ports/workloads.ts';
+import type { PlanContext } from './context.ts';
+
+/** Whether the admission policy is in force for ExternalSecrets, and for the kinds of these workloads. */
+export async function fetchPolicyStatuses(
+  { cluster, call }: Pick<PlanContext, 'cluster' | 'call'>,
+  consumers: readonly Consumer[],
+): Promise<(kind: GuardedKind) => PolicyStatus> {
+  const kinds = new Set<GuardedKind>(['ExternalSecret']);
+  for (const { workload } of consumers) if (isGuarded(workload.kind)) kinds.add(workload.kind);
+  const statuses = new Map<GuardedKind, PolicyStatus>();
+  await Promise.all(
+    [...kinds].map(async (kind) => statuses.set(kind, await cluster.policyStatus(kind, call))),
+  );
+  return (kind) => statuses.get(kind) ?? { state: 'unknown', why: 'it was not asked for' };
+}
+
+export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKind {
+  return kind !== 'CronJob' && kind !== 'HelmRelease';
+}
+
+/** Why nothing may be changed. A transient problem doesn't count: it is checked again before the change. */
+export function policyProblem(status: PolicyStatus): string | undefined {
+  return status.state === 'enforced' || ('isTransient' in status && status.isTransient)
+    ? undefined
+    : status.why;
+}

@@ -1,0 +1,156 @@
+/** Plans a delivery: which ExternalSecrets to sync for a changed value. */
+
+import type { Namespace, VaultPath } from '../core/names.ts';
+import { PropertyName } from '../core/names.ts';
+import { shortDuration } from '../core/time.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { PolicyStatus } from '../ports/admission.ts';
+import type { ExternalSecret, FinalReason, SecretRead } from '../ports/secret-sync.ts';
+import { extractedAs } from '../ports/secret-sync.ts';
+import { fetchPolicyStatuses, policyProblem } from './admission.ts';
+import type { PlanContext } from './context.ts';
+import type { DatabaseSide, DatabaseUserProgress } from './databases.ts';
+import { planDatabaseUsers } from './databases.ts';
+import { mayRestart } from './restart.ts';
+import type { RestartMode } from './restart-decision.ts';
+import { planConsumers } from './restart-decision.ts';
+import type { ConsumerProgress, ReaderProgress } from './state.ts';
+
+export interface DeliveryRequest {
+  readonly path: VaultPath;
+  readonly properties: readonly PropertyName[];
+  readonly mode: RestartMode;
+  readonly databases: DatabaseSide;
+}
+
+export interface DeliveryPlan {
+  readonly readers: ReaderProgress[];
+  readonly databaseUsers: DatabaseUserProgress[];
+  readonly consumers: ConsumerProgress[];
+  readonly syncMs: number;
+  readonly rolloutMs: number;
+}
+
+/** Finds all ExternalSecrets and workloads that these properties reach, and decides what to do with each. */
+export async function planDelivery(context: PlanContext, request: DeliveryRequest): Promise<DeliveryPlan> {
+  const { cluster, secrets, actor, settings } = context;
+  const readers = cluster
+    .readersOf(request.path)
+    .filter((each) => isAffected(each, request.path, request.properties));
+  const consumers = secrets
+    .consumersOf(readers)
+    .filter((each) => mayTake(each, request.path, request.properties));
+  const policyStatusOf = await fetchPolicyStatuses(context, consumers);
+  return {
+    readers: readers.map((reader) => {
+      const final = reasonForNoUpdates(reader, request.path, request.properties);
+      const problem =
+        final === undefined ? syncProblem(reader, policyStatusOf('ExternalSecret')) : describeFinal(final);
+      return planReader(reader, problem);
+    }),
+    databaseUsers: planDatabaseUsers(request.databases, request.mode === 'all'),
+    consumers: planConsumers(consumers, {
+      mode: request.mode,
+      allowed: (namespace) => mayRestart(context.permissions, actor, namespace),
+      policyStatusOf,
+    }),
+    syncMs: settings.syncSeconds * 1000,
+    rolloutMs: settings.rolloutSeconds * 1000,
+  };
+}
+
+/** For people. */
+export function describeFinal({ why, fix }: FinalReason): string {
+  return `${why}; to change that, ${fix} in Git`;
+}
+
+/** Whether an ExternalSecret reads one of these properties. */
+export function isAffected(
+  reader: ExternalSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): boolean {
+  return readsOf(reader, path, properties).length > 0;
+}
+
+function readsOf(
+  { reads }: ExternalSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): readonly SecretRead[] {
+  return reads.filter((read) => {
+    if (read.how === 'find') return path === read.path || path.startsWith(`${read.path}/`);
+    if (read.path !== path) return false;
+    const { property } = read;
+    if (property === undefined) return true;
+    return properties.some(
+      (each) => property === each || property.startsWith(`${each}.`) || each.startsWith(`${property}.`),
+    );
+  });
+}
+
+/** Whether one of these properties can be in the keys of the Secret that a workload takes. */
+function mayTake(
+  { workload: { keys }, reader }: Consumer,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): boolean {
+  if (keys === undefined || reader.isPlain !== true || reader.generated !== undefined) return true;
+  return readsOf(reader, path, properties).some((read) => {
+    const { how, secretKey } = read;
+    if (how === 'data') return secretKey === undefined || keys.includes(secretKey);
+    return (
+      how === 'find' ||
+      properties.flatMap((property) => extractedAs(read, property)).some((key) => keys.includes(key))
+    );
+  });
+}
+
+/** Why a reader never takes new values of these properties, and the fix in Git; undefined if it does. */
+export function reasonForNoUpdates(
+  reader: ExternalSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): FinalReason | undefined {
+  const versions = readsOf(reader, path, properties).map(({ version }) => version);
+  if (reader.final !== undefined || versions.includes(undefined)) return reader.final;
+  return {
+    why: `it pins version ${[...new Set(versions)].join(', ')}`,
+    fix: 'take out remoteRef.version',
+  };
+}
+
+/** Readers in namespaces where the actor has no right are listed too, as skipped. */
+export function planReaders(
+  readers: readonly ExternalSecret[],
+  policyStatus: PolicyStatus,
+  allowed: (namespace: Namespace) => boolean,
+): ReaderProgress[] {
+  return readers.map((reader) =>
+    planReader(
+      reader,
+      allowed(reader.namespace)
+        ? syncProblem(reader, policyStatus)
+        : notAsked(reader, `you have no right in ${reader.namespace}`),
+    ),
+  );
+}
+
+function planReader({ namespace, name }: ExternalSecret, problem: string | undefined): ReaderProgress {
+  return problem === undefined
+    ? { namespace, name, state: 'waiting' }
+    : { namespace, name, state: 'skipped', why: problem };
+}
+
+function syncProblem(reader: ExternalSecret, policyStatus: PolicyStatus): string | undefined {
+  const problem = policyProblem(policyStatus);
+  return reader.unsyncable ?? (problem === undefined ? undefined : notAsked(reader, problem));
+}
+
+function notAsked({ unsyncable, refreshInterval }: ExternalSecret, why: string): string {
+  const refresh =
+    unsyncable === undefined
+      ? `; External Secrets takes it by itself within ${shortDuration(refreshInterval)}`
+      : '';
+  return `not asked to sync: ${why}${refresh}`;
+}

@@ -1,0 +1,88 @@
+/** The delivery step that records the state of workloads before their Secret changes. */
+
+import { retryWhileUnavailable } from '../core/call.ts';
+import { isFault } from '../core/errors.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { RolloutTicket } from '../ports/workloads.ts';
+import { isUnfinished, noteSeenSecrets } from './databases.ts';
+import type { DeliveryState } from './state.ts';
+import { ConsumerProgress } from './state.ts';
+
+export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): RolloutTicket['workload'] {
+  return { kind, namespace, name };
+}
+
+/** How long an unreachable API server may delay the write. After that, rollouts aren't watched. */
+const ticketTimeoutMs = 20_000;
+
+/**
+ * Records what could not be told from the change afterwards: how every workload is now that Reloader will restart, or Flux
+ * will reconcile, and the version of the Secret that each database has. Must run before a Secret changes; safe to repeat.
+ */
+export async function prepareDelivery(context: StepContext<DeliveryState>): Promise<void> {
+  if (context.state.databaseUsers.some(({ before }) => before === undefined))
+    await context.save({ databaseUsers: await noteSeenSecrets(context) });
+  const isOpen = context.state.consumers.some(
+    (each) => isOnlyWatched(each) && each.ticket === undefined && isUnfinished(each),
+  );
+  if (isOpen) await context.save({ consumers: await takeRolloutTickets(context) });
+}
+
+/** Whether others do it as soon as the Secret changes. */
+function isOnlyWatched({ by }: ConsumerProgress): boolean {
+  return by === 'reloader' || by === 'flux';
+}
+
+/**
+ * The workloads with new tickets. What can't be watched is skipped: others restart it, and the bot must not do
+ * so beside them.
+ */
+export async function takeRolloutTickets(context: StepContext<DeliveryState>): Promise<ConsumerProgress[]> {
+  const call = context.within(ticketTimeoutMs);
+  return Promise.all(
+    context.state.consumers.map(async (consumer) => {
+      if (!isOnlyWatched(consumer)) return consumer;
+      try {
+        const ticket = await retryWhileUnavailable(context.clock, call, () =>
+          context.cluster.watchRollout(workloadNameOf(consumer), call),
+        );
+        return { ...consumer, state: 'waiting' as const, why: undefined, ticket: ticketState(ticket) };
+      } catch (error) {
+        if (!isFault(error) || context.call.signal.aborted) throw error;
+        const why = `not watched: ${error.wrong}`;
+        return { ...consumer, state: 'skipped' as const, why, ticket: undefined };
+      }
+    }),
+  );
+}
+
+/**
+ * Has the bot restart what Reloader hasn't begun to restart. Reloader does nothing if the Secret already had
+ * the new value: whatever kept it from a restart back then, the pods still have the old value.
+ */
+export async function takeOverFromReloader(context: StepContext<DeliveryState>): Promise<void> {
+  const call = context.within(ticketTimeoutMs);
+  const consumers = await Promise.all(
+    context.state.consumers.map(async (consumer) => {
+      const { ticket, ...rest } = consumer;
+      if (consumer.by !== 'reloader' || ticket === undefined || !isUnfinished(consumer)) return consumer;
+      const next = await retryWhileUnavailable(context.clock, call, () =>
+        context.cluster.watchRollout(workloadNameOf(consumer), call),
+      ).catch((error: unknown) => {
+        if (!isFault(error) || context.call.signal.aborted) throw error;
+        return ticket;
+      });
+      return next.generation > ticket.generation ? consumer : { ...rest, by: 'bot' as const };
+    }),
+  );
+  await context.save({ consumers });
+}
+
+function ticketState({
+  workload,
+  uid,
+  generation,
+  values,
+}: RolloutTicket): NonNullable<ConsumerProgress['ticket']> {
+  return { workload: { ...workload }, uid, generation, values };
+}

@@ -1,0 +1,92 @@
+/** Decides which workloads are restarted for a new value. */
+
+import type { Namespace } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { PolicyStatus } from '../ports/admission.ts';
+import type { GuardedKind } from '../ports/cluster.ts';
+import type { Workload } from '../ports/workloads.ts';
+import { isFluxKind } from '../ports/workloads.ts';
+import { isGuarded, policyProblem } from './admission.ts';
+import { leftAlone } from './restart.ts';
+import type { ConsumerProgress } from './state.ts';
+
+/** needed: workloads that wouldn't get the new value otherwise. */
+export type RestartMode = 'needed' | 'all' | 'none';
+
+export interface RestartRules {
+  readonly mode: RestartMode;
+  /** Threat: an app that read its login from a file when it started, and is locked out once that one ends. */
+  readonly isOtherLogin?: boolean;
+}
+
+export interface ConsumerRules extends RestartRules {
+  /** Whether the actor may have workloads of this namespace restarted. */
+  readonly allowed: (namespace: Namespace) => boolean;
+  readonly policyStatusOf: (kind: GuardedKind) => PolicyStatus;
+}
+
+/** Lists each workload once, however many of the Secrets it uses. */
+export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRules): ConsumerProgress[] {
+  const planned = new Map<string, ConsumerProgress>();
+  for (const { workload, reader } of consumers) {
+    const key = `${workload.kind}/${formatObjectName(workload)}`;
+    const before = planned.get(key);
+    const readers = [...new Set([...(before?.readers ?? []), formatObjectName(reader)])];
+    planned.set(key, { ...planConsumer(workload, rules), readers });
+  }
+  return [...planned.values()];
+}
+
+function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgress {
+  const { kind, namespace, name, restartedBy } = workload;
+  const base = { kind, namespace, name, uses: [...workload.uses], readers: [] };
+  if (restartedBy.who === 'reloader' || restartedBy.who === 'flux')
+    return { ...base, by: restartedBy.who, state: 'waiting' };
+  const why = restartedBy.who === 'no' ? restartedBy.why : reasonNotToRestart(workload, rules);
+  return why === undefined
+    ? { ...base, by: 'bot', state: 'waiting' }
+    : {
+        ...base,
+        by: 'nobody',
+        state: 'skipped',
+        why,
+        ...(keepsPreviousValue(workload, rules) ? { outdated: true } : {}),
+      };
+}
+
+function reasonNotToRestart(
+  workload: Workload,
+  { mode, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
+): string | undefined {
+  if (mode === 'none') return `${leftAlone(workload)}, as asked`;
+  if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload)) return describeUse(workload);
+  if (!allowed(workload.namespace))
+    return `${leftAlone(workload)}: you have no right in ${workload.namespace}`;
+  if (!isGuarded(workload.kind)) return 'reads the new value at its next run';
+  const problem = policyProblem(policyStatusOf(workload.kind));
+  return problem === undefined ? undefined : `${leftAlone(workload)}: ${problem}`;
+}
+
+/** Environment variables and subPath mounts never change in a running pod, nor does what Flux has applied. */
+function needsRestart({ kind, uses }: Workload): boolean {
+  return isFluxKind(kind) || uses.includes('env') || uses.includes('subPath');
+}
+
+function describeUse({ uses }: Workload): string {
+  return uses.includes('volume')
+    ? 'mounts it as a file, which changes by itself within minutes: no restart'
+    : 'reads it when a pod starts';
+}
+
+/**
+ * Whether running pods keep the previous value until a restart, or what Flux has applied until it reconciles. Pods that
+ * start later read the new one.
+ */
+export function keepsPreviousValue(
+  workload: Workload,
+  { isOtherLogin = false }: Pick<RestartRules, 'isOtherLogin'> = {},
+): boolean {
+  const { kind, replicas } = workload;
+  return isFluxKind(kind) || (kind !== 'CronJob' && replicas > 0 && (isOtherLogin || needsRestart(workload)));
+}

@@ -1,0 +1,139 @@
+import pLimit from 'p-limit';
+import { retryWhileUnavailable, settleAll } from '../core/call.ts';
+import { isFault } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName, Namespace } from '../core/names.ts';
+import { count } from '../core/text.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { Permissions } from '../permissions/permissions.ts';
+import type { RolloutOutcome, WorkloadName } from '../ports/workloads.ts';
+import { isFluxKind } from '../ports/workloads.ts';
+import { awaitDatabases, canLogIn, isUnfinished } from './databases.ts';
+import { workloadNameOf } from './prepare.ts';
+import type { DeliveryState } from './state.ts';
+import { ConsumerProgress, isUpToDate } from './state.ts';
+import { markedByOthers } from './sync.ts';
+
+const maxConcurrentRestarts = 8;
+
+/**
+ * Restarts the workloads whose readers have the new version, once their databases have it, too, and waits until they are
+ * ready; those that Reloader restarts are only watched. Flux's objects are reconciled instead. Safe to repeat: the mark is the operation's id, so no second
+ * rollout starts.
+ */
+export async function restartConsumers(context: StepContext<DeliveryState>): Promise<void> {
+  const updated = new Set(context.state.readers.filter(isUpToDate).map(formatObjectName));
+  await awaitDatabases(context, updated);
+  const limit = pLimit(maxConcurrentRestarts);
+  const consumers = context.state.consumers.map((consumer) =>
+    skipIfForbidden(context, skipIfLockedOut(context.state, skipIfSecretIsStale(consumer, updated))),
+  );
+  const update = (index: number, consumer: ConsumerProgress): void => {
+    consumers[index] = consumer;
+    context.show({ consumers: [...consumers] });
+  };
+  await settleAll(
+    consumers.map((consumer, index) =>
+      limit(async () => {
+        if (!isUnfinished(consumer)) return;
+        update(index, { ...consumer, state: 'working' });
+        try {
+          update(index, await restartOne(context, consumer));
+        } catch (error) {
+          if (isFault(error, 'frozen')) update(index, consumer);
+          throw error;
+        }
+      }),
+    ),
+  );
+  context.show({ consumers });
+}
+
+/** Checks the right in the workload's namespace again: it may have been revoked since. */
+function skipIfForbidden(
+  { permissions, actor }: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+): ConsumerProgress {
+  const { by, namespace } = consumer;
+  if (!isUnfinished(consumer) || by !== 'bot' || mayRestart(permissions, actor, namespace)) return consumer;
+  return { ...consumer, state: 'skipped', why: `${leftAlone(consumer)}: you have no right in ${namespace}` };
+}
+
+/** What is said of a workload that nothing is done with. */
+export function leftAlone({ kind }: Pick<WorkloadName, 'kind'>): string {
+  return isFluxKind(kind) ? 'not reconciled' : 'not restarted';
+}
+
+/** Whoever may write a new version may restart the workloads that wouldn't see it otherwise. */
+export function mayRestart(permissions: Permissions, actor: Actor, namespace: Namespace): boolean {
+  return (
+    permissions.allows(actor, 'rotate', { namespace }) || permissions.allows(actor, 'set', { namespace })
+  );
+}
+
+/** A restart before the Secret has the new value would only load the old one again. */
+function skipIfSecretIsStale(consumer: ConsumerProgress, updated: ReadonlySet<string>): ConsumerProgress {
+  if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
+  // It would pick up a new value without a restart, but its Secret has none.
+  if (consumer.by === 'nobody' && consumer.outdated !== true) {
+    return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
+  }
+  if (!isUnfinished(consumer)) return consumer;
+  const why = `${leftAlone(consumer)}: its Secret has not taken the new version`;
+  return { ...consumer, state: 'skipped', why };
+}
+
+/** A new pod would load a password that the database doesn't accept yet. */
+function skipIfLockedOut(
+  state: Pick<DeliveryState, 'databaseUsers'>,
+  consumer: ConsumerProgress,
+): ConsumerProgress {
+  if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
+  const why = `${leftAlone(consumer)}: its database may still have the old password`;
+  return { ...consumer, state: 'skipped', why };
+}
+
+async function restartOne(
+  context: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+): Promise<ConsumerProgress> {
+  // For each its own: those that hang must not use up the time of those that wait for their turn.
+  const call = context.within(context.state.rolloutMs);
+  const started = context.clock.monotonic();
+  const took = (): number => Math.round(context.clock.monotonic() - started);
+  try {
+    const ticket =
+      consumer.ticket ??
+      (await retryWhileUnavailable(
+        context.clock,
+        call,
+        () => context.cluster.restart(workloadNameOf(consumer), consumer.mark ?? context.id, call),
+        markedByOthers,
+      ));
+    const outcome = await context.cluster.awaitRollout(ticket, call);
+    return { ...consumer, ...describeRollout(outcome), tookMs: took() };
+  } catch (error) {
+    if (context.call.signal.aborted) throw context.call.signal.reason as Error;
+    if (isFault(error, 'lease-lost', 'frozen') || !isFault(error)) throw error;
+    return { ...consumer, state: 'failed', why: `${error.wrong}. ${error.next}`, tookMs: took() };
+  }
+}
+
+function describeRollout(outcome: RolloutOutcome): Pick<ConsumerProgress, 'state' | 'why'> {
+  switch (outcome.state) {
+    case 'ready':
+      return { state: 'ready', why: outcome.replicas === 0 ? undefined : count(outcome.replicas, 'replica') };
+    case 'failed':
+      return { state: 'failed', why: `${outcome.reason}: ${outcome.message}` };
+    case 'late':
+      return {
+        state: 'late',
+        why:
+          outcome.wanted === 0
+            ? outcome.message
+            : `${outcome.ready} of ${outcome.wanted} replicas ready; ${outcome.message}`,
+      };
+    case 'gone':
+      return { state: 'gone', why: 'it was deleted meanwhile' };
+  }
+}

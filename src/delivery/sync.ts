@@ -1,0 +1,99 @@
+/** The delivery step that syncs ExternalSecrets. */
+
+import pLimit from 'p-limit';
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable, settleAll } from '../core/call.ts';
+import { isFault } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { SyncOutcome } from '../ports/secret-sync.ts';
+import { notLiveReason } from '../ports/secret-sync.ts';
+import { isUnfinished } from './databases.ts';
+import type { DeliveryState } from './state.ts';
+import { ReaderProgress } from './state.ts';
+
+/**
+ * Retries conflicts: another secret of the same app may be delivered at the same moment. What its mark
+ * triggers may have begun before our value was there, so our mark has to follow. By then, a replica that was
+ * paused has learned that another one has taken over.
+ */
+export const markedByOthers = { also: ['kubernetes-conflict'] } as const;
+
+type SyncedState = Pick<DeliveryState, 'readers' | 'syncMs'>;
+
+/** Limits the calls to the API server; External Secrets itself works on only a few at once. */
+const maxConcurrentSyncs = 16;
+
+/**
+ * Has External Secrets sync every unfinished reader, and waits for the proof. Safe to repeat: the mark is the
+ * operation's id, so a sync that was requested before is only watched.
+ */
+export async function syncReaders(context: StepContext<SyncedState>): Promise<void> {
+  const limit = pLimit(maxConcurrentSyncs);
+  const call = context.within(context.state.syncMs);
+  const readers = [...context.state.readers];
+  const update = (index: number, reader: ReaderProgress): void => {
+    readers[index] = reader;
+    context.show({ readers: [...readers] });
+  };
+  await settleAll(
+    readers.map(async (reader, index) => {
+      if (!isUnfinished(reader)) return;
+      await syncOne(context, reader, { call, limit, update: (next) => update(index, next) });
+    }),
+  );
+}
+
+interface SyncOptions {
+  readonly call: Call;
+  readonly limit: ReturnType<typeof pLimit>;
+  readonly update: (reader: ReaderProgress) => void;
+}
+
+async function syncOne(
+  context: StepContext<SyncedState>,
+  reader: ReaderProgress,
+  { call, limit, update }: SyncOptions,
+): Promise<void> {
+  const { namespace, name, regenerates } = reader;
+  const base = { namespace, name, ...(regenerates && { regenerates }) };
+  // The permission may have been revoked since the user confirmed.
+  const confirmed =
+    regenerates && context.permissions.allows(context.actor, 'rotate', { namespace })
+      ? regenerates
+      : undefined;
+  const started = context.clock.monotonic();
+  const took = (): number => Math.round(context.clock.monotonic() - started);
+  try {
+    const ticket = await limit(() =>
+      retryWhileUnavailable(
+        context.clock,
+        call,
+        () => context.cluster.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
+        markedByOthers,
+      ),
+    );
+    update({ ...base, state: 'working' });
+    const outcome = await context.cluster.awaitSync(ticket, call);
+    update({ ...base, ...describeSync(outcome), tookMs: took() });
+  } catch (error) {
+    if (context.call.signal.aborted) throw context.call.signal.reason as Error;
+    if (isFault(error, 'lease-lost', 'frozen') || !isFault(error)) throw error;
+    const skipped = isFault(error, 'policy-not-enforced', 'would-regenerate');
+    context.log.info(
+      { operation: context.id, name: formatObjectName(base), code: error.code },
+      'reader not synced',
+    );
+    update({
+      ...base,
+      state: skipped ? 'skipped' : 'failed',
+      why: `${error.wrong}. ${error.next}`,
+      tookMs: took(),
+    });
+  }
+}
+
+function describeSync(outcome: SyncOutcome): Pick<ReaderProgress, 'state' | 'why'> {
+  const why = notLiveReason(outcome);
+  return { state: outcome.state, why };
+}

@@ -1,0 +1,183 @@
+import { z } from 'zod';
+import type { KubernetesApi } from '../clients/kubernetes/api.ts';
+import { undefinedIfMissing } from '../clients/kubernetes/api.ts';
+import { listOf } from '../clients/kubernetes/fields.ts';
+import type { Where } from '../clients/kubernetes/resources.ts';
+import { whereOfStore } from '../clients/kubernetes/resources.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
+import type { PolicyStatus } from '../ports/admission.ts';
+import type { GuardedKind } from '../ports/cluster.ts';
+import type { ClusterCache } from './cluster-cache.ts';
+
+export interface GuardOptions {
+  readonly api: KubernetesApi;
+  readonly cache: ClusterCache;
+  readonly clock: Clock;
+  /** The ValidatingAdmissionPolicy that has to refuse the dry run, without its release name prefix. */
+  readonly policy: string;
+}
+
+/** Kinds that the bot may change, but only as far as the policy allows. */
+export type ProtectedKind = GuardedKind | 'GitRepository' | 'Certificate';
+
+const enforcedCacheMs = 5 * 60_000;
+
+/**
+ * One rotation asks for each of its readers. But whoever has just applied the policy must not hear that it is
+ * missing.
+ */
+const otherCacheMs = 1_000;
+
+const maxProbes = 3;
+
+/**
+ * Checks that the admission policy is enforced for a kind, with a dry run of a change that it must refuse.
+ * Threat: without the policy, the right to patch a workload, an ExternalSecret or a store is enough to get
+ * hold of any Secret. So without it, nothing is patched.
+ */
+export class PolicyGuard {
+  readonly #options: GuardOptions;
+  readonly #cache = new Map<ProtectedKind, { readonly guard: PolicyStatus; readonly until: number }>();
+
+  constructor(options: GuardOptions) {
+    this.#options = options;
+  }
+
+  /** Cached for five minutes if enforced, otherwise for a second. Throws only if the call was aborted. */
+  async check(kind: ProtectedKind, call: Call): Promise<PolicyStatus> {
+    return (await this.#cachedOrProbe(kind, call)).guard;
+  }
+
+  /**
+   * Throws policy-not-enforced unless the policy is enforced. A transient fault during the test is rethrown.
+   */
+  async require(kind: ProtectedKind, doing: string, call: Call): Promise<void> {
+    const { guard, transient } = await this.#cachedOrProbe(kind, call);
+    if (guard.state === 'enforced') return;
+    if (transient !== undefined) throw transient;
+    throw new ChatelaineError({
+      code: 'policy-not-enforced',
+      doing,
+      wrong: guard.why,
+      state: 'Nothing changed: the bot writes nothing to the cluster until the policy is in force.',
+      next: 'The chart installs it: `/vault doctor` shows the command.',
+    });
+  }
+
+  async #cachedOrProbe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
+    const cached = this.#cache.get(kind);
+    const now = this.#options.clock.monotonic();
+    if (cached !== undefined && cached.until > now) return { guard: cached.guard, cacheable: true };
+    const result = await this.#probe(kind, call);
+    const cacheMs = result.guard.state === 'enforced' ? enforcedCacheMs : otherCacheMs;
+    if (result.cacheable) this.#cache.set(kind, { guard: result.guard, until: now + cacheMs });
+    return result;
+  }
+
+  async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
+    const probes = await this.#probes(kind, call).catch((error: unknown) => {
+      if (isFault(error) && !call.signal.aborted) return error;
+      throw error;
+    });
+    if (isFault(probes)) return this.#evaluate(kind, probes);
+    for (const { where, body } of probes) {
+      try {
+        await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
+        const why = `the admission policy ${this.#options.policy} is not in force for ${kind}: a change that it forbids would have gone through`;
+        return { guard: { state: 'not-enforced', why }, cacheable: true };
+      } catch (error) {
+        if (!isFault(error) || call.signal.aborted) throw error;
+        if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
+      }
+    }
+    const guard = this.#options.cache.health().ready
+      ? ({ why: `there is no ${kind} to test the admission policy on`, hasNone: true } as const)
+      : { why: `it is not known yet which ${kind} the admission policy can be tested on` };
+    return { guard: { state: 'unknown', ...guard }, cacheable: false };
+  }
+
+  #evaluate(kind: ProtectedKind, fault: ChatelaineError): ProbeResult {
+    const refusedBy = fault.candidates?.[0];
+    if (fault.code === 'kubernetes-refused-by-policy' && refusedBy?.endsWith(`-${this.#options.policy}`)) {
+      return { guard: { state: 'enforced' }, cacheable: true };
+    }
+    const why =
+      fault.code === 'kubernetes-refused-by-policy'
+        ? `another admission policy (${refusedBy ?? 'unnamed'}) refused the test on ${kind} first`
+        : `the admission policy could not be tested on ${kind}: ${fault.wrong}`;
+    const guard = { state: 'unknown', why } as const;
+    return isTransient(fault)
+      ? { guard: { ...guard, isTransient: true }, cacheable: false, transient: fault }
+      : { guard, cacheable: true };
+  }
+
+  /** Changes that would do no harm even if they were applied: a refresh interval, a pod's grace period. */
+  async #probes(kind: ProtectedKind, call: Call): Promise<readonly Probe[]> {
+    const { api, cache } = this.#options;
+    const { secrets, workloads } = cache;
+    if (kind === 'Kustomization' || kind === 'GitRepository' || kind === 'Certificate') {
+      return listProbes(api, kind, maxProbes, call);
+    }
+    if (kind === 'ExternalSecret') {
+      return secrets.sample(maxProbes).map(({ name, refreshInterval }) => ({
+        where: { kind, namespace: name.namespace, name: name.name },
+        body: { spec: { refreshInterval: refreshInterval === '1h0m1s' ? '1h0m2s' : '1h0m1s' } },
+      }));
+    }
+    if (kind === 'SecretStore' || kind === 'ClusterSecretStore') {
+      return secrets
+        .stores()
+        .filter((store) => store.kind === kind)
+        .slice(0, maxProbes)
+        .map((store) => ({ where: whereOfStore(store), body: { spec: { refreshInterval: 3_607 } } }));
+    }
+    // In the pod's spec, which is where an attacker would add a Secret.
+    const body = { spec: { template: { spec: { terminationGracePeriodSeconds: 3_607 } } } };
+    return workloads
+      .sample(kind, maxProbes)
+      .map(({ namespace, name }) => ({ where: { kind, namespace, name }, body }));
+  }
+}
+
+interface ProbeResult {
+  readonly guard: PolicyStatus;
+  readonly cacheable: boolean;
+  /** The transient fault that kept the policy from being tested. */
+  readonly transient?: ChatelaineError;
+}
+
+export interface Probe {
+  readonly where: Where;
+  readonly body: unknown;
+}
+
+/** Harmless even if they were applied: controllers overwrite the time, or wait a little longer. */
+const harmlessChanges = {
+  Kustomization: { spec: { retryInterval: '1h0m1s' } },
+  GitRepository: { spec: { timeout: '1m1s' } },
+  Certificate: { status: { renewalTime: '9999-12-31T23:59:59Z' } },
+} as const;
+
+const Names = z.object({
+  items: listOf(z.object({ metadata: z.object({ namespace: z.string(), name: z.string() }) })),
+});
+
+/**
+ * A few objects to test the admission policy on, for kinds that are not cached. Empty if the cluster has no
+ * such object, or doesn't know the kind.
+ */
+export async function listProbes(
+  api: KubernetesApi,
+  kind: keyof typeof harmlessChanges,
+  max: number,
+  call: Call,
+): Promise<readonly Probe[]> {
+  const doing = `looking for a ${kind} to test the admission policy on`;
+  const answer = await undefinedIfMissing(api.get({ kind }, doing, call, { limit: String(max) }));
+  const { items } = Names.safeParse(answer).data ?? { items: [] };
+  return items.map(({ metadata: { namespace, name } }) => ({
+    where: { kind, namespace, name, ...(kind === 'Certificate' ? { subresource: 'status' as const } : {}) },
+    body: harmlessChanges[kind],
+  }));
+}

@@ -1,0 +1,65 @@
+/** Doctor checks for cert-manager. */
+
+import type { Call, Clock } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { count } from '../../core/text.ts';
+import type { Certificate, Certificates } from '../../ports/certificates.ts';
+import type { Finding, Inspector } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+
+const certificateFindings = findingsFor('Certificates');
+
+/** Inspects cert-manager: whether it is installed, its issuers, and certificates that could not be issued. */
+export function createCertificatesInspector(certificates: Certificates, clock: Clock): Inspector {
+  return {
+    area: 'Certificates',
+    async inspect(call) {
+      try {
+        const sight = await certificates.list(call);
+        if (sight.state === 'not-installed') {
+          return [
+            certificateFindings.ok('cert-manager is not installed', 'the API server knows no certificates'),
+          ];
+        }
+        const found = [
+          ...(await checkIssuers(certificates, call)),
+          ...checkCertificates(sight.certificates, clock.now()),
+        ];
+        const evidence = count(sight.certificates.length, 'Certificate');
+        return found.length > 0
+          ? found
+          : [certificateFindings.ok('certificates are Ready, and so are their issuers', evidence)];
+      } catch (error) {
+        if (!isFault(error) || call.signal.aborted) throw error;
+        return [certificateFindings.fromError('unknown', error)];
+      }
+    },
+  };
+}
+
+async function checkIssuers(certificates: Certificates, call: Call): Promise<readonly Finding[]> {
+  const failing = (await certificates.issuers(call)).filter(({ ready }) => ready.status === 'False');
+  if (failing.length === 0) return [];
+  return [
+    certificateFindings.warning(
+      'issuers are not Ready: no certificate can be renewed by them',
+      listSome(failing.map(({ kind, name, ready }) => `${kind} ${name} (${ready.reason})`)),
+      [{ code: 'kubectl describe clusterissuers,issuers -A' }],
+    ),
+  ];
+}
+
+function checkCertificates(certificates: readonly Certificate[], now: number): readonly Finding[] {
+  const failing = certificates.filter(
+    ({ ready, notAfter }) => ready.status === 'False' || Date.parse(notAfter ?? '') <= now,
+  );
+  if (failing.length === 0) return [];
+  return [
+    certificateFindings.warning(
+      'certificates are not Ready, or have expired',
+      listSome(failing.map(formatObjectName)),
+      ['Each says why: ', { code: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` }],
+    ),
+  ];
+}

@@ -1,0 +1,283 @@
+import { Changes } from '../clients/kubernetes/changes.ts';
+import type { InformerContext, InformerState } from '../clients/kubernetes/informer.ts';
+import { notListed, SupervisedInformer } from '../clients/kubernetes/informer.ts';
+import type { ResourceKind } from '../clients/kubernetes/resources.ts';
+import { resources } from '../clients/kubernetes/resources.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import type { ObjectName } from '../core/names.ts';
+import { Namespace, ResourceName } from '../core/names.ts';
+import type { ClusterHealth } from '../ports/cluster.ts';
+import type { WorkloadKind } from '../ports/workloads.ts';
+import type { StoreRef } from './external-secrets/external-secret.ts';
+import { readExternalSecret } from './external-secrets/external-secret.ts';
+import { SecretIndex } from './external-secrets/secret-index.ts';
+import type { VaultIdentity } from './external-secrets/stores.ts';
+import { readGenerator, readStore } from './external-secrets/stores.ts';
+import type { ReviewedRepository } from './flux/applied-from-git.ts';
+import { AppliedFromGit, readTracked } from './flux/applied-from-git.ts';
+import { readGitSource } from './flux/objects.ts';
+import type { WorkloadSummary } from './workloads/workload.ts';
+import { readWorkload } from './workloads/workload.ts';
+import { readServiceAccount, WorkloadIndex } from './workloads/workload-index.ts';
+
+const podKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
+
+const secretKinds: readonly ResourceKind[] = ['ExternalSecret', 'SecretStore', 'ClusterSecretStore'];
+
+/**
+ * Without these kinds an answer is less complete, but not wrong. So a cluster may lack them, or not let the
+ * bot list them.
+ */
+const optionalKinds: readonly ResourceKind[] = ['CronJob', 'ServiceAccount'];
+
+/** Where something was reviewed. GitRepositories are watched only if a repository is configured. */
+const reviewKinds: readonly ResourceKind[] = ['GitRepository', 'Kustomization'];
+
+/** A cluster may lack them: everything else works without. */
+const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'VaultDynamicSecret'];
+
+/** What is known of the cluster without asking the API server. */
+export class ClusterCache {
+  readonly secrets: SecretIndex;
+  readonly workloads: WorkloadIndex;
+  readonly changes = new Changes();
+  readonly #appliedFromGit: AppliedFromGit | undefined;
+  readonly #informers: readonly SupervisedInformer<never>[];
+  #viewsBuilt = false;
+  readonly #readyChecks = new Set<() => void>();
+
+  constructor(
+    context: Omit<InformerContext, 'onChange'>,
+    identity: VaultIdentity,
+    repository?: ReviewedRepository,
+  ) {
+    this.secrets = new SecretIndex(identity);
+    this.#appliedFromGit = repository && new AppliedFromGit(repository);
+    this.workloads = new WorkloadIndex(this.secrets, context.clock);
+    const onChange = (): void => {
+      this.#buildViews();
+      for (const waiter of this.#readyChecks) waiter();
+    };
+    const informerContext = { ...context, onChange };
+    this.#informers = [
+      this.#watchStores(informerContext, 'ClusterSecretStore'),
+      this.#watchStores(informerContext, 'SecretStore'),
+      this.#watchGenerators(informerContext),
+      this.#watchSecrets(informerContext),
+      ...([...podKinds, 'CronJob', 'HelmRelease'] as const).map((kind) =>
+        this.#watchWorkloads(informerContext, kind),
+      ),
+      this.#watchServiceAccounts(informerContext),
+      this.#watchKustomizations(informerContext),
+      ...(this.#appliedFromGit === undefined
+        ? []
+        : [this.#watchSources(informerContext, this.#appliedFromGit)]),
+    ] as unknown as readonly SupervisedInformer<never>[];
+  }
+
+  /** Views are built on demand. Building all of them now saves the first request that wait. */
+  #buildViews(): void {
+    if (this.#viewsBuilt || !this.health().ready) return;
+    this.#viewsBuilt = true;
+    this.secrets.all();
+  }
+
+  start(): void {
+    for (const informer of this.#informers) informer.start();
+  }
+
+  stop(): void {
+    for (const informer of this.#informers) informer.stop();
+    this.#readyChecks.clear();
+  }
+
+  health(): ClusterHealth {
+    const states = this.#states();
+    const problems = states.flatMap(({ kind, problem, permanent }) =>
+      problem === undefined || (permanent && extraKinds.includes(kind))
+        ? []
+        : [`${resources[kind].plural}: ${problem}`],
+    );
+    const ready = states.every(
+      (state) => isUsable(state) || (extraKinds.includes(state.kind) && state.problem !== notListed),
+    );
+    return { ready, problems, externalSecrets: this.secrets.count() };
+  }
+
+  /** Resolves once everything has been listed. Rejects with the signal's reason. */
+  async ready(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted();
+    if (this.health().ready) return;
+    await new Promise<void>((resolve, reject) => {
+      const end = (settle: () => void): void => {
+        this.#readyChecks.delete(check);
+        signal.removeEventListener('abort', stop);
+        settle();
+      };
+      const check = (): void => {
+        if (this.health().ready) end(resolve);
+      };
+      const stop = (): void => end(() => reject(signal.reason as Error));
+      this.#readyChecks.add(check);
+      signal.addEventListener('abort', stop, { once: true });
+    });
+  }
+
+  /** Whether all ExternalSecrets and their stores have been listed. */
+  hasSecrets(): boolean {
+    return this.#states().every((state) => !secretKinds.includes(state.kind) || isUsable(state));
+  }
+
+  /** Throws cache-not-ready while an answer about ExternalSecrets would be incomplete. */
+  requireSecrets(): void {
+    this.#require(secretKinds);
+  }
+
+  /**
+   * Throws cache-not-ready while an answer about the readers of a database's password would be incomplete: whoever is left out
+   * keeps one that no longer works.
+   */
+  requireLogins(): void {
+    this.#require([...secretKinds, 'VaultDynamicSecret']);
+  }
+
+  /** Throws cache-not-ready while an answer about workloads would be incomplete. */
+  requireWorkloads(): void {
+    this.#require([...podKinds, ...optionalKinds, 'Kustomization', 'HelmRelease', ...secretKinds]);
+  }
+
+  /**
+   * The namespaces of the Flux sources that an ExternalSecret comes from. Empty if it isn't from the reviewed
+   * repository, or somebody has since changed what it reads. Throws cache-not-ready. Threat: tenants change a
+   * store or a generator in their own namespace, so that an approved key refers to somebody else's path.
+   */
+  sourceNamespaces(name: ObjectName): readonly Namespace[] {
+    this.#require([...secretKinds, ...reviewKinds]);
+    const summary = this.secrets.summary(name);
+    const applied = this.#appliedFromGit;
+    if (summary?.isAsApplied !== true || applied === undefined) return [];
+    const sources = this.secrets
+      .ownSourcesOf(summary)
+      .map((source) =>
+        source?.isAsApplied === true
+          ? applied.sourceNamespaces({ namespace: name.namespace, name: source.name }, source.kind)
+          : [],
+      );
+    return applied.sourceNamespaces(name).filter((each) => sources.every((from) => from.includes(each)));
+  }
+
+  #require(kinds: readonly ResourceKind[]): void {
+    const missing = this.#states().filter((state) => kinds.includes(state.kind) && !isUsable(state));
+    if (missing.length === 0) return;
+    const reasons = missing.map(
+      ({ kind, problem }) => `${resources[kind].plural}: ${problem ?? 'not listed yet'}`,
+    );
+    throw new ChatelaineError({
+      code: 'cache-not-ready',
+      doing: 'looking at the cluster',
+      wrong: `the cluster is still being read (${reasons.join('; ')})`,
+      state: 'Nothing changed.',
+      next: 'Ask again in a moment.',
+    });
+  }
+
+  #states(): readonly InformerState[] {
+    return this.#informers.map((informer) => informer.state());
+  }
+
+  #watchSecrets(context: InformerContext) {
+    return new SupervisedInformer(context, {
+      kind: 'ExternalSecret',
+      read: readExternalSecret,
+      put: (summary) => {
+        this.secrets.put(summary);
+        this.changes.publish('ExternalSecret', summary.name);
+      },
+      remove: (name) => {
+        this.secrets.remove(toObjectName(name));
+        this.changes.publish('ExternalSecret', name);
+      },
+    });
+  }
+
+  #watchStores(context: InformerContext, kind: StoreRef['kind']) {
+    return new SupervisedInformer(context, {
+      kind,
+      read: (object) => readStore(kind, object),
+      put: (store) => this.secrets.putStore(store),
+      remove: (name) => this.secrets.removeStore({ kind, ...name }),
+    });
+  }
+
+  #watchGenerators(context: InformerContext) {
+    return new SupervisedInformer(context, {
+      kind: 'VaultDynamicSecret',
+      read: readGenerator,
+      put: (generator) => this.secrets.putGenerator(generator),
+      remove: (name) => this.secrets.removeGenerator(name),
+    });
+  }
+
+  #watchWorkloads(context: InformerContext, kind: WorkloadKind) {
+    return new SupervisedInformer(context, this.#workloadHandler(kind));
+  }
+
+  #workloadHandler<Kind extends WorkloadKind>(kind: Kind) {
+    return {
+      kind,
+      read: (object: unknown) => readWorkload(kind, object),
+      put: (summary: WorkloadSummary) => {
+        this.workloads.put(summary);
+        this.changes.publish(kind, summary.workload);
+      },
+      remove: (name: { readonly namespace: string; readonly name: string }) => {
+        this.workloads.remove({ kind, ...toObjectName(name) });
+        this.changes.publish(kind, name);
+      },
+    };
+  }
+
+  #watchSources(context: InformerContext, applied: AppliedFromGit) {
+    return new SupervisedInformer(context, {
+      kind: 'GitRepository',
+      read: readGitSource,
+      put: (source) => source && applied.putSource(source),
+      remove: (name) => applied.removeSource(toObjectName(name)),
+    });
+  }
+
+  /** They show what was reviewed, and use Secrets themselves. */
+  #watchKustomizations(context: InformerContext) {
+    const applied = this.#appliedFromGit;
+    const { put, remove, read } = this.#workloadHandler('Kustomization');
+    return new SupervisedInformer(context, {
+      kind: 'Kustomization',
+      read: (object) => ({ tracked: applied && readTracked(object), summary: read(object) }),
+      put({ tracked, summary }) {
+        if (tracked !== undefined) applied?.putKustomization(tracked);
+        put(summary);
+      },
+      remove(name) {
+        applied?.removeKustomization(toObjectName(name));
+        remove(name);
+      },
+    });
+  }
+
+  #watchServiceAccounts(context: InformerContext) {
+    return new SupervisedInformer(context, {
+      kind: 'ServiceAccount',
+      read: readServiceAccount,
+      put: (account) => this.workloads.putAccount(account),
+      remove: (name) => this.workloads.removeAccount(name),
+    });
+  }
+}
+
+function isUsable({ kind, listed, permanent }: InformerState): boolean {
+  return listed || (permanent && [...optionalKinds, ...extraKinds].includes(kind));
+}
+
+function toObjectName(name: { readonly namespace: string; readonly name: string }) {
+  return { namespace: Namespace.parse(name.namespace), name: ResourceName.parse(name.name) };
+}

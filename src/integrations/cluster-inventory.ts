@@ -1,0 +1,79 @@
+/** Lists what the cluster contains, for doctor checks of other systems. */
+
+import { z } from 'zod';
+import { listAll } from '../clients/kubernetes/api.ts';
+import type { Send } from '../clients/kubernetes/request.ts';
+import type { Call } from '../core/call.ts';
+import { isFault } from '../core/errors.ts';
+import type { VaultPath } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { StaticRole } from '../ports/vault.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import { ClusterCache } from './cluster-cache.ts';
+
+/** What the cluster holds, as far as the bot can see it. It may be incomplete. */
+export interface ClusterInventory {
+  /** Undefined if the namespaces can't be read. Throws only if the call was aborted. */
+  namespaces(call: Call): Promise<readonly string[] | undefined>;
+  /**
+   * What ExternalSecrets read: paths of the mount, and roles whose passwords Vault sets. Empty until the caches are filled.
+   * Throws only if the call was aborted.
+   */
+  vaultReads(
+    awaitingValues: ReadonlySet<string>,
+    call: Call,
+  ): Promise<{
+    readonly paths: readonly VaultPath[];
+    /** Those of the ExternalSecrets that wait for their values. */
+    readonly awaited: readonly VaultPath[];
+    readonly staticRoles: readonly StaticRole[];
+  }>;
+  /** Waits for a few seconds at most. Throws only if the call was aborted. */
+  waitForCaches(call: Call): Promise<void>;
+}
+
+/** The caches may never fill, which may be the very fault being inspected. */
+const cacheTimeoutMs = 5_000;
+
+const Namespaced = z.object({ metadata: z.object({ namespace: z.string() }) });
+
+/** The bot may not list namespaces, but it may list ServiceAccounts, and every namespace has one. */
+export function createInventory(send: Send, cache: ClusterCache): ClusterInventory {
+  const waitForCaches = async ({ signal }: Call): Promise<void> => {
+    await cache.ready(AbortSignal.any([signal, AbortSignal.timeout(cacheTimeoutMs)])).catch(() => undefined);
+    signal.throwIfAborted();
+  };
+  return {
+    waitForCaches,
+    async namespaces(call) {
+      const read = (object: unknown): string | undefined =>
+        Namespaced.safeParse(object).data?.metadata.namespace;
+      try {
+        // Done first, so that a failure doesn't have to wait for the caches.
+        const { items } = await listAll(send, 'ServiceAccount', read, call);
+        await waitForCaches(call);
+        const secretNamespaces = cache.secrets.all().map(({ namespace }) => namespace);
+        return [...new Set([...items, ...secretNamespaces])].toSorted();
+      } catch (error) {
+        if (!isFault(error) || call.signal.aborted) throw error;
+        return undefined;
+      }
+    },
+    async vaultReads(awaitingValues, call) {
+      await waitForCaches(call);
+      const secrets = cache.hasSecrets() ? cache.secrets.all() : [];
+      const references = secrets.flatMap(({ reads, turns }) => [
+        ...reads.filter(({ how }) => how !== 'find'),
+        ...(turns === undefined ? [] : [turns]),
+      ]);
+      const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
+      return {
+        paths: [...new Set(references.map(({ path }) => path))].toSorted(),
+        awaited: secrets
+          .filter((each) => awaitingValues.has(formatObjectName(each)))
+          .flatMap(({ reads }) => reads.map(({ path }) => path)),
+        staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
+      };
+    },
+  };
+}

@@ -1,0 +1,229 @@
+import { createApi } from '../clients/kubernetes/api.ts';
+import type { ClusterAccess } from '../clients/kubernetes/connection.ts';
+import { loadKubeConfig, openConnection, ServerClock } from '../clients/kubernetes/connection.ts';
+import { createLeases } from '../clients/kubernetes/leases.ts';
+import { readSchema } from '../clients/kubernetes/openapi.ts';
+import { createSend } from '../clients/kubernetes/request.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { systemClock } from '../core/call.ts';
+import type { Log } from '../core/log.ts';
+import type { ObjectName } from '../core/names.ts';
+import { headerSafe } from '../core/text.ts';
+import type { Certificates } from '../ports/certificates.ts';
+import type { Cluster, FetchSchema } from '../ports/cluster.ts';
+import type { Databases } from '../ports/databases.ts';
+import type { Inspector } from '../ports/doctor.ts';
+import type { Flux } from '../ports/flux.ts';
+import type { Leases } from '../ports/leases.ts';
+import { PolicyGuard } from './admission-guard.ts';
+import { createCertificates } from './cert-manager/certificates.ts';
+import { createCertificatesInspector } from './cert-manager/doctor.ts';
+import { ClusterCache } from './cluster-cache.ts';
+import type { ClusterInventory } from './cluster-inventory.ts';
+import { createInventory } from './cluster-inventory.ts';
+import { createDatabases } from './databases/databases.ts';
+import type { DatabasesInspection } from './databases/doctor.ts';
+import { createDatabasesInspector } from './databases/doctor.ts';
+import type { DeliveryContext } from './delivery-context.ts';
+import { createClusterInspector } from './doctor.ts';
+import type { SecretsInspection } from './external-secrets/doctor.ts';
+import { createSecretsInspector } from './external-secrets/doctor.ts';
+import { awaitSync, forceSync } from './external-secrets/force-sync.ts';
+import { revalidateStore } from './external-secrets/revalidate-store.ts';
+import type { VaultIdentity } from './external-secrets/stores.ts';
+import { listFailures } from './external-secrets/sync-failures.ts';
+import type { ReviewedRepository } from './flux/applied-from-git.ts';
+import { createFluxInspector } from './flux/doctor.ts';
+import { createFlux } from './flux/flux.ts';
+import { createSnapshots } from './snapshots/snapshots.ts';
+import { awaitRollout, restart, watchRollout } from './workloads/restart.ts';
+
+export interface KubernetesOptions {
+  readonly access: ClusterAccess;
+  /** The bot's own namespace, which holds its Leases. */
+  readonly namespace: string;
+  /** The bot's version, for the user agent: `chatelaine/1.2.0`. */
+  readonly version: string;
+  /** This replica's name, for the user agent. */
+  readonly replica?: string;
+  /** Stores that point at this Vault are the bot's. */
+  readonly vault: VaultIdentity;
+  /** What Flux applies from here was approved by people. Without it, nothing is known to be approved. */
+  readonly repository?: ReviewedRepository | undefined;
+  readonly log: Log;
+  readonly clock?: Clock;
+  /** From 0 to 1, for jitter. */
+  readonly random?: () => number;
+  /** Nothing is patched unless this ValidatingAdmissionPolicy is enforced. Default: `annotations-only`. */
+  readonly policy?: string;
+  readonly timing?: Partial<Timing>;
+  /** The CronJob that takes Raft snapshots, if there is one. */
+  readonly snapshots?: ObjectName;
+}
+
+export interface Timing {
+  /** How long External Secrets may retry before a failure is reported. It retries after 1, 3 and 7 s. */
+  readonly failureGraceMs: number;
+  /** How often the API server is polled while a watch is silent. */
+  readonly fallbackPollMs: number;
+  /** How often objects of Flux and cert-manager, which aren't watched, are polled while we wait for them. */
+  readonly pollMs: number;
+  /** When to ask Flux again to fetch a commit that it didn't find, as a host may show a merge late. */
+  readonly refetchAfterMs: number;
+}
+
+export interface KubernetesAdapter {
+  readonly cluster: Cluster;
+  readonly flux: Flux;
+  readonly certificates: Certificates;
+  readonly leases: Leases;
+  /** The API server's wall clock, for times that replicas store for each other. */
+  readonly clock: Clock;
+  /** Resolves once all caches have been filled. Rejects with the signal's reason. */
+  ready(signal: AbortSignal): Promise<void>;
+  /**
+   * A kind's schema in this cluster. Undefined if the cluster doesn't have the kind. Read again each time,
+   * because an operator may have been upgraded.
+   */
+  schemaOf(kind: Parameters<FetchSchema>[0], call: Call): ReturnType<FetchSchema>;
+  /** What the cluster holds, for the inspectors of other parts of the installation. */
+  readonly inventory: ClusterInventory;
+  inspectors(options: InspectionOptions): readonly Inspector[];
+  /** Closes watches and connections. Safe to repeat. */
+  close(): Promise<void>;
+}
+
+const defaultTiming: Timing = {
+  failureGraceMs: 8_000,
+  fallbackPollMs: 2_000,
+  pollMs: 500,
+  refetchAfterMs: 10_000,
+};
+
+const snapshotPolicy = 'snapshot-job-only';
+
+/**
+ * An unreachable API server is not an error here: the caches keep retrying, and `cluster.health()` reports
+ * their state. Throws config-invalid if the options don't say how to reach a cluster.
+ */
+export async function connectKubernetes(options: KubernetesOptions): Promise<KubernetesAdapter> {
+  const { log, clock = systemClock, random = Math.random, policy = 'annotations-only' } = options;
+  const userAgent = userAgentOf(options);
+  const connection = openConnection(loadKubeConfig(options.access), clock, userAgent);
+  const serverClock = new ServerClock(clock, log);
+  const send = createSend({ connection, clock, serverClock, log, random, userAgent });
+  const api = createApi(send);
+  const cache = new ClusterCache({ connection, send, clock, log, random }, options.vault, options.repository);
+  const guardOptions = { api, cache, clock, policy };
+  const guard = new PolicyGuard(guardOptions);
+  const context = { api, send, cache, guard, clock, ...defaultTiming, ...options.timing };
+  const inventory = createInventory(send, cache);
+  const { namespace, vault, snapshots: cronJob } = options;
+  const flux = createFlux({ ...context, repository: options.repository });
+  const certificates = createCertificates(context);
+  const snapshotContext =
+    cronJob === undefined
+      ? undefined
+      : { api, clock, cronJob, policy: snapshotPolicy, pollMs: context.fallbackPollMs };
+  cache.start();
+  return {
+    cluster: {
+      ...createCluster(context),
+      ...createDatabases(context),
+      namespaces: (call) => inventory.namespaces(call),
+      ...(snapshotContext === undefined ? {} : { snapshots: createSnapshots(snapshotContext) }),
+    },
+    flux,
+    certificates,
+    leases: createLeases(api, namespace),
+    clock: serverClock,
+    ready: (signal) => cache.ready(signal),
+    schemaOf: (kind, call) => readSchema(send, kind, call),
+    inventory,
+    inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
+      createClusterInspector({
+        ...guardOptions,
+        namespace,
+        namespaces: (call) => inventory.namespaces(call),
+        snapshots: snapshotContext,
+      }),
+      createSecretsInspector({
+        ...inspection,
+        api,
+        vault,
+        failures: async (call) => {
+          await inventory.waitForCaches(call);
+          return listFailures(context, call);
+        },
+        awaitingValues,
+        unsupportedReferences: () => cache.secrets.unsupportedReferences(),
+      }),
+      createDatabasesInspector({
+        api,
+        send,
+        vault,
+        replicas: inspection.replicas,
+        staticRole: async (role, call) => staticRole?.(role, call),
+        dynamicRole: async (role, call) => dynamicRole?.(role, call),
+        async workloadsUsing(inNamespace, secret, call) {
+          await inventory.waitForCaches(call);
+          cache.requireWorkloads();
+          return cache.workloads.using(inNamespace, secret);
+        },
+      }),
+      createFluxInspector({ flux, send, namespace }),
+      createCertificatesInspector(certificates, clock),
+    ],
+    async close() {
+      cache.stop();
+      await connection.close();
+    },
+  };
+}
+
+interface InspectionOptions extends Pick<SecretsInspection, 'role' | 'replicas'> {
+  /** ExternalSecrets that were merged and await their first value, which is no failure. */
+  readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
+  readonly staticRole?: DatabasesInspection['staticRole'];
+  readonly dynamicRole?: DatabasesInspection['dynamicRole'];
+}
+
+function userAgentOf({ version, replica }: KubernetesOptions): string {
+  const who = replica === undefined ? '' : ` replica/${headerSafe(replica)}`;
+  return `chatelaine/${headerSafe(version)}${who}`;
+}
+
+function createCluster(context: DeliveryContext): Omit<Cluster, 'namespaces' | keyof Databases> {
+  const { cache, guard } = context;
+  const secrets = () => {
+    cache.requireSecrets();
+    return cache.secrets;
+  };
+  const workloads = () => {
+    cache.requireWorkloads();
+    return cache.workloads;
+  };
+  return {
+    health: () => cache.health(),
+    externalSecrets: () => secrets().all(),
+    externalSecret: (name) => secrets().find(name),
+    secretOwners: (namespace) => secrets().ownersIn(namespace),
+    readersOf: (path) => secrets().readersOf(path),
+    readersOfRole(role) {
+      cache.requireLogins();
+      return cache.secrets.readersOfRole(role);
+    },
+    possibleReadersOf: (path, through) => secrets().possibleReadersOf(path, through),
+    sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
+    workloadsUsing: (namespace, secret) => workloads().using(namespace, secret),
+    stores: () => secrets().stores(),
+    failures: (call) => listFailures(context, call),
+    policyStatus: (kind, call) => guard.check(kind, call),
+    forceSync: (target, mark, call) => forceSync(context, target, mark, call),
+    awaitSync: (ticket, call) => awaitSync(context, ticket, call),
+    revalidateStore: (store, mark, call) => revalidateStore(context, store, mark, call),
+    restart: (workload, mark, call) => restart(context, workload, mark, call),
+    watchRollout: (workload, call) => watchRollout(context, workload, call),
+    awaitRollout: (ticket, call) => awaitRollout(context, ticket, call),
+  };
+}

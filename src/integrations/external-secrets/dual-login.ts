@@ -1,0 +1,90 @@
+/** Recognizes an ExternalSecret whose template chooses between two database logins. */
+
+import type { LoginInTurn, LoginsInTurn } from '../../ports/secret-sync.ts';
+import type { StaticRole } from '../../ports/vault.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+import { readLogin } from './engine-logins.ts';
+import type { SecretSummary } from './external-secret.ts';
+import type { LayoutLookup } from './key-paths.ts';
+import { rawPath } from './key-paths.ts';
+import { parsePath } from './names.ts';
+
+/** Undefined unless it reads the passwords of two roles, and which of them is in use. */
+export function findTurns(
+  summary: SecretSummary,
+  layoutOf: LayoutLookup,
+  mount: string,
+): LoginsInTurn | undefined {
+  const { name, choice } = summary;
+  const layout = choice && layoutOf(choice.by.store, name.namespace);
+  const path = layout && parsePath(rawPath(choice.by, layout, mount) ?? '');
+  if (path === undefined) return undefined;
+  const fields = loginFields(summary, layoutOf);
+  const passwords = fields.filter(({ property }) => property === 'password');
+  if (passwords.length !== 2) return undefined;
+  // Threat: a key that always has the same login, which ends one day.
+  const mayHaveOthers = summary.templateProperties === undefined || fields.some(({ key }) => key === '');
+  if (mayHaveOthers) return { path, logins: [] };
+  const [one, other] = passwords.map((each) => loginInTurn(each, fields, choice));
+  return { path, logins: one === undefined || other === undefined ? [] : [one, other] };
+}
+
+/** What an ExternalSecret reads of a static role. */
+interface LoginField {
+  /** By which its template knows it; empty for an `extract`, which has several. */
+  readonly key: string;
+  readonly property: string | undefined;
+  readonly role: StaticRole;
+}
+
+function loginFields({ name, references }: SecretSummary, layoutOf: LayoutLookup): readonly LoginField[] {
+  return references.flatMap((reference) => {
+    const layout = layoutOf(reference.store, name.namespace);
+    const login = layout && readLogin(reference, layout);
+    if (login?.kind !== 'static' || reference.how === 'find') return [];
+    return { key: reference.secretKey ?? '', property: reference.property, role: login.role };
+  });
+}
+
+/** Undefined if the Secret wouldn't have this login alone while `active` says its key, as far as can be told. */
+function loginInTurn(
+  { key, role }: LoginField,
+  fields: readonly LoginField[],
+  choice: SecretSummary['choice'],
+): LoginInTurn | undefined {
+  const active = choice?.by.secretKey ?? '';
+  const parts = choose(templateParts(choice?.templates.join('\n') ?? ''), active, key);
+  const names = parts
+    .filter((part) => part.includes('{{') && part !== `{{.${active}}}`)
+    .map((part) => /^\{\{\.(\w+)(?: *\| *\w+)*\}\}$/.exec(part)?.[1]);
+  const used = fields.filter((field) => names.includes(field.key));
+  const isAlone = used.every((field) => credentialsPath(field.role) === credentialsPath(role));
+  if (names.includes(undefined) || !names.includes(key) || !isAlone) return undefined;
+  if (used.some(({ property }) => property === 'username')) return { key, role };
+  const text = parts
+    .map((part) => (part === `{{.${active}}}` ? key : part))
+    .filter((part) => !part.includes('{{'));
+  return { key, role, text: text.join('') };
+}
+
+/** Texts, and actions without their spaces: `{{if eq .active "a"}}`. */
+function templateParts(template: string): readonly string[] {
+  return template
+    .split(/(\{\{[^{}]*\}\})/)
+    .map((part) =>
+      part.startsWith('{{') && part.endsWith('}}')
+        ? `{{${part.slice(2, -2).replace(/^-|-$/g, '').trim()}}}`
+        : part,
+    );
+}
+
+/** Takes a side of each `{{if eq .NAME "text"}}…{{else}}…{{end}}`. What else has conditions keeps them. */
+function choose(parts: readonly string[], name: string, value: string): readonly string[] {
+  const start = parts.findIndex((part) => part.startsWith(`{{if eq .${name} "`));
+  const other = parts.indexOf('{{else}}', start);
+  const end = parts.indexOf('{{end}}', other);
+  if (start < 0 || other < 0 || end < 0) return parts;
+  const isChosen = parts[start] === `{{if eq .${name} "${value}"}}`;
+  const side = isChosen ? parts.slice(start + 1, other) : parts.slice(other + 1, end);
+  return [...parts.slice(0, start), ...side, ...choose(parts.slice(end + 1), name, value)];
+}

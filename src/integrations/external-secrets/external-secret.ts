@@ -1,0 +1,351 @@
+import { z } from 'zod';
+import {
+  bounded,
+  boundedText,
+  Conditions,
+  intern,
+  listOf,
+  readyCondition,
+  StringMap,
+} from '../../clients/kubernetes/fields.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { Namespace, ResourceName } from '../../core/names.ts';
+import type { Decoding, ExternalSecret, GeneratedValue, ReadyCondition } from '../../ports/secret-sync.ts';
+import { activeLogin } from '../../ports/secret-sync.ts';
+import { isAsApplied, Ownership } from '../flux/ownership.ts';
+import { generatedValuesOf } from './generated-values.ts';
+import {
+  makesKeys,
+  maxReferences,
+  namesDecodedIn,
+  namesRenamedIn,
+  propertiesInTemplate,
+  SecretTemplate,
+} from './template.ts';
+
+/** What is cached of an ExternalSecret: everything that doesn't depend on its stores. */
+export interface SecretSummary {
+  readonly name: ObjectName;
+  readonly uid: string;
+  readonly resourceVersion: string;
+  /** The value of the `force-sync` annotation. */
+  readonly mark?: string;
+  readonly store: StoreRef;
+  readonly references: readonly Reference[];
+  /** The VaultDynamicSecrets of its namespace that it takes values from. Absent if there are none. */
+  readonly generators?: readonly string[];
+  /** The values that every sync replaces. Absent if there are none. */
+  readonly generated?: readonly GeneratedValue[];
+  /** The names that its template passes through `b64dec`. Absent if there are none. */
+  readonly decodedInTemplate?: readonly string[];
+  readonly renamedInTemplate?: ExternalSecret['renamedInTemplate'];
+  readonly targetSecret: ResourceName;
+  readonly creationPolicy: string;
+  readonly immutable: boolean;
+  /** Whether its Secret has `reloader.stakater.com/match`, as External Secrets copies annotations there. */
+  readonly matchedByReloader: boolean;
+  /** Whether its Secret has the label `reconcile.fluxcd.io/watch: Enabled`. */
+  readonly watchedByFlux: boolean;
+  /** Whether its Secret has just what it reads, each by its own key. */
+  readonly isPlain: boolean;
+  /** The properties that its template uses. Absent if it may use all of them. */
+  readonly templateProperties?: readonly string[];
+  /** Where it reads which of two logins is in use, and the templates that choose by it. */
+  readonly choice?: {
+    readonly by: Reference & { readonly how: 'data' };
+    readonly templates: readonly string[];
+  };
+  /** Whether its status belongs to the current generation. */
+  readonly isCurrent: boolean;
+  readonly refreshPolicy: ExternalSecret['refreshPolicy'];
+  readonly refreshInterval: string;
+  readonly owner?: ResourceName;
+  /** Whether only Flux has set what it reads. */
+  readonly isAsApplied: boolean;
+  readonly deleting: boolean;
+  readonly ready: ReadyCondition;
+  readonly refreshTime?: string;
+  readonly syncedResourceVersion?: string;
+}
+
+export interface StoreRef {
+  readonly kind: 'SecretStore' | 'ClusterSecretStore';
+  readonly name: string;
+}
+
+/** An entry of data or dataFrom that reads values from a store. */
+export type Reference =
+  | {
+      readonly how: 'data' | 'extract';
+      readonly store: StoreRef;
+      readonly key: string;
+      readonly property?: string;
+      readonly secretKey?: string;
+      readonly version?: string;
+      readonly decoding?: Decoding;
+      /** It reads custom_metadata instead of values. */
+      readonly isMetadata?: true;
+    }
+  | { readonly how: 'find'; readonly store: StoreRef; readonly path?: string; readonly regexp?: string };
+
+const Ref = z.object({ name: boundedText().catch(''), kind: boundedText().optional() });
+
+const Remote = z.object({
+  key: boundedText(),
+  property: boundedText().optional(),
+  version: boundedText().optional(),
+  metadataPolicy: boundedText().optional(),
+  decodingStrategy: boundedText().optional(),
+});
+
+const SourceRef = z.object({ storeRef: Ref.optional(), generatorRef: Ref.optional() }).optional();
+
+/** The part of an ExternalSecret's spec that says what it reads. */
+export const ReadingSpec = z.object({
+  secretStoreRef: Ref.optional(),
+  data: listOf(z.object({ secretKey: boundedText(), remoteRef: Remote, sourceRef: SourceRef })),
+  dataFrom: listOf(
+    z.object({
+      extract: Remote.optional(),
+      find: z
+        .object({
+          path: boundedText().optional(),
+          name: z.object({ regexp: boundedText().optional() }).optional(),
+        })
+        .optional(),
+      rewrite: listOf(z.unknown()),
+      sourceRef: SourceRef,
+    }),
+  ),
+});
+
+export type ReadingSpec = z.infer<typeof ReadingSpec>;
+
+const Manifest = z.object({
+  metadata: Ownership.extend({
+    name: ResourceName,
+    namespace: Namespace,
+    uid: z.string(),
+    resourceVersion: z.string(),
+    generation: z.number().optional(),
+    labels: StringMap,
+    ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).optional(),
+    deletionTimestamp: z.string().optional(),
+  }),
+  spec: ReadingSpec.extend({
+    refreshPolicy: z.enum(['Periodic', 'OnChange', 'CreatedOnce']).catch('Periodic'),
+    refreshInterval: boundedText().catch('1h'),
+    target: z
+      .object({
+        name: ResourceName.optional(),
+        creationPolicy: boundedText().default('Owner'),
+        immutable: z.boolean().default(false),
+        template: SecretTemplate.optional(),
+      })
+      .prefault({}),
+  }),
+  status: z
+    .object({
+      conditions: Conditions.optional(),
+      refreshTime: boundedText().nullish(),
+      syncedResourceVersion: boundedText().optional(),
+    })
+    .optional(),
+});
+
+type Manifest = z.infer<typeof Manifest>;
+
+/** Throws a ZodError for anything but an ExternalSecret. */
+export function readExternalSecret(object: unknown): SecretSummary {
+  const { metadata, spec, status } = Manifest.parse(object);
+  const references = referencesOf(spec);
+  const mark = metadata.annotations?.['force-sync'];
+  const owner = metadata.ownerReferences?.find((each) => each.kind === 'ClusterExternalSecret');
+  const ownerName = ResourceName.safeParse(owner?.name);
+  return {
+    name: { namespace: intern(metadata.namespace) as Namespace, name: metadata.name },
+    uid: metadata.uid,
+    resourceVersion: metadata.resourceVersion,
+    mark: mark && bounded(mark),
+    store: defaultStore(spec, references),
+    references,
+    ...generatorsOf(spec),
+    ...valueTransformsOf(spec),
+    ...choiceOf(spec),
+    ...targetFields(metadata, spec),
+    refreshPolicy: spec.refreshPolicy,
+    refreshInterval: intern(spec.refreshInterval),
+    ...(ownerName.success ? { owner: ownerName.data } : {}),
+    isAsApplied: isAsApplied(metadata, (field) => readingFields.includes(field)),
+    deleting: metadata.deletionTimestamp !== undefined,
+    ...statusFields(status),
+    isCurrent: status?.syncedResourceVersion?.startsWith(`${metadata.generation}-`) ?? false,
+  };
+}
+
+/** The fields of a spec that determine what is read. */
+const readingFields = ['f:secretStoreRef', 'f:data', 'f:dataFrom'];
+
+const maxStores = 20;
+
+const maxGenerators = 20;
+
+function generatorsOf({ dataFrom }: ReadingSpec): Pick<SecretSummary, 'generators'> {
+  const names = dataFrom.flatMap(({ sourceRef }) => {
+    const { kind, name } = sourceRef?.generatorRef ?? {};
+    return kind === 'VaultDynamicSecret' && name !== undefined ? name : [];
+  });
+  return names.length === 0 ? {} : { generators: names.slice(0, maxGenerators) };
+}
+
+function valueTransformsOf(
+  spec: Manifest['spec'],
+): Pick<SecretSummary, 'generated' | 'decodedInTemplate' | 'renamedInTemplate'> {
+  const generated = generatedValuesOf(spec);
+  const isRewritten = spec.dataFrom.some(({ rewrite }) => rewrite.length > 0);
+  const decodedInTemplate = namesDecodedIn(spec.target.template, isRewritten);
+  const renamedInTemplate = namesRenamedIn(spec.target.template);
+  return {
+    ...(generated.length === 0 ? {} : { generated }),
+    ...(decodedInTemplate.length === 0 ? {} : { decodedInTemplate }),
+    ...(renamedInTemplate.length === 0 ? {} : { renamedInTemplate }),
+  };
+}
+
+/**
+ * All entries that read values, so no generators. If there are too many, the rest count as one search of
+ * everything in each store. Threat: a few objects with tens of thousands of entries, cached in every replica.
+ */
+export function referencesOf(spec: ReadingSpec): readonly Reference[] {
+  const all = allReferences(spec);
+  const stores = new Set(all.slice(maxReferences).map(({ store }) => store));
+  const rest = [...stores].slice(0, maxStores).map((store) => ({ how: 'find' as const, store }));
+  return [...all.slice(0, maxReferences), ...rest];
+}
+
+function allReferences(spec: ReadingSpec): readonly Reference[] {
+  const defaultRef = spec.secretStoreRef;
+  const all: Reference[] = [];
+  for (const { secretKey, remoteRef, sourceRef } of spec.data) {
+    const store = sourceRef?.storeRef ?? defaultRef;
+    if (store !== undefined && readsValues(remoteRef)) {
+      all.push({
+        how: 'data',
+        store: toStoreRef(store),
+        secretKey: intern(secretKey),
+        ...remoteFields(remoteRef),
+      });
+    }
+  }
+  for (const { extract, find, sourceRef } of spec.dataFrom) {
+    const store = sourceRef?.storeRef ?? defaultRef;
+    if (store !== undefined) all.push(...dataFromReferences(toStoreRef(store), extract, find));
+  }
+  return all;
+}
+
+/** `metadataPolicy: Fetch` reads custom_metadata instead of values, so a rotation doesn't affect it. */
+function readsValues({ metadataPolicy }: z.infer<typeof Remote>): boolean {
+  return metadataPolicy !== 'Fetch';
+}
+
+/** More than anybody writes to choose between two logins. */
+const maxTemplateLength = 4_096;
+
+function choiceOf({ secretStoreRef, data, target }: Manifest['spec']): Pick<SecretSummary, 'choice'> {
+  const entry = data.find(({ remoteRef }) => !readsValues(remoteRef) && remoteRef.property === activeLogin);
+  const store = entry?.sourceRef?.storeRef ?? secretStoreRef;
+  if (entry === undefined || store === undefined) return {};
+  const templates = Object.values(target.template?.data ?? {});
+  const length = templates.reduce((sum, each) => sum + each.length, 0);
+  const { secretKey, remoteRef } = entry;
+  const by = { store: toStoreRef(store), secretKey, ...remoteFields(remoteRef), isMetadata: true } as const;
+  return { choice: { by: { how: 'data', ...by }, templates: length > maxTemplateLength ? [] : templates } };
+}
+
+/** Thousands of ExternalSecrets name the same few stores, so each is stored once. */
+const clusterStores = new Map<string, StoreRef>();
+
+const namespacedStores = new Map<string, StoreRef>();
+
+/** Without a kind, it is a SecretStore in the ExternalSecret's own namespace (tested on a real operator). */
+function toStoreRef({ kind, name }: z.infer<typeof Ref>): StoreRef {
+  const stores = kind === 'ClusterSecretStore' ? clusterStores : namespacedStores;
+  const store: StoreRef = stores.get(name) ?? {
+    kind: kind === 'ClusterSecretStore' ? kind : 'SecretStore',
+    name,
+  };
+  if (stores.size < 1_000) stores.set(name, store);
+  return store;
+}
+
+const decodings: readonly Decoding[] = ['Auto', 'Base64', 'Base64URL'];
+
+function decodingOf(strategy = ''): { readonly decoding?: Decoding } {
+  if (strategy === '' || strategy === 'None') return {};
+  return { decoding: decodings.find((each) => each === strategy) ?? 'unknown' };
+}
+
+function remoteFields({ key, property, version, decodingStrategy }: z.infer<typeof Remote>) {
+  return {
+    key,
+    ...decodingOf(decodingStrategy),
+    ...(property === undefined || property === '' ? {} : { property: intern(property) }),
+    ...(version === undefined || version === '' ? {} : { version }),
+  };
+}
+
+type DataFrom = ReadingSpec['dataFrom'][number];
+
+/** `find` takes precedence over `extract`, as in External Secrets. A generator has neither. */
+function dataFromReferences(
+  store: StoreRef,
+  extract: DataFrom['extract'],
+  find: DataFrom['find'],
+): readonly Reference[] {
+  if (find !== undefined) {
+    const { path, name } = find;
+    const regexp = name === undefined ? undefined : (name.regexp ?? '');
+    return [
+      {
+        how: 'find',
+        store,
+        path,
+        regexp,
+      },
+    ];
+  }
+  if (extract === undefined || !readsValues(extract)) return [];
+  return [{ how: 'extract', store, ...remoteFields(extract) }];
+}
+
+/** The store named for all entries, or else the first entry's own store. */
+export function defaultStore({ secretStoreRef }: ReadingSpec, references: readonly Reference[]): StoreRef {
+  if (secretStoreRef !== undefined) return toStoreRef(secretStoreRef);
+  return references[0]?.store ?? { kind: 'SecretStore', name: '' };
+}
+
+function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Manifest['spec']) {
+  const { annotations, labels } = target.template === undefined ? metadata : (target.template.metadata ?? {});
+  // With `rewrite`, a template uses the renamed properties, not the original ones.
+  const isRenamed = dataFrom.some(({ rewrite }) => rewrite.length > 0);
+  const templateProperties = isRenamed ? undefined : propertiesInTemplate(target.template);
+  return {
+    targetSecret: target.name ?? metadata.name,
+    templateProperties,
+    isPlain: !isRenamed && !makesKeys(target.template),
+    creationPolicy: intern(target.creationPolicy),
+    immutable: target.immutable,
+    matchedByReloader: annotations?.['reloader.stakater.com/match'] === 'true',
+    watchedByFlux: labels?.['reconcile.fluxcd.io/watch'] === 'Enabled',
+  };
+}
+
+function statusFields(status: Manifest['status']) {
+  const { refreshTime, syncedResourceVersion } = status ?? {};
+  return {
+    ready: readyCondition(status?.conditions ?? []),
+    ...(refreshTime == null ? {} : { refreshTime }),
+    syncedResourceVersion,
+  };
+}

@@ -1,0 +1,76 @@
+/** Maps the key in an ExternalSecret to a Vault path, the way External Secrets does. */
+
+import { posix } from 'node:path';
+import type { Reference, StoreRef } from './external-secret.ts';
+
+/** The layout of a store that points at the bot's Vault; undefined for other stores. */
+export type LayoutLookup = (store: StoreRef, namespace: string) => VaultLayout | undefined;
+
+/** The settings of a Vault store that decide which path a key means. */
+export interface VaultLayout {
+  /** The store's mount, as written; absent if keys begin with it. */
+  readonly path?: string;
+  readonly version: 'v1' | 'v2';
+}
+
+export function rawPath(reference: Reference, layout: VaultLayout, mount: string): string | undefined {
+  if (reference.how === 'find') return normaliseFolder(layout, reference.path, mount);
+  return reference.isMetadata === true
+    ? normaliseFolder(layout, reference.key, mount)
+    : normaliseKey(layout, reference.key, mount);
+}
+
+/**
+ * The folder below the mount that a `find` with this path lists (`''` for the mount's root); undefined if it searches
+ * elsewhere.
+ */
+export function normaliseFolder(
+  layout: VaultLayout,
+  folder: string | undefined,
+  mount: string,
+): string | undefined {
+  const search = folder === undefined ? '' : `${folder}/`;
+  // Like External Secrets' buildMetadataPath, which strips nothing from a key.
+  if (layout.path !== undefined) {
+    const metadata = layout.version === 'v2' ? '/metadata/' : '/';
+    return relativeTo(`${layout.path}${metadata}${search}`, `${mount}/metadata`);
+  }
+  if (!search.includes('data')) return undefined;
+  return relativeTo(search.replace('/data/', '/metadata/'), `${mount}/metadata`);
+}
+
+function relativeTo(path: string, root: string): string | undefined {
+  const clean = posix.resolve('/', `/v1/${path}`);
+  if (clean === `/v1/${root}`) return '';
+  return clean.startsWith(`/v1/${root}/`) ? clean.slice(`/v1/${root}/`.length) : undefined;
+}
+
+/**
+ * The path below the mount that a key reads; undefined if it reads elsewhere. Vault's Go client cleans the whole
+ * request path before it sends it, so `/x`, `kv//x`, `kv/data/a/../x` and `x/` all read `x`, and enough `..` leave the
+ * mount. The result is plain text: VaultPath decides whether Chatelaine accepts it.
+ */
+export function normaliseKey(layout: VaultLayout, key: string, mount: string): string | undefined {
+  return relativeTo(buildPath(layout, key), `${mount}/data`);
+}
+
+/**
+ * The request path that External Secrets builds from a `remoteRef.key`, before it is cleaned. The same steps as its
+ * buildPath (pkg/provider/vault/client_get.go), with its quirk that a folder with the mount's own name can't be
+ * reached: people write `kv/data/app`, `kv/app` and `app` for one secret.
+ */
+export function buildPath(layout: VaultLayout, key: string): string {
+  const data = layout.version === 'v2' ? ['data'] : [];
+  if (layout.path === undefined) {
+    if (layout.version === 'v1' || key.includes('/data/')) return key;
+    const [first = '', ...rest] = key.split('/');
+    return [first, 'data', ...rest].join('/');
+  }
+  return [layout.path, ...data, stripMount(layout.path, layout.version, key)].join('/');
+}
+
+function stripMount(mount: string, version: 'v1' | 'v2', key: string): string {
+  if (!key.startsWith(`${mount}/`)) return key;
+  const rest = key.slice(mount.length + 1);
+  return version === 'v2' && rest.startsWith('data/') ? rest.slice('data/'.length) : rest;
+}

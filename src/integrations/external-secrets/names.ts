@@ -1,0 +1,30 @@
+/** Validates the Vault paths and keys that ExternalSecrets refer to, with a cache. */
+
+import { LRUCache } from 'lru-cache';
+import { PropertyName, VaultPath } from '../../core/names.ts';
+
+/*
+ * Every change to an object repeats the same few thousand paths and properties, so each is validated and
+ * stored only once.
+ */
+const paths = new LRUCache<string, { readonly path?: VaultPath }>({ max: 4_000 });
+
+/** The path, if Chatelaine accepts it. */
+export function parsePath(text: string): VaultPath | undefined {
+  const cached = paths.get(text);
+  if (cached !== undefined) return cached.path;
+  const path = VaultPath.safeParse(text).data;
+  paths.set(text, path === undefined ? {} : { path });
+  return path;
+}
+
+const properties = new LRUCache<string, { readonly property?: PropertyName }>({ max: 2_000 });
+
+/** The property, if it is a plain name. */
+export function parseProperty(text: string): PropertyName | undefined {
+  const cached = properties.get(text);
+  if (cached !== undefined) return cached.property;
+  const property = PropertyName.safeParse(text).data;
+  properties.set(text, property === undefined ? {} : { property });
+  return property;
+}

@@ -1,0 +1,20 @@
+/** Asks External Secrets to validate a store again. */
+
+import { annotateOnce } from '../../clients/kubernetes/api.ts';
+import { describeWhere, whereOfStore } from '../../clients/kubernetes/resources.ts';
+import type { Call } from '../../core/call.ts';
+import type { StoreName } from '../../ports/secret-sync.ts';
+import type { DeliveryContext } from '../delivery-context.ts';
+
+/** Annotates a store, so that External Secrets validates it again. */
+export async function revalidateStore(
+  { api, guard }: DeliveryContext,
+  store: StoreName,
+  mark: string,
+  call: Call,
+): Promise<void> {
+  const where = whereOfStore(store);
+  const doing = `asking External Secrets to look at ${describeWhere(where)} again`;
+  await guard.require(store.kind, doing, call);
+  await annotateOnce(api, { where, what: 'revalidate', mark, doing }, undefined, call);
+}

@@ -1,0 +1,328 @@
+/** Indexes the cached ExternalSecrets by name, Vault path and store. */
+
+import { MultiMap } from '../../core/multi-map.ts';
+import type { ObjectName, VaultPath } from '../../core/names.ts';
+import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
+import type { ExternalSecret, GeneratedValue, SecretOwner, Store } from '../../ports/secret-sync.ts';
+import type { StaticRole } from '../../ports/vault.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+import type { EngineLogin } from './engine-logins.ts';
+import { parseLogin } from './engine-logins.ts';
+import type { SecretSummary, StoreRef } from './external-secret.ts';
+import { mayFind } from './find.ts';
+import type { LayoutLookup } from './key-paths.ts';
+import type { SecretView } from './secret-view.ts';
+import { couldMean, viewSecret } from './secret-view.ts';
+import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
+import { layoutInOwnVault, pointsAtMount } from './stores.ts';
+
+interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
+  /** What it reads from the bot's own Vault. */
+  readonly login: EngineLogin | undefined;
+}
+
+/** What an ExternalSecret reads by, in its own namespace. */
+interface OwnSource {
+  readonly kind: 'SecretStore' | 'VaultDynamicSecret';
+  readonly name: string;
+  readonly isAsApplied: boolean;
+}
+
+/**
+ * Indexes ExternalSecrets by name, by the paths that they read and by their stores. After an object or one of
+ * its stores has changed, its view is rebuilt on the next lookup.
+ */
+export class SecretIndex {
+  readonly #identity: VaultIdentity;
+  readonly #stores = new Map<string, StoreSummary>();
+  readonly #generators = new Map<string, KnownGenerator>();
+  readonly #summaries = new Map<string, SecretSummary>();
+  readonly #views = new Map<string, SecretView>();
+  readonly #stale = new Set<string>();
+  readonly #byPath = new MultiMap();
+  readonly #byStore = new MultiMap();
+  /** By target Secret: only ExternalSecrets that put Reloader's match annotation on it. */
+  readonly #matchedTargets = new MultiMap();
+  /** Likewise with Flux's label. */
+  readonly #watchedTargets = new MultiMap();
+  readonly #withFind = new Set<string>();
+  #all: readonly ExternalSecret[] | undefined;
+
+  constructor(identity: VaultIdentity) {
+    this.#identity = identity;
+  }
+
+  put(summary: SecretSummary): void {
+    const key = formatObjectName(summary.name);
+    this.#unlink(key);
+    this.#summaries.set(key, summary);
+    for (const store of storesOf(summary)) this.#byStore.add(store, key);
+    if (summary.matchedByReloader) this.#matchedTargets.add(targetOf(summary), key);
+    if (summary.watchedByFlux) this.#watchedTargets.add(targetOf(summary), key);
+    this.#stale.add(key);
+  }
+
+  remove(name: ObjectName): void {
+    const key = formatObjectName(name);
+    this.#unlink(key);
+    this.#drop(key);
+    this.#summaries.delete(key);
+    this.#stale.delete(key);
+  }
+
+  putStore(store: StoreSummary): void {
+    const key = storeKey(store, store.namespace ?? '');
+    const before = this.#stores.get(key);
+    this.#stores.set(key, store);
+    if (JSON.stringify(before?.vault) !== JSON.stringify(store.vault)) this.#storeChanged(key);
+  }
+
+  removeStore(store: StoreRef & { readonly namespace?: string }): void {
+    const key = storeKey(store, store.namespace ?? '');
+    if (this.#stores.delete(key)) this.#storeChanged(key);
+  }
+
+  putGenerator(generator: Generator): void {
+    const key = generatorKey(generator.namespace, generator.name);
+    const isOurs = layoutInOwnVault(generator, this.#identity) !== undefined;
+    const { name, isAsApplied } = generator;
+    this.#generators.set(key, { name, isAsApplied, login: isOurs ? parseLogin(generator.path) : undefined });
+    this.#storeChanged(key);
+  }
+
+  removeGenerator({ namespace, name }: { readonly namespace: string; readonly name: string }): void {
+    const key = generatorKey(namespace, name);
+    if (this.#generators.delete(key)) this.#storeChanged(key);
+  }
+
+  /** As last reported by the API server, whether or not it reads the bot's mount. */
+  summary(name: ObjectName): SecretSummary | undefined {
+    return this.#summaries.get(formatObjectName(name));
+  }
+
+  /** The stores and generators in its own namespace that an ExternalSecret uses. Undefined for each that doesn't exist. */
+  ownSourcesOf(summary: SecretSummary): readonly (OwnSource | undefined)[] {
+    const { name, references } = summary;
+    const stores = references
+      .filter(({ store }) => store.kind === 'SecretStore')
+      .map(({ store }) => this.#stores.get(storeKey(store, name.namespace)));
+    return [
+      ...stores.map((store) => store && { ...store, kind: 'SecretStore' as const }),
+      ...this.#generatorsOf(summary).map((each) => each && { ...each, kind: 'VaultDynamicSecret' as const }),
+    ];
+  }
+
+  #generatorsOf({ name, generators = [] }: SecretSummary): readonly (KnownGenerator | undefined)[] {
+    return generators.map((each) => this.#generators.get(generatorKey(name.namespace, each)));
+  }
+
+  /** Up to `max` ExternalSecrets that are not being deleted. */
+  sample(max: number): readonly SecretSummary[] {
+    const found: SecretSummary[] = [];
+    for (const summary of this.#summaries.values()) {
+      if (found.length >= max) break;
+      if (!summary.deleting) found.push(summary);
+    }
+    return found;
+  }
+
+  /**
+   * Those that fail, or are Ready without a Secret, and that read the bot's mount or name a missing store.
+   */
+  failing(): readonly SecretSummary[] {
+    this.#refresh();
+    return [...this.#summaries].flatMap(([key, summary]) => {
+      if (!isFailing(summary) || summary.deleting) return [];
+      const isOurs =
+        this.#views.has(key) || !this.#stores.has(storeKey(summary.store, summary.name.namespace));
+      return isOurs ? [summary] : [];
+    });
+  }
+
+  /** The view of an object that was just read, as the cache may still have an older version. */
+  view(summary: SecretSummary): SecretView | undefined {
+    const layoutOf: LayoutLookup = (store, namespace) =>
+      layoutInOwnVault(this.#stores.get(storeKey(store, namespace)), this.#identity);
+    const logins = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
+    const view = viewSecret(summary, layoutOf, { mount: this.#identity.mount, generated: logins });
+    const generated = this.generatedValues(summary);
+    return view === undefined || generated.length === 0
+      ? view
+      : { ...view, secret: { ...view.secret, generated } };
+  }
+
+  /** The values that the next sync replaces. An ExternalSecret that has never synced has none to lose. */
+  generatedValues(summary: SecretSummary): readonly GeneratedValue[] {
+    if (summary.generated === undefined || !summary.syncedResourceVersion) return [];
+    const known = this.#generatorsOf(summary).flatMap((each) => each ?? []);
+    const kinds = new Map(known.map(({ name, login }) => [`VaultDynamicSecret/${name}`, login?.kind]));
+    return summary.generated.flatMap((each) => {
+      const kind = kinds.get(each.name);
+      // Reading a static role changes nothing.
+      if (kind === 'static') return [];
+      return kind === 'dynamic' ? { ...each, by: 'dynamic-role' as const } : each;
+    });
+  }
+
+  find(name: ObjectName): ExternalSecret | undefined {
+    this.#refresh();
+    return this.#views.get(formatObjectName(name))?.secret;
+  }
+
+  all(): readonly ExternalSecret[] {
+    this.#refresh();
+    this.#all ??= [...this.#views.values()].map((view) => view.secret).toSorted(byName);
+    return this.#all;
+  }
+
+  /** The ExternalSecrets of a namespace, including those that don't read the bot's mount. */
+  ownersIn(namespace: Namespace): readonly SecretOwner[] {
+    return [...this.#summaries.values()]
+      .filter(({ name }) => name.namespace === namespace)
+      .map(({ name, targetSecret, creationPolicy }) => ({
+        ...name,
+        secret: ['Owner', 'Orphan'].includes(creationPolicy) ? targetSecret : undefined,
+      }));
+  }
+
+  /** Counts all ExternalSecrets, including those that don't read the bot's mount. */
+  count(): number {
+    return this.#summaries.size;
+  }
+
+  /** References into the mount whose path Chatelaine doesn't accept, and the ExternalSecrets with them. */
+  unsupportedReferences(): { readonly references: number; readonly names: readonly string[] } {
+    this.#refresh();
+    const views = [...this.#views].filter(([, view]) => view.unsupportedPaths > 0);
+    return {
+      references: views.reduce((sum, [, view]) => sum + view.unsupportedPaths, 0),
+      names: views.map(([key]) => key).toSorted(),
+    };
+  }
+
+  readersOf(path: VaultPath): readonly ExternalSecret[] {
+    this.#refresh();
+    const keys = new Set(this.#byPath.get(path));
+    for (const key of this.#withFind) {
+      if (this.#views.get(key)?.finds.some((find) => mayFind(find, path)) === true) keys.add(key);
+    }
+    return [...keys].flatMap((key) => this.#views.get(key)?.secret ?? []).toSorted(byName);
+  }
+
+  readersOfRole(role: StaticRole): readonly ExternalSecret[] {
+    const path = credentialsPath(role);
+    return this.all().filter(
+      ({ staticRoles }) => staticRoles?.some((each) => credentialsPath(each) === path) === true,
+    );
+  }
+
+  /** The ExternalSecrets that might refer to a path, whichever store they name. */
+  possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
+    return [...this.#summaries.values()]
+      .filter(({ name, references, choice }) =>
+        // Threat: who may switch the login that others have.
+        [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
+          const store = this.#stores.get(storeKey(reference.store, name.namespace));
+          if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
+          return couldMean(reference, store, { mount: this.#identity.mount, path });
+        }),
+      )
+      .map(({ name }) => name)
+      .toSorted(byName);
+  }
+
+  /** Whether an ExternalSecret puts Reloader's match annotation on this Secret. */
+  matchedByReloader(namespace: Namespace, secret: ResourceName): boolean {
+    return this.#matchedTargets.has(`${namespace}/${secret}`);
+  }
+
+  /** Whether an ExternalSecret puts the label on this Secret that has Flux watch it. */
+  watchedByFlux(namespace: Namespace, secret: ResourceName): boolean {
+    return this.#watchedTargets.has(`${namespace}/${secret}`);
+  }
+
+  stores(): readonly Store[] {
+    return [...this.#stores.values()]
+      .filter((store) => pointsAtMount(store, this.#identity))
+      .map(({ kind, name, namespace, ready }) => ({
+        kind,
+        name,
+        ready,
+        namespace,
+      }))
+      .toSorted((a, b) => compare(a.namespace ?? '', b.namespace ?? '') || compare(a.name, b.name));
+  }
+
+  #storeChanged(store: string): void {
+    for (const key of this.#byStore.get(store)) this.#stale.add(key);
+  }
+
+  #refresh(): void {
+    if (this.#stale.size === 0) return;
+    for (const key of this.#stale) this.#rebuild(key);
+    this.#stale.clear();
+    this.#all = undefined;
+  }
+
+  #rebuild(key: string): void {
+    this.#drop(key);
+    const summary = this.#summaries.get(key);
+    const view = summary === undefined ? undefined : this.view(summary);
+    if (view === undefined) return;
+    this.#views.set(key, view);
+    if (view.finds.length > 0) this.#withFind.add(key);
+    for (const read of view.secret.reads) if (read.how !== 'find') this.#byPath.add(read.path, key);
+  }
+
+  #drop(key: string): void {
+    const view = this.#views.get(key);
+    if (view === undefined) return;
+    for (const read of view.secret.reads) this.#byPath.delete(read.path, key);
+    this.#withFind.delete(key);
+    this.#views.delete(key);
+    this.#all = undefined;
+  }
+
+  #unlink(key: string): void {
+    const summary = this.#summaries.get(key);
+    if (summary === undefined) return;
+    for (const store of storesOf(summary)) this.#byStore.delete(store, key);
+    this.#matchedTargets.delete(targetOf(summary), key);
+    this.#watchedTargets.delete(targetOf(summary), key);
+  }
+}
+
+function storesOf({ name, references, choice, generators = [] }: SecretSummary): ReadonlySet<string> {
+  const stores = references.map(({ store }) => store);
+  if (choice !== undefined) stores.push(choice.by.store);
+  return new Set([
+    ...stores.map((store) => storeKey(store, name.namespace)),
+    ...generators.map((each) => generatorKey(name.namespace, each)),
+  ]);
+}
+
+function generatorKey(namespace: string, name: string): string {
+  return `${namespace}/generator/${name}`;
+}
+
+function storeKey({ kind, name }: StoreRef, namespace: string): string {
+  return kind === 'ClusterSecretStore' ? `cluster/${name}` : `${namespace}//${name}`;
+}
+
+function targetOf({ name, targetSecret }: SecretSummary): string {
+  return `${name.namespace}/${targetSecret}`;
+}
+
+/** `secret retained` is no failure: the Secret keeps what it had before External Secrets found no data. */
+function isFailing({ ready }: SecretSummary): boolean {
+  return ready.status === 'False' || ready.reason === 'SecretMissing' || ready.reason === 'SecretDeleted';
+}
+
+function byName(a: ObjectName, b: ObjectName): number {
+  return compare(a.namespace, b.namespace) || compare(a.name, b.name);
+}
+
+function compare(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}

@@ -1,0 +1,179 @@
+import type { VaultPath } from '../../core/names.ts';
+import { trimSlashes } from '../../core/text.ts';
+import type { ExternalSecret, SecretRead } from '../../ports/secret-sync.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+import { findTurns } from './dual-login.ts';
+import type { EngineLogin } from './engine-logins.ts';
+import { readLogin } from './engine-logins.ts';
+import type { Reference, SecretSummary } from './external-secret.ts';
+import type { FindSearch } from './find.ts';
+import { mayFind, toFindSearch } from './find.ts';
+import type { LayoutLookup, VaultLayout } from './key-paths.ts';
+import { rawPath } from './key-paths.ts';
+import { parsePath, parseProperty } from './names.ts';
+import type { StoreSummary } from './stores.ts';
+import { finalReason, unprovableReasons, unsyncableReason } from './sync-rules.ts';
+
+/** An ExternalSecret as the port returns it, and what is needed to find the readers of a path. */
+export interface SecretView {
+  readonly secret: ExternalSecret;
+  readonly finds: readonly FindSearch[];
+  /**
+   * How many references into the bot's mount have a path that Chatelaine does not accept (look-alike letters, `?`, …).
+   */
+  readonly unsupportedPaths: number;
+}
+
+/** Undefined if it reads nothing from the bot's mount, nor a login from an engine of the same Vault. */
+export function viewSecret(
+  summary: SecretSummary,
+  layoutOf: LayoutLookup,
+  { mount, generated = [] }: { readonly mount: string; readonly generated?: readonly EngineLogin[] },
+): SecretView | undefined {
+  const reads: SecretRead[] = [];
+  const finds: FindSearch[] = [];
+  const logins = [...generated];
+  let unsupportedPaths = 0;
+  for (const reference of summary.references) {
+    const layout = layoutOf(reference.store, summary.name.namespace);
+    logins.push(...staticLogin(reference, layout));
+    const raw = layout === undefined ? undefined : rawPath(reference, layout, mount);
+    if (raw === undefined) continue;
+    const path = parsePath(raw);
+    if (path !== undefined) reads.push(toSecretRead(reference, path));
+    if (reference.how === 'find') finds.push(toFindSearch(reference, raw));
+    else if (path === undefined) unsupportedPaths += 1;
+  }
+  if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
+  const turns = findTurns(summary, layoutOf, mount);
+  return {
+    secret: {
+      ...toExternalSecret(summary, reads, mount),
+      ...rolesOf(logins),
+      ...(turns && { turns }),
+      ...passwordDecoding(summary, layoutOf),
+    },
+    finds,
+    unsupportedPaths,
+  };
+}
+
+function passwordDecoding(
+  { name, references }: SecretSummary,
+  layoutOf: LayoutLookup,
+): Pick<ExternalSecret, 'decodesPassword'> {
+  const isDecoded = references.some(
+    (each) =>
+      each.how !== 'find' &&
+      each.decoding !== undefined &&
+      (each.how === 'extract' || each.property === 'password') &&
+      staticLogin(each, layoutOf(each.store, name.namespace)).length > 0,
+  );
+  return isDecoded ? { decodesPassword: true } : {};
+}
+
+/** A store would end a dynamic role's user as soon as it is read: it revokes its token. */
+function staticLogin(reference: Reference, layout: VaultLayout | undefined): readonly EngineLogin[] {
+  const login = layout && readLogin(reference, layout);
+  return login?.kind === 'static' ? [login] : [];
+}
+
+/** Each once. Most ExternalSecrets have none. */
+function rolesOf(logins: readonly EngineLogin[]): Pick<ExternalSecret, 'staticRoles' | 'dynamicRoles'> {
+  if (logins.length === 0) return {};
+  const of = (kind: EngineLogin['kind']): readonly EngineLogin['role'][] => {
+    const roles = logins.filter((each) => each.kind === kind).map(({ role }) => role);
+    return [...new Map(roles.map((role) => [credentialsPath(role), role])).values()];
+  };
+  const [staticRoles, dynamicRoles] = [of('static'), of('dynamic')];
+  return {
+    ...(staticRoles.length === 0 ? {} : { staticRoles }),
+    ...(dynamicRoles.length === 0 ? {} : { dynamicRoles }),
+  };
+}
+
+/**
+ * Whether a reference could mean a path of the bot's mount, whichever address its store has. One without a known store
+ * of Vault may write the key in any of the usual ways. Threat: a path that is deleted while somebody still reads it.
+ */
+export function couldMean(
+  reference: Reference,
+  store: StoreSummary | undefined,
+  { mount, path }: { readonly mount: string; readonly path: VaultPath },
+): boolean {
+  const layouts: readonly VaultLayout[] =
+    store?.vault === undefined ? [{ path: mount, version: 'v2' }, { version: 'v2' }] : [store.vault];
+  return layouts.some((layout) => {
+    // A mount of a Vault namespace can be written with it: `team/kv`.
+    const written = layout.path === undefined ? mount : trimSlashes(layout.path);
+    if (written !== mount && !written.endsWith(`/${mount}`)) return false;
+    const raw = rawPath(reference, layout, written);
+    if (raw === undefined) return false;
+    // Another provider's `find` searches no Vault, and would fit nearly everything.
+    return reference.how === 'find'
+      ? store?.isOtherProvider !== true && mayFind(toFindSearch(reference, raw), path)
+      : raw === path;
+  });
+}
+
+function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
+  const { how } = reference;
+  if (how === 'find') return { path, how };
+  const version = reference.version === undefined ? {} : { version: reference.version };
+  const decoding = reference.decoding === undefined ? {} : { decoding: reference.decoding };
+  const selector = reference.property ? { selector: reference.property } : {};
+  if (how === 'extract') return { path, how, ...version, ...decoding, ...selector };
+  // A property may be an expression that selects a part of a value. If it is no plain name, the whole secret counts as
+  // read.
+  const property = reference.property === undefined ? undefined : parseProperty(reference.property);
+  return {
+    path,
+    how,
+    property,
+    secretKey: reference.secretKey,
+    ...version,
+    ...decoding,
+    ...(property === undefined ? selector : {}),
+  };
+}
+
+function toExternalSecret(
+  summary: SecretSummary,
+  reads: readonly SecretRead[],
+  mount: string,
+): ExternalSecret {
+  const unsyncable = unsyncableReason(summary);
+  return {
+    namespace: summary.name.namespace,
+    name: summary.name.name,
+    uid: summary.uid,
+    store: summary.store,
+    reads,
+    targetSecret: summary.targetSecret,
+    ...templateFields(summary),
+    ...(summary.isPlain ? { isPlain: true } : {}),
+    ...(summary.renamedInTemplate && { renamedInTemplate: summary.renamedInTemplate }),
+    ...(summary.decodedInTemplate && { decodedInTemplate: summary.decodedInTemplate }),
+    refreshPolicy: summary.refreshPolicy,
+    refreshInterval: summary.refreshInterval,
+    ready: summary.ready,
+    refreshTime: summary.refreshTime,
+    syncedResourceVersion: summary.syncedResourceVersion,
+    owner: summary.owner,
+    unsyncable,
+    final: finalReason(summary),
+    unprovable: unprovableReasons(summary, reads, mount),
+  };
+}
+
+/** A Secret that External Secrets doesn't own alone may keep what was there before. */
+function templateFields({
+  templateProperties,
+  isCurrent,
+  creationPolicy,
+  ready,
+}: SecretSummary): Pick<ExternalSecret, 'template'> {
+  if (templateProperties === undefined || !['Owner', 'Orphan'].includes(creationPolicy)) return {};
+  const isSynced = ready.status === 'True' && ready.reason === 'SecretSynced';
+  return { template: { takes: templateProperties, settled: isCurrent && isSynced } };
+}

@@ -1,0 +1,72 @@
+/** The reasons why an ExternalSecret can't deliver a new value verifiably. */
+
+import { parseDuration } from '../../core/time.ts';
+import type { FinalReason, SecretRead } from '../../ports/secret-sync.ts';
+import type { SecretSummary } from './external-secret.ts';
+
+/**
+ * Why no sync can be requested; undefined if it can. Follows shouldRefresh of External Secrets, and was tested on a
+ * real one.
+ */
+export function unsyncableReason(summary: SecretSummary): string | undefined {
+  if (summary.deleting) return 'it is being deleted';
+  if (summary.owner !== undefined) {
+    return `ClusterExternalSecret ${summary.owner} owns it and overwrites its annotations; that one must be annotated`;
+  }
+  // One that has never synced is read once all the same.
+  if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
+  if (summary.refreshPolicy === 'CreatedOnce') {
+    return 'its refreshPolicy is CreatedOnce: External Secrets never reads it again';
+  }
+  if (summary.refreshPolicy === 'Periodic' && parseDuration(summary.refreshInterval) <= 0) {
+    return `its refreshInterval is ${summary.refreshInterval}: External Secrets never reads it again`;
+  }
+  return undefined;
+}
+
+/** Why its Secret stays as it is for good, whatever is in Vault. */
+export function finalReason(summary: SecretSummary): FinalReason | undefined {
+  const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
+  if (creationPolicy === 'None')
+    return { why: 'it makes no Secret', fix: 'set spec.target.creationPolicy to Owner' };
+  // One that has never synced is read once all the same.
+  if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
+  if (immutable) return { why: 'its Secret is immutable', fix: 'take out spec.target.immutable' };
+  if (refreshPolicy === 'CreatedOnce')
+    return { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' };
+  if (refreshPolicy === 'Periodic' && parseDuration(refreshInterval) <= 0)
+    return { why: `its refreshInterval is ${refreshInterval}`, fix: 'set spec.refreshInterval to 1h' };
+  return undefined;
+}
+
+/** Why Ready=True would not prove that the new value is in the Secret. */
+export function unprovableReasons(
+  summary: SecretSummary,
+  reads: readonly Pick<SecretRead, 'path' | 'version'>[],
+  mount: string,
+): readonly string[] {
+  const reasons: string[] = [];
+  if (summary.immutable) reasons.push('its target Secret is immutable');
+  for (const { path, version } of reads) {
+    if (version !== undefined) reasons.push(`it pins ${mount}/${path} to version ${version}`);
+  }
+  if (summary.creationPolicy === 'None') reasons.push('its creationPolicy is None: it makes no Secret');
+  const noNewValue = noNewValueReason(summary);
+  return noNewValue === undefined ? reasons : [...reasons, noNewValue];
+}
+
+/**
+ * Why no new value was written although Ready=True. `secret retained` has the reason SecretSynced; only its message
+ * distinguishes it from a sync.
+ */
+export function noNewValueReason({ ready }: Pick<SecretSummary, 'ready'>): string | undefined {
+  if (ready.status !== 'True') return undefined;
+  if (ready.reason === 'SecretMissing') {
+    return 'the Secret that it adds to doesn’t exist (creationPolicy: Merge)';
+  }
+  if (ready.reason === 'SecretDeleted') {
+    return 'its deletionPolicy is Delete, and it deleted its Secret for want of data';
+  }
+  if (ready.message.startsWith('secret retained')) return 'it found no data, and left its Secret as it was';
+  return undefined;
+}

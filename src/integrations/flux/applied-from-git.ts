@@ -1,0 +1,154 @@
+/** Tracks which objects Flux has applied from the reviewed repository. */
+
+import { z } from 'zod';
+import type { ObjectName, RepositoryName } from '../../core/names.ts';
+import { formatObjectName, Namespace } from '../../core/names.ts';
+import type { GitSource, Kustomization } from '../../ports/flux.ts';
+import { hasRepositoryName } from '../../ports/flux.ts';
+import { folderOf, Reference, readKustomization } from './objects.ts';
+import { isAsApplied, Ownership } from './ownership.ts';
+
+/** The repository in which people review changes. */
+export interface ReviewedRepository {
+  readonly name: RepositoryName;
+  readonly branch: string;
+  readonly url?: string;
+  /** The folders that are packed from it for OCIRepositories, by `namespace/name`. */
+  readonly artifacts?: Readonly<Record<string, string>>;
+}
+
+/**
+ * Kustomizations of such artifacts, with their paths as the repository has them, and what they come from. A path in an
+ * artifact begins at the folder that was packed.
+ */
+export function followArtifacts(
+  kustomizations: readonly Kustomization[],
+  { url = '', branch, artifacts = {} }: ReviewedRepository,
+): { readonly kustomizations: readonly Kustomization[]; readonly sources: readonly GitSource[] } {
+  const packed = new Map(Object.entries(artifacts));
+  return {
+    kustomizations: kustomizations.map((each) => {
+      const folder = packed.get(formatObjectName(each.source));
+      if (each.source.kind !== 'OCIRepository' || folder === undefined) return each;
+      const inRepository = (path: string): string => folderOf(`${folder}/${path}`);
+      return { ...each, path: inRepository(each.path), components: each.components.map(inRepository) };
+    }),
+    sources: [...packed.keys()].flatMap((source) => {
+      const [namespace, name] = source.split('/');
+      const read = Reference.safeParse({ namespace, name }).data;
+      if (read?.namespace === undefined) return [];
+      return {
+        kind: 'OCIRepository' as const,
+        namespace: read.namespace,
+        name: read.name,
+        uid: '',
+        url,
+        branch,
+        folders: [],
+        suspended: false,
+        ready: { status: 'Unknown' as const, reason: '', message: '' },
+      };
+    }),
+  };
+}
+
+/** Flux's objects in the cluster, and the ExternalSecrets that they apply from the reviewed repository. */
+export class AppliedFromGit {
+  readonly #repository: ReviewedRepository;
+  readonly #sources = new Map<string, GitSource>();
+  readonly #kustomizations = new Map<string, Kustomization>();
+  /** By kind and name: the namespaces of the sources that the object is applied from. */
+  #applied: ReadonlyMap<string, ReadonlySet<Namespace>> | undefined;
+
+  constructor(repository: ReviewedRepository) {
+    this.#repository = repository;
+  }
+
+  putSource(source: GitSource): void {
+    this.#sources.set(formatObjectName(source), source);
+    this.#applied = undefined;
+  }
+
+  removeSource(name: ObjectName): void {
+    this.#sources.delete(formatObjectName(name));
+    this.#applied = undefined;
+  }
+
+  putKustomization(kustomization: Kustomization): void {
+    this.#kustomizations.set(formatObjectName(kustomization), kustomization);
+    this.#applied = undefined;
+  }
+
+  removeKustomization(name: ObjectName): void {
+    this.#kustomizations.delete(formatObjectName(name));
+    this.#applied = undefined;
+  }
+
+  /** The namespaces of an object's GitRepositories. Empty if Flux doesn't apply it from the repository. */
+  sourceNamespaces(
+    { namespace, name }: { readonly namespace: string; readonly name: string },
+    kind: 'ExternalSecret' | 'SecretStore' | 'VaultDynamicSecret' = 'ExternalSecret',
+  ): readonly Namespace[] {
+    this.#applied ??= this.#findApplied();
+    return [...(this.#applied.get(`${kind} ${namespace}/${name}`) ?? [])];
+  }
+
+  /**
+   * Starts with the Kustomizations in the same namespace as their GitRepository, and follows those that they
+   * apply, if their source is in that namespace, too. Threat: a tenant creates a Kustomization in their own
+   * namespace and writes whatever they like into its status; or their own Kustomization, with their own
+   * source, applies another that names the shared source.
+   */
+  #findApplied(): ReadonlyMap<string, ReadonlySet<Namespace>> {
+    const applied = new Map<string, Set<Namespace>>();
+    const waiting = [...this.#kustomizations.values()].filter(
+      ({ namespace, source }) => namespace === source.namespace,
+    );
+    const followed = new Set(waiting);
+    for (const kustomization of waiting) {
+      if (!this.#isReviewed(kustomization)) continue;
+      for (const { kind, namespace, name } of kustomization.inventory) {
+        if (kind !== 'Kustomization') {
+          const key = `${kind} ${namespace}/${name}`;
+          applied.set(key, (applied.get(key) ?? new Set()).add(kustomization.source.namespace));
+          continue;
+        }
+        const child = this.#kustomizations.get(`${namespace}/${name}`);
+        if (child === undefined || followed.has(child)) continue;
+        if (child.source.namespace !== kustomization.source.namespace) continue;
+        followed.add(child);
+        waiting.push(child);
+      }
+    }
+    return applied;
+  }
+
+  /** What a suspended Kustomization has applied can be changed by anybody without being reverted. */
+  #isReviewed({ source, suspended }: Kustomization): boolean {
+    const found = source.kind === 'GitRepository' ? this.#sources.get(formatObjectName(source)) : undefined;
+    return (
+      !suspended &&
+      found?.branch === this.#repository.branch &&
+      hasRepositoryName(found.url, this.#repository.name)
+    );
+  }
+}
+
+/**
+ * A Kustomization as it is cached: of what it applies, only ExternalSecrets, what they read by, and Kustomizations.
+ * Threat: tenants add patches to one in their own namespace. Then nothing that it applies counts as approved.
+ */
+export function readTracked(object: unknown): Kustomization | undefined {
+  const read = readKustomization(object);
+  if (read === undefined) return undefined;
+  const { data: ownership } = Owned.safeParse(object);
+  const isApproved =
+    read.namespace === read.source.namespace ||
+    (ownership !== undefined && isAsApplied(ownership.metadata, (field) => field !== 'f:suspend'));
+  const inventory = isApproved ? read.inventory.filter(({ kind }) => tracked.includes(kind)) : [];
+  return { ...read, inventory };
+}
+
+const Owned = z.object({ metadata: Ownership });
+
+const tracked = ['ExternalSecret', 'SecretStore', 'VaultDynamicSecret', 'Kustomization'];

@@ -1,0 +1,184 @@
+import { z } from 'zod';
+import { listAll, ownAnnotations } from '../../clients/kubernetes/api.ts';
+import { listOf } from '../../clients/kubernetes/fields.ts';
+import type { Send } from '../../clients/kubernetes/request.ts';
+import type { Call } from '../../core/call.ts';
+import { isFault } from '../../core/errors.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { resumeCommand } from '../../ports/cluster.ts';
+import type { Finding, Inspector } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+import type { Flux, FluxStatus, Kustomization } from '../../ports/flux.ts';
+import { findApplyingKustomization } from '../../ports/flux.ts';
+
+export interface FluxInspection {
+  readonly flux: Flux;
+  readonly send: Send;
+  /** The bot's own namespace. */
+  readonly namespace: string;
+}
+
+const fluxFindings = findingsFor('Flux');
+
+/** Inspects whether Flux applies the bot and everything else, and leaves the bot's changes alone. */
+export function createFluxInspector(inspection: FluxInspection): Inspector {
+  return {
+    area: 'Flux',
+    async inspect(call) {
+      try {
+        const status = await inspection.flux.status(call);
+        if (status.state === 'not-installed') {
+          return [fluxFindings.ok('Flux is not installed', 'the API server knows no kustomizations')];
+        }
+        // Of an OCIRepository nothing can be seen.
+        const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
+        const sight = { ...status, sources };
+        if (sight.kustomizations.length === 0) {
+          return [fluxFindings.ok('Flux applies nothing here', 'there is no Kustomization')];
+        }
+        const reverting = await inspectReverting(inspection.send, call);
+        return [...checkOwnKustomization(sight, inspection.namespace), ...checkOthers(sight), ...reverting];
+      } catch (error) {
+        if (!isFault(error) || call.signal.aborted) throw error;
+        return [fluxFindings.fromError('unknown', error)];
+      }
+    },
+  };
+}
+
+const Managed = z.object({
+  metadata: z.object({
+    namespace: z.string(),
+    name: z.string(),
+    managedFields: listOf(
+      z.object({
+        manager: z.string(),
+        fieldsV1: z
+          .object({
+            'f:metadata': z
+              .object({ 'f:annotations': z.record(z.string(), z.unknown()).optional() })
+              .optional(),
+          })
+          .optional(),
+      }),
+    ),
+  }),
+});
+
+/**
+ * Flux restores what is in Git. If that has one of the bot's annotations, they keep overwriting each other.
+ */
+async function inspectReverting(send: Send, call: Call): Promise<readonly Finding[]> {
+  const read = (object: unknown): string | undefined => {
+    const { metadata } = Managed.safeParse(object).data ?? {};
+    const isContested = metadata?.managedFields.some(
+      ({ manager, fieldsV1 }) =>
+        manager === 'kustomize-controller' &&
+        fieldsV1?.['f:metadata']?.['f:annotations']?.[`f:${ownAnnotations.sync}`] !== undefined,
+    );
+    return isContested === true ? `${metadata?.namespace}/${metadata?.name}` : undefined;
+  };
+  const { items } = await listAll(send, 'ExternalSecret', read, call);
+  if (items.length === 0) return [];
+  return [
+    fluxFindings.warning(
+      `Flux sets ${ownAnnotations.sync} on ExternalSecrets, and takes the bot's back`,
+      listSome(items),
+      `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
+    ),
+  ];
+}
+
+type InstalledFlux = FluxStatus & { readonly state: 'installed' };
+
+/** How Flux applies the bot: as a release, or as plain objects. */
+const ownKinds = [
+  { group: 'helm.toolkit.fluxcd.io', kind: 'HelmRelease' },
+  { group: 'apps', kind: 'Deployment' },
+];
+
+/** Checks the Kustomization that applies the bot, and its source. */
+function checkOwnKustomization(sight: InstalledFlux, namespace: string): readonly Finding[] {
+  const own = ownKinds
+    .map((kind) => findApplyingKustomization(sight, { namespace, name: 'chatelaine', ...kind }))
+    .find((each) => each !== undefined);
+  if (own === undefined) {
+    const evidence = `no inventory has HelmRelease or Deployment ${namespace}/chatelaine in it`;
+    return [fluxFindings.unknown('which Kustomization applies the bot itself', evidence)];
+  }
+  const what = `Kustomization ${formatObjectName(own)}, which applies the bot,`;
+  const source = sight.sources.find(
+    ({ namespace: sourceNamespace, name }) =>
+      sourceNamespace === own.source.namespace && name === own.source.name,
+  );
+  const problems = [
+    ...(own.suspended ? [suspended([{ ...own, kind: 'kustomization' }], `${what} is suspended`)] : []),
+    ...(own.ready.status === 'True' ? [] : [notReady(`${what} is not Ready`, own)]),
+    ...(source === undefined || source.ready.status === 'True'
+      ? []
+      : [notReady(`the source of ${what.slice(0, -1)} is not Ready`, source)]),
+  ];
+  return problems.length > 0
+    ? problems
+    : [fluxFindings.ok(`${what} is Ready`, own.applied ?? own.ready.reason)];
+}
+
+type Suspended = ObjectName & { readonly kind: 'kustomization' | 'gitrepository' };
+
+function suspended(objects: readonly [Suspended, ...Suspended[]], what: string): Finding {
+  const [first] = objects;
+  return fluxFindings.warning(what, listSome(objects.map(formatObjectName)), [
+    'What is merged there is not applied until somebody resumes it: ',
+    { code: resumeCommand(first.kind, first) },
+  ]);
+}
+
+const listFlux = { code: 'kubectl get kustomizations,gitrepositories -A' };
+
+type FluxObject = Pick<Kustomization, 'namespace' | 'name' | 'ready'>;
+
+function notReady(what: string, { ready, namespace, name }: FluxObject): Finding {
+  const message = ready.message === '' ? 'it says nothing yet' : ready.message;
+  return fluxFindings.warning(what, `${namespace}/${name}: ${message}`, [listFlux]);
+}
+
+function checkOthers({ kustomizations, sources }: InstalledFlux): readonly Finding[] {
+  const namesOf = (chosen: readonly FluxObject[]): readonly string[] => chosen.map(formatObjectName);
+  const [firstSuspended, ...otherSuspended] = [
+    ...kustomizations.map((each) => ({ ...each, kind: 'kustomization' as const })),
+    ...sources.map((each) => ({ ...each, kind: 'gitrepository' as const })),
+  ].filter((each) => each.suspended);
+  const failing = [...kustomizations, ...sources].filter(({ ready }) => ready.status === 'False');
+  const unencrypted = kustomizations.filter(
+    ({ decryption, inventory }) =>
+      decryption === undefined && inventory.some(({ kind, group }) => kind === 'Secret' && group === ''),
+  );
+  const found = [
+    ...(firstSuspended === undefined
+      ? []
+      : [suspended([firstSuspended, ...otherSuspended], 'objects of Flux are suspended')]),
+    ...(failing.length === 0
+      ? []
+      : [
+          fluxFindings.warning(
+            'objects of Flux fail: what is merged may not be applied',
+            listSome(failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`)),
+            [listFlux],
+          ),
+        ]),
+    ...(unencrypted.length === 0
+      ? []
+      : [
+          fluxFindings.warning(
+            'Kustomizations apply Secrets and have no decryption: their values may be in Git in clear',
+            listSome(namesOf(unencrypted)),
+            'Encrypt those files with SOPS, and set spec.decryption with provider sops and the Secret of the age key.',
+          ),
+        ]),
+  ];
+  if (found.length > 0) return found;
+  const decrypting = kustomizations.filter(({ decryption }) => decryption !== undefined);
+  const evidence = `${kustomizations.length} Kustomizations, ${decrypting.length} with decryption; ${sources.length} GitRepositories`;
+  return [fluxFindings.ok('Flux applies what is in Git', evidence)];
+}

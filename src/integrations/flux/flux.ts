@@ -1,0 +1,224 @@
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import {
+  annotateOnce,
+  listIfInstalled,
+  ownAnnotations,
+  undefinedIfMissing,
+} from '../../clients/kubernetes/api.ts';
+import { isTimeout } from '../../clients/kubernetes/changes.ts';
+import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import type { Send } from '../../clients/kubernetes/request.ts';
+import type { Call, Clock } from '../../core/call.ts';
+import { isFault, isTransient } from '../../core/errors.ts';
+import type { CommitId, ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import type { ApplyOutcome, CommitToApply, Flux, Kustomization } from '../../ports/flux.ts';
+import type { ReadyCondition } from '../../ports/secret-sync.ts';
+import type { PolicyGuard } from '../admission-guard.ts';
+import type { ReviewedRepository } from './applied-from-git.ts';
+import { followArtifacts } from './applied-from-git.ts';
+import { readGitSource, readKustomization } from './objects.ts';
+
+export interface FluxContext {
+  readonly api: KubernetesApi;
+  readonly guard: PolicyGuard;
+  readonly clock: Clock;
+  /** How long Flux may retry before a failure is reported. */
+  readonly failureGraceMs: number;
+  readonly pollMs: number;
+  /** When to ask a source again that has answered without having the commit. */
+  readonly refetchAfterMs: number;
+  readonly repository?: ReviewedRepository | undefined;
+}
+
+export function createFlux(context: FluxContext & { readonly send: Send }): Flux {
+  return {
+    async status(call) {
+      const [kustomizations, sources] = await Promise.all([
+        listIfInstalled(context.send, 'Kustomization', readKustomization, call),
+        listIfInstalled(context.send, 'GitRepository', readGitSource, call),
+      ]);
+      if (kustomizations === undefined) return { state: 'not-installed' };
+      const { repository } = context;
+      if (repository === undefined) return { state: 'installed', kustomizations, sources: sources ?? [] };
+      const followed = followArtifacts(kustomizations, repository);
+      return { state: 'installed', ...followed, sources: [...(sources ?? []), ...followed.sources] };
+    },
+    apply: (request, mark, call) => new ApplyWatch(context, request, mark, call).run(),
+  };
+}
+
+type StepResult = ApplyOutcome | 'waiting';
+
+type FluxKind = 'Kustomization' | 'GitRepository';
+
+/** Asks Flux to apply a commit, and waits until it has. */
+export class ApplyWatch {
+  readonly #context: FluxContext;
+  readonly #request: CommitToApply;
+  readonly #mark: string;
+  readonly #call: Call;
+  readonly #knownDescendants = new Map<CommitId, boolean>();
+  #attempts = 0;
+  #handledAt: number | undefined;
+  /** The object that fails now, and since when. */
+  #failing: { readonly what: string; readonly since: number } | undefined;
+  #isRequested = false;
+  #waitingFor = 'Flux has not answered yet';
+
+  constructor(context: FluxContext, request: CommitToApply, mark: string, call: Call) {
+    this.#context = context;
+    this.#request = request;
+    this.#mark = mark;
+    this.#call = call;
+  }
+
+  async run(): Promise<ApplyOutcome> {
+    const { signal } = this.#call;
+    while (!signal.aborted) {
+      const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
+      if (step !== 'waiting') return step;
+      await this.#context.clock.sleep(this.#context.pollMs, signal).catch(() => undefined);
+    }
+    if (!isTimeout(signal)) throw signal.reason;
+    return { state: 'late', what: this.#waitingFor };
+  }
+
+  /** The wait survives a brief outage of the API server, and somebody else asking Flux at the same time. */
+  #tolerate(error: unknown): 'waiting' {
+    if (this.#call.signal.aborted) return 'waiting';
+    if (!isTransient(error) && !isFault(error, 'kubernetes-conflict')) throw error;
+    this.#waitingFor = `Kubernetes was asked, and ${error.wrong}`;
+    return 'waiting';
+  }
+
+  async #check(): Promise<StepResult> {
+    const name = this.#request.kustomization;
+    const what = `Kustomization ${formatObjectName(name)}`;
+    const object = await this.#read('Kustomization', name);
+    if (object === undefined) return { state: 'gone', what };
+    const kustomization = this.#assertParsed('Kustomization', name, readKustomization(object));
+    const { applied, suspended, source } = kustomization;
+    if (applied !== undefined && (await this.#contains(applied)))
+      return { state: 'applied', commit: applied };
+    if (suspended) return { state: 'suspended', what };
+    // The bot may not ask an OCIRepository to fetch: that does in its own time, once somebody has packed the commit.
+    if (source.kind === 'OCIRepository') return this.#checkKustomization(kustomization, what);
+    if (source.kind !== 'GitRepository') {
+      const message = `what Flux takes from ${source.kind} ${source.name} can't be followed`;
+      return { state: 'failed', what, reason: 'UnsupportedSource', message };
+    }
+    return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, what));
+  }
+
+  /** Undefined once the source has the commit. */
+  async #checkSource(name: ObjectName): Promise<StepResult | undefined> {
+    const what = `GitRepository ${formatObjectName(name)}`;
+    const object = await this.#read('GitRepository', name);
+    if (object === undefined) return { state: 'gone', what };
+    const { fetched, suspended, ready } = this.#assertParsed('GitRepository', name, readGitSource(object));
+    if (fetched !== undefined && (await this.#contains(fetched))) return undefined;
+    if (suspended) return { state: 'suspended', what };
+    const isHandled = await this.#isHandled(object, name);
+    if (isHandled && ready.status === 'False') return this.#reportFailure(what, ready);
+    if (isHandled) this.#refetchLater();
+    else if (this.#attempts === 0) return this.#wait(`${what} has not fetched it yet`);
+    const has = fetched === undefined ? 'nothing' : fetched.slice(0, 7);
+    return this.#wait(`${what} has fetched ${has}, without the commit ${this.#request.commit.slice(0, 7)}`);
+  }
+
+  /** Whether the source has handled our mark. Sets the mark if it is missing. */
+  async #isHandled(object: unknown, name: ObjectName): Promise<boolean> {
+    const mark = this.#attempts === 0 ? this.#mark : `${this.#mark}.${this.#attempts}`;
+    const { metadata, status } = Requested.safeParse(object).data ?? {};
+    if (metadata?.annotations?.[ownAnnotations.reconcile] === mark)
+      return status?.lastHandledReconcileAt === mark;
+    await this.#requestReconcile('GitRepository', name, mark);
+    return false;
+  }
+
+  /** A Git host may show a merge only some moments after reporting it. */
+  #refetchLater(): void {
+    const now = this.#context.clock.monotonic();
+    this.#handledAt ??= now;
+    if (now - this.#handledAt < this.#context.refetchAfterMs) return;
+    this.#attempts += 1;
+    this.#handledAt = undefined;
+  }
+
+  async #checkKustomization(kustomization: Kustomization, what: string): Promise<StepResult> {
+    const { attempted, ready } = kustomization;
+    if (!this.#isRequested) {
+      await this.#requestReconcile('Kustomization', kustomization, this.#mark);
+      this.#isRequested = true;
+      return this.#wait(`${what} has not applied it yet`);
+    }
+    const isAttempted = attempted !== undefined && (await this.#contains(attempted));
+    const hasFailed = ready.status === 'False' && ready.reason !== 'DependencyNotReady';
+    if (isAttempted && hasFailed) return this.#reportFailure(what, ready, attempted);
+    const message = ready.message === '' ? '' : `: ${ready.message}`;
+    return this.#wait(`${what} has not applied it yet${message}`);
+  }
+
+  #reportFailure(what: string, { reason, message }: ReadyCondition, commit?: CommitId): StepResult {
+    const now = this.#context.clock.monotonic();
+    if (this.#failing?.what !== what) this.#failing = { what, since: now };
+    if (now - this.#failing.since >= this.#context.failureGraceMs)
+      return { state: 'failed', what, reason, message, commit };
+    this.#waitingFor = `${what} fails: ${message}`;
+    return 'waiting';
+  }
+
+  /** For what hasn't failed, or no longer does. */
+  #wait(what: string): 'waiting' {
+    this.#failing = undefined;
+    this.#waitingFor = what;
+    return 'waiting';
+  }
+
+  /**
+   * Whether a commit is the requested one or has it in its history. If that can't be determined now, the next
+   * round asks again.
+   */
+  async #contains(commit: CommitId): Promise<boolean> {
+    const { commit: requested, isDescendant } = this.#request;
+    if (commit === requested) return true;
+    const known = this.#knownDescendants.get(commit);
+    if (known !== undefined || isDescendant === undefined) return known ?? false;
+    try {
+      const contains = await isDescendant(commit, this.#call);
+      this.#knownDescendants.set(commit, contains);
+      return contains;
+    } catch (error) {
+      if (!isFault(error) || this.#call.signal.aborted) throw error;
+      return false;
+    }
+  }
+
+  async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {
+    const doing = `asking Flux to reconcile ${kind} ${namespace}/${name}`;
+    const where = { kind, namespace, name };
+    await this.#context.guard.require(kind, doing, this.#call);
+    await annotateOnce(this.#context.api, { where, what: 'reconcile', mark, doing }, undefined, this.#call);
+  }
+
+  #read(kind: FluxKind, { namespace, name }: ObjectName): Promise<unknown> {
+    const where = { kind, namespace, name };
+    return undefinedIfMissing(this.#context.api.get(where, doingOf(kind, where), this.#call));
+  }
+
+  #assertParsed<T>(kind: FluxKind, name: ObjectName, object: T | undefined): T {
+    if (object !== undefined) return object;
+    throw unexpectedAnswer({ verb: 'get', where: { kind, ...name }, doing: doingOf(kind, name) });
+  }
+}
+
+const Requested = z.object({
+  metadata: z.object({ annotations: z.record(z.string(), z.string()).optional() }),
+  status: z.object({ lastHandledReconcileAt: z.string().optional() }).nullish(),
+});
+
+function doingOf(kind: FluxKind, name: ObjectName): string {
+  return `reading ${kind} ${formatObjectName(name)}`;
+}

@@ -1,0 +1,250 @@
+import { join } from 'node:path/posix';
+import { z } from 'zod';
+import {
+  boundedText,
+  Conditions,
+  listOf,
+  omitNullish,
+  readyCondition,
+} from '../../clients/kubernetes/fields.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
+import { oneLine } from '../../core/text.ts';
+import type { AppliedObject, GitSource, Kustomization } from '../../ports/flux.ts';
+import type { ReadyCondition } from '../../ports/secret-sync.ts';
+
+export const Reference = z.object({ name: ResourceName, namespace: Namespace.optional() });
+
+const StringMap = z.record(z.string(), z.unknown()).nullish();
+
+const KustomizationManifest = z.object({
+  metadata: z.object({ namespace: Namespace, name: ResourceName, uid: z.string() }),
+  spec: z.object({
+    path: boundedText().nullish(),
+    components: listOf(boundedText()),
+    prune: z.boolean().nullish(),
+    wait: z.boolean().nullish(),
+    suspend: z.boolean().nullish(),
+    targetNamespace: Namespace.nullish(),
+    sourceRef: z.object({ kind: boundedText(), ...Reference.shape }),
+    dependsOn: listOf(Reference),
+    decryption: z
+      .object({ provider: boundedText(), secretRef: z.object({ name: boundedText() }).optional() })
+      .nullish(),
+    postBuild: z
+      .object({
+        substitute: StringMap,
+        substituteFrom: listOf(
+          z.object({ kind: boundedText(), name: boundedText(), optional: z.boolean().nullish() }),
+        ),
+      })
+      .nullish(),
+    kubeConfig: z.object({ secretRef: z.object({ name: boundedText() }).nullish() }).nullish(),
+  }),
+  status: z
+    .object({
+      conditions: Conditions,
+      lastAppliedRevision: boundedText().optional(),
+      lastAppliedOriginRevision: boundedText().optional(),
+      lastAttemptedRevision: boundedText().optional(),
+      inventory: z.object({ entries: listOf(z.object({ id: boundedText() })) }).nullish(),
+    })
+    .nullish(),
+});
+
+/** Undefined for anything but a Kustomization. */
+export function readKustomization(object: unknown): Kustomization | undefined {
+  const read = KustomizationManifest.safeParse(object).data;
+  if (read === undefined) return undefined;
+  const { metadata, spec, status } = read;
+  const { kind, ...source } = spec.sourceRef;
+  return {
+    ...metadata,
+    source: { kind, ...inNamespace(source, metadata.namespace) },
+    path: folderOf(spec.path ?? ''),
+    components: spec.components.map((each) => folderOf(join('/', spec.path ?? '', each))),
+    secrets: secretsOf(spec),
+    prunes: spec.prune === true,
+    waits: spec.wait === true,
+    suspended: spec.suspend === true,
+    dependsOn: spec.dependsOn.map((each) => inNamespace(each, metadata.namespace)),
+    ...omitNullish({
+      targetNamespace: spec.targetNamespace,
+      decryption: decryptionOf(spec.decryption),
+      variables: variablesOf(spec.postBuild),
+    }),
+    ...statusOf(status, kind),
+    ready: explained('kustomization', metadata, status?.conditions),
+  };
+}
+
+function inNamespace(named: z.infer<typeof Reference>, namespace: Namespace): ObjectName {
+  return { namespace: named.namespace ?? namespace, name: named.name };
+}
+
+/** Turns `./kubernetes/apps/` into `kubernetes/apps`. The root becomes an empty string. */
+export function folderOf(path: string): string {
+  return path
+    .split('/')
+    .filter((part) => part !== '' && part !== '.')
+    .join('/');
+}
+
+/** Of those that stand in the object itself, only what can be part of a name matters. */
+function variablesOf(
+  postBuild: z.infer<typeof KustomizationManifest>['spec']['postBuild'],
+): Kustomization['variables'] {
+  const entries = Object.entries(postBuild?.substitute ?? {});
+  if (entries.length === 0 && (postBuild?.substituteFrom ?? []).length === 0) return undefined;
+  return Object.fromEntries(
+    entries.flatMap(([name, value]) =>
+      typeof value === 'string' && value.length <= 253 && name.length <= 253 ? [[name, value]] : [],
+    ),
+  );
+}
+
+function secretsOf({
+  decryption,
+  postBuild,
+  kubeConfig,
+}: z.infer<typeof KustomizationManifest>['spec']): readonly string[] {
+  const variables = (postBuild?.substituteFrom ?? []).filter(
+    ({ kind, optional }) => kind === 'Secret' && optional !== true,
+  );
+  return [decryption?.secretRef, kubeConfig?.secretRef, ...variables].flatMap((each) => each?.name ?? []);
+}
+
+function decryptionOf(
+  decryption: z.infer<typeof KustomizationManifest>['spec']['decryption'],
+): Kustomization['decryption'] {
+  if (decryption == null) return undefined;
+  return { provider: decryption.provider, ...omitNullish({ secret: decryption.secretRef?.name }) };
+}
+
+/** The revision of anything but a GitRepository is a digest; the commit that it was packed from is its origin. */
+function statusOf(status: z.infer<typeof KustomizationManifest>['status'], sourceKind: string) {
+  const isGit = sourceKind === 'GitRepository';
+  return {
+    ...omitNullish({
+      applied: commitOf(isGit ? status?.lastAppliedRevision : status?.lastAppliedOriginRevision),
+      attempted: isGit ? commitOf(status?.lastAttemptedRevision) : undefined,
+    }),
+    inventory: (status?.inventory?.entries ?? []).flatMap(({ id }) => readInventoryId(id) ?? []),
+  };
+}
+
+/** The commit of a revision, `main@sha1:<hash>`. Undefined for other digests, such as a Bucket's. */
+export function commitOf(revision: string | undefined): CommitId | undefined {
+  const [, algorithm, hash = ''] = /@(sha1|sha256):([0-9a-f]+)$/.exec(revision ?? '') ?? [];
+  const isWhole = hash.length === (algorithm === 'sha1' ? 40 : 64);
+  return isWhole ? CommitId.safeParse(hash).data : undefined;
+}
+
+/** `<namespace>_<name>_<group>_<kind>`. A colon in a name is written as two underscores. */
+function readInventoryId(id: string): AppliedObject | undefined {
+  const parts = /^([^_]*)_(.+)_([^_]*)_([^_]+)$/.exec(id);
+  if (parts === null) return undefined;
+  const [, namespace = '', name = '', group = '', kind = ''] = parts;
+  return { namespace, name: name.replaceAll('__', ':'), group, kind };
+}
+
+const SourceManifest = z.object({
+  metadata: z.object({ namespace: Namespace, name: ResourceName, uid: z.string() }),
+  spec: z.object({
+    url: boundedText(),
+    suspend: z.boolean().nullish(),
+    secretRef: z.object({ name: boundedText() }).nullish(),
+    sparseCheckout: listOf(boundedText()),
+    ref: z.record(z.string(), boundedText()).nullish(),
+  }),
+  status: z
+    .object({
+      conditions: Conditions,
+      artifact: z.object({ revision: boundedText().optional() }).nullish(),
+    })
+    .nullish(),
+});
+
+/** Undefined for anything but a GitRepository. */
+export function readGitSource(object: unknown): GitSource | undefined {
+  const read = SourceManifest.safeParse(object).data;
+  if (read === undefined) return undefined;
+  const { metadata, spec, status } = read;
+  return {
+    ...metadata,
+    kind: 'GitRepository',
+    url: withoutCredentials(spec.url),
+    secret: spec.secretRef?.name,
+    folders: spec.sparseCheckout.map(folderOf),
+    suspended: spec.suspend === true,
+    ready: explained('gitrepository', metadata, status?.conditions),
+    ...omitNullish({ branch: branchOf(spec.ref ?? {}), fetched: commitOf(status?.artifact?.revision) }),
+  };
+}
+
+/** Threat: an address that contains a token is shown on a card or in a log. */
+function withoutCredentials(url: string): string {
+  return oneLine(url.replace(/^([a-z]+:\/\/)[^/\s]*@/i, '$1'), 500);
+}
+
+/** Flux uses the first of these that is set: name, commit, semver, tag, branch. */
+function branchOf(ref: Readonly<Record<string, string>>): string | undefined {
+  const { name, commit, semver, tag, branch } = ref;
+  if (name !== undefined && name !== '') return /^refs\/heads\/(.+)$/.exec(name)?.[1];
+  if ([commit, semver, tag].some((each) => each !== undefined && each !== '')) return undefined;
+  return branch === undefined || branch === '' ? 'master' : branch;
+}
+
+/**
+ * The Ready condition, with a failure described in our own words. Threat: Flux quotes what it failed on,
+ * which has included the data of a Secret (kustomize-controller#419). Its text is matched here and goes no
+ * further, neither to Slack nor into a Lease.
+ */
+export function explained(
+  resource: 'kustomization' | 'gitrepository' | 'helmrelease',
+  { namespace, name }: ObjectName,
+  conditions: Conditions = [],
+): ReadyCondition {
+  const ready = readyCondition(conditions);
+  if (ready.status !== 'False') return { ...ready, message: '' };
+  // Helm's own words would be taken for those of the others.
+  const known =
+    resource === 'helmrelease' ? undefined : knownFailures.find(([pattern]) => pattern.test(ready.message));
+  const cause = known?.[1].replace('$1', known[0].exec(ready.message)?.[1] ?? '');
+  const object = failedObject.exec(ready.message)?.[1];
+  const message =
+    cause === undefined
+      ? `to see why: \`kubectl describe ${resource} -n ${namespace} ${name}\``
+      : `${object === undefined ? '' : `${object}: `}${cause}`;
+  return { ...ready, message };
+}
+
+/** `ExternalSecret/media/jellyfin dry-run failed`: only the names are kept. */
+const failedObject = /^([A-Z][A-Za-z]{1,62}(?:\/[a-z0-9][a-z0-9.-]{0,252}){1,2}) (?:dry-run|apply) failed/;
+
+/** The first match counts. `$1` is a Kubernetes name that the pattern captured. */
+const knownFailures: readonly (readonly [RegExp, string])[] = [
+  [/namespaces "([a-z0-9-]{1,63})" not found/, 'the namespace $1 does not exist'],
+  [/no matches for kind "([A-Za-z]{1,63})"/, 'the cluster does not know the kind $1'],
+  [/\bdependency '([a-z0-9.-]{1,253}\/[a-z0-9.-]{1,253})' /, 'it waits for the Kustomization $1'],
+  [/SOPS encrypted, configuring decryption/, 'a file is encrypted, and it has no decryption'],
+  [/decrypt/, 'a file could not be decrypted'],
+  [/field is immutable|immutable field/, 'a field that can not be changed was changed'],
+  [/denied the request|ValidatingAdmissionPolicy/, 'an admission policy refused it'],
+  [/is forbidden: /, 'Flux may not apply it'],
+  [/^health check failed|timeout waiting for: /i, 'what it applied did not become ready in time'],
+  [/kustomization path not found/, 'its folder is not in the repository'],
+  [/artifact not found/i, 'its source has fetched nothing yet'],
+  [/^post build failed/, 'a variable could not be filled in'],
+  [
+    /kustomize build failed|accumulating resources|failed to decode Kubernetes/,
+    'its files could not be built',
+  ],
+  [
+    /authentication required|authentication failed|unable to authenticate|invalid credentials/i,
+    'the Git host refused its credentials',
+  ],
+  [/could ?n[o']t find remote ref|reference not found/i, 'its branch does not exist'],
+  [/no such host|connection refused|i\/o timeout|deadline exceeded/, 'the Git host could not be reached'],
+  [/ is invalid: |unknown field|strict decoding/, 'it is not valid'],
+];

@@ -1,0 +1,43 @@
+/** Decides whether Flux alone has set an object's fields. */
+
+import { z } from 'zod';
+import { listOf, StringMap } from '../../clients/kubernetes/fields.ts';
+
+const ManagedFields = listOf(
+  z.object({
+    manager: z.string().optional(),
+    operation: z.string().optional(),
+    fieldsV1: z.object({ 'f:spec': z.record(z.string(), z.unknown()).optional() }).optional(),
+  }),
+).catch([]);
+
+/** The part of an object's metadata that says who has set what. */
+export const Ownership = z.object({ annotations: StringMap, managedFields: ManagedFields });
+
+export type Ownership = z.infer<typeof Ownership>;
+
+/** Annotations that make Flux leave an object in the cluster alone. */
+const unmanaged: Readonly<Record<string, readonly string[]>> = {
+  'kustomize.toolkit.fluxcd.io/reconcile': ['disabled'],
+  'kustomize.toolkit.fluxcd.io/ssa': ['ignore', 'ifnotpresent'],
+};
+
+/**
+ * Threat: somebody adds an entry by hand, and Flux leaves it as it is. A manager's name can be forged, but
+ * whatever is owned under Flux's name is reverted when Flux applies the object again.
+ */
+export function isAsApplied(
+  { managedFields, annotations = {} }: Ownership,
+  isOfInterest: (field: string) => boolean,
+): boolean {
+  const owners = managedFields.filter(({ fieldsV1 }) =>
+    Object.keys(fieldsV1?.['f:spec'] ?? {}).some(isOfInterest),
+  );
+  return (
+    owners.length > 0 &&
+    owners.every(({ manager, operation }) => manager === 'kustomize-controller' && operation === 'Apply') &&
+    Object.entries(unmanaged).every(
+      ([name, values]) => !values.includes(annotations[name]?.toLowerCase() ?? ''),
+    )
+  );
+}

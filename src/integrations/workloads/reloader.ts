@@ -1,0 +1,83 @@
+/** Predicts whether Reloader restarts a workload when a Secret changes. */
+
+import { RE2JS } from 're2js';
+import { bounded } from '../../clients/kubernetes/fields.ts';
+
+/** What a workload's annotations ask Reloader (stakater/Reloader) to do when a Secret changes. */
+export interface ReloaderSettings {
+  /** Restart for every Secret that the workload refers to. */
+  readonly auto: boolean;
+  /** Restart for Secrets that the workload refers to and that have `reloader.stakater.com/match`. */
+  readonly search: boolean;
+  /** Restart for these Secrets. Each entry is a pattern for the whole name. */
+  readonly listed: readonly string[];
+  /** Never restart for these. */
+  readonly excluded: readonly string[];
+}
+
+type Annotations = Readonly<Record<string, string>> | undefined;
+
+const reloaderAnnotations = {
+  auto: 'reloader.stakater.com/auto',
+  secretAuto: 'secret.reloader.stakater.com/auto',
+  search: 'reloader.stakater.com/search',
+  list: 'secret.reloader.stakater.com/reload',
+  exclude: 'secrets.exclude.reloader.stakater.com/reload',
+} as const;
+
+/** The pod template's annotations count only if the workload itself has none, as in Reloader. */
+export function reloaderSettings(own: Annotations, template: Annotations): ReloaderSettings | undefined {
+  const annotations = [own, template].find((each) =>
+    [
+      reloaderAnnotations.auto,
+      reloaderAnnotations.secretAuto,
+      reloaderAnnotations.search,
+      reloaderAnnotations.list,
+    ].some((name) => each?.[name] !== undefined),
+  );
+  if (annotations === undefined) return undefined;
+  return {
+    auto:
+      isTrue(annotations[reloaderAnnotations.auto]) || isTrue(annotations[reloaderAnnotations.secretAuto]),
+    search: annotations[reloaderAnnotations.search] === 'true',
+    listed: splitList(annotations[reloaderAnnotations.list]),
+    excluded: splitList(annotations[reloaderAnnotations.exclude]),
+  };
+}
+
+/** Like Go's strconv.ParseBool. */
+function isTrue(text: string | undefined): boolean {
+  return text !== undefined && ['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text);
+}
+
+/** Threat: each entry is compiled as a pattern, and an annotation has room for a hundred thousand. */
+const maxListed = 200;
+
+function splitList(text: string | undefined): readonly string[] {
+  return (text ?? '')
+    .split(',', maxListed)
+    .map((each) => bounded(each.trim()))
+    .filter((each) => each !== '');
+}
+
+/**
+ * Whether Reloader restarts the workload when this Secret changes. `mounted`: the workload uses it in env or
+ * in a volume. `matched`: the Secret has the match annotation.
+ */
+export function isRestartedByReloader(
+  settings: ReloaderSettings | undefined,
+  secret: { readonly name: string; readonly mounted: boolean; readonly matched: boolean },
+): boolean {
+  if (settings === undefined || settings.excluded.includes(secret.name)) return false;
+  if (settings.listed.some((pattern) => matchesPattern(pattern, secret.name))) return true;
+  return secret.mounted && (settings.auto || (settings.search && secret.matched));
+}
+
+function matchesPattern(pattern: string, name: string): boolean {
+  if (pattern === name) return true;
+  try {
+    return pattern.length <= 253 && RE2JS.compile(`^${pattern}$`).matcher(name).find();
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,193 @@
+/** Indexes the cached workloads by the Secrets that they use. */
+
+import { z } from 'zod';
+import { boundedText, listOf } from '../../clients/kubernetes/fields.ts';
+import type { Clock } from '../../core/call.ts';
+import { systemClock } from '../../core/call.ts';
+import { MultiMap } from '../../core/multi-map.ts';
+import { Namespace, ResourceName } from '../../core/names.ts';
+import { parseDuration } from '../../core/time.ts';
+import type { Workload, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
+import { secretUses } from '../../ports/workloads.ts';
+import type { FluxProgress } from '../flux/secret-consumers.ts';
+import { isRestartedByReloader } from './reloader.ts';
+import type { WorkloadSummary } from './workload.ts';
+
+function upgradedWithin(progress: FluxProgress | undefined): string {
+  const within = progress?.interval === undefined ? '' : `, within ${progress.interval}`;
+  return `Flux upgrades it in its own time${within}`;
+}
+
+/** What a Secret itself asks for. */
+export interface SecretMarks {
+  /** Whether it has the annotation that Reloader searches for. */
+  matchedByReloader(namespace: Namespace, secret: ResourceName): boolean;
+  /** Whether it has the label with which Flux reconciles what uses it as soon as it changes. */
+  watchedByFlux(namespace: Namespace, secret: ResourceName): boolean;
+}
+
+/**
+ * Indexes workloads by name and by the Secrets that their pods use, including the image pull Secrets of their
+ * ServiceAccounts.
+ */
+export class WorkloadIndex {
+  readonly #summaries = new Map<string, WorkloadSummary>();
+  readonly #bySecret = new MultiMap();
+  readonly #byAccount = new MultiMap();
+  readonly #accountsBySecret = new MultiMap();
+  readonly #accounts = new Map<string, PullAccount>();
+  readonly #secrets: SecretMarks;
+  readonly #clock: Pick<Clock, 'now'>;
+
+  constructor(secrets: SecretMarks, clock: Pick<Clock, 'now'> = systemClock) {
+    this.#secrets = secrets;
+    this.#clock = clock;
+  }
+
+  put(summary: WorkloadSummary): void {
+    this.remove(summary.workload);
+    const key = keyOf(summary.workload);
+    const { namespace } = summary.workload;
+    this.#summaries.set(key, summary);
+    for (const secret of summary.uses.keys()) this.#bySecret.add(`${namespace}/${secret}`, key);
+    if (summary.imagePullAccount !== undefined)
+      this.#byAccount.add(`${namespace}/${summary.imagePullAccount}`, key);
+  }
+
+  remove(workload: WorkloadName): void {
+    const key = keyOf(workload);
+    const summary = this.#summaries.get(key);
+    if (summary === undefined) return;
+    const { namespace } = workload;
+    for (const secret of summary.uses.keys()) this.#bySecret.delete(`${namespace}/${secret}`, key);
+    if (summary.imagePullAccount !== undefined)
+      this.#byAccount.delete(`${namespace}/${summary.imagePullAccount}`, key);
+    this.#summaries.delete(key);
+  }
+
+  putAccount(account: PullAccount): void {
+    this.removeAccount(account);
+    const key = `${account.namespace}/${account.name}`;
+    this.#accounts.set(key, account);
+    for (const secret of account.pullSecrets) {
+      this.#accountsBySecret.add(`${account.namespace}/${secret}`, account.name);
+    }
+  }
+
+  removeAccount({ namespace, name }: Pick<PullAccount, 'namespace' | 'name'>): void {
+    const known = this.#accounts.get(`${namespace}/${name}`);
+    for (const secret of known?.pullSecrets ?? []) {
+      this.#accountsBySecret.delete(`${namespace}/${secret}`, name);
+    }
+    this.#accounts.delete(`${namespace}/${name}`);
+  }
+
+  summary(workload: WorkloadName): WorkloadSummary | undefined {
+    return this.#summaries.get(keyOf(workload));
+  }
+
+  /** Up to `max` workloads of a kind. */
+  sample(kind: WorkloadKind, max: number): readonly WorkloadName[] {
+    const found: WorkloadName[] = [];
+    for (const { workload } of this.#summaries.values()) {
+      if (found.length >= max) break;
+      if (workload.kind === kind) found.push(workload);
+    }
+    return found;
+  }
+
+  using(namespace: Namespace, secret: ResourceName): readonly Workload[] {
+    const keys = new Set(this.#bySecret.get(`${namespace}/${secret}`));
+    for (const account of this.#accountsBySecret.get(`${namespace}/${secret}`)) {
+      for (const key of this.#byAccount.get(`${namespace}/${account}`)) keys.add(key);
+    }
+    return [...keys].toSorted().flatMap((key) => {
+      const summary = this.#summaries.get(key);
+      return summary === undefined ? [] : this.#view(summary, secret);
+    });
+  }
+
+  #view(summary: WorkloadSummary, secret: ResourceName): Workload {
+    const { workload, replicas, rollout } = summary;
+    const uses = new Set(summary.uses.get(secret));
+    const account = this.#accounts.get(`${workload.namespace}/${summary.imagePullAccount ?? ''}`);
+    if (account?.pullSecrets.includes(secret) === true) uses.add('image pull');
+    return {
+      ...workload,
+      uses: secretUses.filter((use) => uses.has(use)),
+      ...keysOf(summary, secret),
+      restartedBy: this.#restartedBy(summary, secret),
+      replicas,
+      ready: rollout.ready,
+      restartMark: markOf(summary),
+      rolledOutAt: lastRollout(summary, this.#clock.now()),
+      createdAt: summary.createdAt,
+      ...(summary.setsPassword === undefined ? {} : { setsPassword: true }),
+      ...(summary.images && { images: summary.images }),
+    };
+  }
+
+  #restartedBy(summary: WorkloadSummary, secret: ResourceName): Workload['restartedBy'] {
+    if (summary.notRestartedReason !== undefined) return { who: 'no', why: summary.notRestartedReason };
+    const { kind, namespace } = summary.workload;
+    if (kind === 'HelmRelease') {
+      return this.#secrets.watchedByFlux(namespace, secret)
+        ? { who: 'flux' }
+        : { who: 'no', why: upgradedWithin(summary.flux) };
+    }
+    const uses = [...(summary.uses.get(secret) ?? [])];
+    const mounted = uses.some((use) => use !== 'image pull');
+    const matched = this.#secrets.matchedByReloader(namespace, secret);
+    return {
+      who: isRestartedByReloader(summary.reloader, { name: secret, mounted, matched }) ? 'reloader' : 'bot',
+    };
+  }
+}
+
+function keysOf({ keys }: WorkloadSummary, secret: ResourceName): Pick<Workload, 'keys'> {
+  const taken = keys?.get(secret) ?? [];
+  return taken.length === 0 ? {} : { keys: taken };
+}
+
+/**
+ * A HelmRelease doesn't say when Flux last looked at it and found nothing to change. But it looks at every interval, so one
+ * that is Ready has what its Secrets held then.
+ */
+function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: number): string | undefined {
+  const intervalMs = parseDuration(flux?.interval ?? '');
+  const isLookedAt = workload.kind === 'HelmRelease' && flux?.suspended === false && intervalMs > 0;
+  if (!isLookedAt || rolledOutAt === undefined) return rolledOutAt;
+  const looked = now - intervalMs * (1 + jitter);
+  return looked > Date.parse(rolledOutAt) ? new Date(looked).toISOString() : rolledOutAt;
+}
+
+/** Flux spreads its work by so much of an interval, and takes a moment for each. */
+const jitter = 0.1;
+
+/** Flux may have failed on a request. */
+function markOf({ mark, flux }: WorkloadSummary): string | undefined {
+  return flux === undefined || (flux.isAnswered && flux.ready.status === 'True') ? mark : undefined;
+}
+
+/** A ServiceAccount with the Secrets that its pods use to pull images. */
+export interface PullAccount {
+  readonly namespace: string;
+  readonly name: string;
+  readonly pullSecrets: readonly string[];
+}
+
+function keyOf({ namespace, kind, name }: WorkloadName): string {
+  return `${namespace}/${kind}/${name}`;
+}
+
+const ServiceAccountManifest = z.object({
+  metadata: z.object({ name: z.string(), namespace: z.string() }),
+  imagePullSecrets: listOf(z.object({ name: boundedText().optional() })),
+});
+
+/** Throws a ZodError for anything but a ServiceAccount. */
+export function readServiceAccount(object: unknown): PullAccount {
+  const { metadata, imagePullSecrets } = ServiceAccountManifest.parse(object);
+  const pullSecrets = imagePullSecrets.flatMap(({ name }) => name ?? []);
+  return { ...metadata, pullSecrets };
+}

@@ -1,0 +1,239 @@
+import { z } from 'zod';
+import { restartAnnotation } from '../../clients/kubernetes/api.ts';
+import { bounded, boundedText, intern, listOf } from '../../clients/kubernetes/fields.ts';
+import { Namespace, ResourceName } from '../../core/names.ts';
+import type { FluxKind, SecretUse, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
+import { isFluxKind } from '../../ports/workloads.ts';
+import type { FluxProgress } from '../flux/secret-consumers.ts';
+import { readFluxUser, resumeFirst } from '../flux/secret-consumers.ts';
+import type { OwnPassword } from './database-images.ts';
+import { ownPasswordsOf } from './database-images.ts';
+import type { SecretUses } from './pod-spec.ts';
+import { PodSpec, secretUsesOf } from './pod-spec.ts';
+import type { ReloaderSettings } from './reloader.ts';
+import { reloaderSettings } from './reloader.ts';
+
+/** What is cached of a workload. */
+export interface WorkloadSummary {
+  readonly workload: WorkloadName;
+  readonly uid: string;
+  readonly resourceVersion: string;
+  readonly uses: SecretUses;
+  /** The ServiceAccount whose image pull Secrets its pods get. Absent if the pods name their own. */
+  readonly imagePullAccount?: string;
+  readonly reloader?: ReloaderSettings;
+  /** Why neither Reloader nor the bot restarts it. */
+  readonly notRestartedReason?: string;
+  readonly replicas: number;
+  readonly mark?: string;
+  readonly rolledOutAt?: string;
+  readonly createdAt?: string;
+  readonly setsPassword?: true;
+  readonly images?: readonly string[];
+  /** What it takes as a database's own password. */
+  readonly ownPasswords?: readonly OwnPassword[];
+  readonly rollout: RolloutStatus;
+  /** By Secret: the keys that it takes; none if any counts. */
+  readonly keys?: ReadonlyMap<string, readonly string[]>;
+  /** Of an object of Flux, which has no pods. */
+  readonly flux?: FluxProgress;
+}
+
+/** The numbers that show the progress of a rollout. Those of a DaemonSet are mapped to the same names. */
+export interface RolloutStatus {
+  readonly generation: number;
+  readonly observedGeneration: number;
+  readonly desired: number;
+  readonly total: number;
+  readonly updated: number;
+  readonly ready: number;
+  readonly available: number;
+  /** A StatefulSet's revisions differ until its last pod has been replaced. */
+  readonly revisionsDiffer: boolean;
+  readonly conditions: readonly { readonly type: string; readonly status: string; readonly reason: string }[];
+}
+
+const StringMap = z.record(z.string(), z.string()).optional();
+
+const Count = z.number().int().default(0);
+
+const Template = z
+  .object({
+    metadata: z.object({ annotations: StringMap }).prefault({}),
+    spec: PodSpec.prefault({}),
+  })
+  .prefault({});
+
+const Manifest = z.object({
+  metadata: z.object({
+    name: ResourceName,
+    namespace: Namespace,
+    uid: z.string(),
+    resourceVersion: z.string(),
+    generation: Count,
+    creationTimestamp: z.iso.datetime().optional().catch(undefined),
+    annotations: StringMap,
+  }),
+  spec: z.object({
+    replicas: z.number().int().default(1),
+    paused: z.boolean().default(false),
+    template: Template,
+    jobTemplate: z.object({ spec: z.object({ template: Template }).prefault({}) }).prefault({}),
+    updateStrategy: z
+      .object({
+        type: z.string().default('RollingUpdate'),
+        rollingUpdate: z.object({ partition: Count }).prefault({}),
+      })
+      .prefault({}),
+  }),
+  status: z
+    .object({
+      observedGeneration: Count,
+      replicas: Count,
+      updatedReplicas: Count,
+      readyReplicas: Count,
+      availableReplicas: Count,
+      desiredNumberScheduled: Count,
+      currentNumberScheduled: Count,
+      updatedNumberScheduled: Count,
+      numberReady: Count,
+      numberAvailable: Count,
+      currentRevision: z.string().optional(),
+      updateRevision: z.string().optional(),
+      conditions: listOf(
+        z.object({
+          type: boundedText(),
+          status: boundedText(),
+          reason: boundedText().default(''),
+          lastUpdateTime: z.iso.datetime().optional().catch(undefined),
+        }),
+      ),
+    })
+    .prefault({}),
+});
+
+type Manifest = z.infer<typeof Manifest>;
+
+/** Throws a ZodError for anything but a workload. */
+export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSummary {
+  return isFluxKind(kind) ? summariseFluxUser(kind, object) : summarisePods(kind, object);
+}
+
+function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
+  const manifest = Manifest.parse(object);
+  const { metadata, spec } = manifest;
+  const template = kind === 'CronJob' ? spec.jobTemplate.spec.template : spec.template;
+  const pod = template.spec;
+  const rollout = rolloutStatus(kind, manifest);
+  const notRestartedReason =
+    kind === 'CronJob'
+      ? 'reads the new value at its next run'
+      : findNotRestartedReason(kind, spec, rollout.desired);
+  const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
+  const mark = bounded(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
+  return {
+    workload: { kind, namespace: metadata.namespace, name: metadata.name },
+    uid: metadata.uid,
+    resourceVersion: metadata.resourceVersion,
+    uses: secretUsesOf(pod),
+    ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
+    reloader,
+    notRestartedReason,
+    replicas: rollout.desired,
+    mark,
+    rolledOutAt: manifest.status.conditions.find(({ reason }) => reason === 'NewReplicaSetAvailable')
+      ?.lastUpdateTime,
+    ...creationOf(kind, manifest),
+    ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) ? { setsPassword: true } : {}),
+    images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
+    ...ownPasswordsOf(kind, pod),
+    rollout,
+  };
+}
+
+/** Only kept for the kinds that don't report their rollouts. */
+function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSummary, 'createdAt'> {
+  return kind === 'StatefulSet' || kind === 'DaemonSet' ? { createdAt: metadata.creationTimestamp } : {};
+}
+
+function summariseFluxUser(kind: FluxKind, object: unknown): WorkloadSummary {
+  const { namespace, name, uid, resourceVersion, generation, secrets, mark, progress } = readFluxUser(
+    kind,
+    object,
+  );
+  const use: SecretUse = kind === 'Kustomization' ? 'substituteFrom' : 'valuesFrom';
+  return {
+    workload: { kind, namespace, name },
+    uid,
+    resourceVersion,
+    uses: new Map([...secrets.keys()].map((secret) => [secret, new Set([use])])),
+    keys: secrets,
+    notRestartedReason: progress.suspended ? `it is suspended: ${resumeFirst}` : undefined,
+    replicas: 0,
+    mark,
+    rolledOutAt: progress.succeededAt,
+    rollout: { ...noPods, generation, observedGeneration: generation },
+    flux: progress,
+  };
+}
+
+const noPods = {
+  desired: 0,
+  total: 0,
+  updated: 0,
+  ready: 0,
+  available: 0,
+  revisionsDiffer: false,
+  conditions: [],
+} as const;
+
+/** `ghcr.io/home-operations/postgres-init`, and copies of it: at every start it sets the password of the app's user. */
+const postgresInit = /(?:^|\/)postgres-init(?:[:@]|$)/;
+
+function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest): RolloutStatus {
+  const { observedGeneration } = status;
+  const conditions = status.conditions.map(({ type, status: state, reason }) => ({
+    type,
+    status: state,
+    reason,
+  }));
+  const general = { generation: metadata.generation, observedGeneration, conditions };
+  if (kind === 'DaemonSet') {
+    return {
+      ...general,
+      desired: status.desiredNumberScheduled,
+      // A DaemonSet doesn't count its pods, but the nodes that have one, new or old.
+      total: status.currentNumberScheduled,
+      updated: status.updatedNumberScheduled,
+      ready: status.numberReady,
+      available: status.numberAvailable,
+      revisionsDiffer: false,
+    };
+  }
+  return {
+    ...general,
+    desired: kind === 'CronJob' ? 0 : spec.replicas,
+    total: status.replicas,
+    updated: status.updatedReplicas,
+    ready: status.readyReplicas,
+    available: status.availableReplicas,
+    revisionsDiffer: status.currentRevision !== status.updateRevision,
+  };
+}
+
+function findNotRestartedReason(
+  kind: WorkloadKind,
+  spec: Manifest['spec'],
+  desired: number,
+): string | undefined {
+  const { paused, updateStrategy } = spec;
+  if (kind === 'Deployment' && paused) return 'it is paused';
+  if (kind !== 'Deployment' && updateStrategy.type === 'OnDelete') {
+    return 'its update strategy is OnDelete: pods are replaced when somebody deletes them';
+  }
+  if (kind === 'StatefulSet' && updateStrategy.rollingUpdate.partition > 0) {
+    return 'its rolling update stops at a partition: pods below it keep the old value';
+  }
+  if (desired > 0) return undefined;
+  return kind === 'DaemonSet' ? 'no node runs it' : 'it is scaled to 0: its next pod reads the new value';
+}

@@ -1,0 +1,39 @@
+/** The port for the Leases in the bot's namespace. */
+
+import type { Call } from '../core/call.ts';
+
+/** Leases in the bot's own namespace, with the API server's optimistic concurrency. */
+export interface Leases {
+  /** Throws kubernetes-conflict if a Lease of that name exists. */
+  create(lease: NewLease, call: Call): Promise<Lease>;
+  /**
+   * Replaces a Lease that hasn't changed since it was read. Throws kubernetes-conflict, kubernetes-missing.
+   */
+  replace(lease: Lease, call: Call): Promise<Lease>;
+  get(name: string, call: Call): Promise<Lease | undefined>;
+  /** All Leases with this label, sorted by name. Without a value, any value matches. */
+  list(label: { readonly key: string; readonly value?: string }, call: Call): Promise<readonly Lease[]>;
+  /**
+   * Removes a Lease unless it changed since it was read; a missing one is no error. Throws
+   * kubernetes-conflict.
+   */
+  remove(lease: Lease, call: Call): Promise<void>;
+}
+
+export interface NewLease {
+  readonly name: string;
+  readonly labels: Readonly<Record<string, string>>;
+  readonly annotations: Readonly<Record<string, string>>;
+  readonly holder: string;
+  readonly durationSeconds: number;
+  /** ISO 8601 with microseconds; for people and other tools: decisions use local observation times. */
+  readonly renewTime: string;
+  readonly transitions: number;
+}
+
+export interface Lease extends NewLease {
+  readonly uid: string;
+  /** ISO 8601, by the API server's clock. Whoever writes the Lease can choose neither this nor the uid. */
+  readonly createdAt: string;
+  readonly resourceVersion: string;
+}

@@ -1,0 +1,292 @@
+import { z } from 'zod';
+import type { Action, Card, Step } from '../core/card.ts';
+import { faultLines, sentence } from '../core/card.ts';
+import { formatObjectName, Namespace, VaultPath } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import {
+  canSync,
+  consumerSteps,
+  findProblem,
+  nextLines,
+  readerSteps,
+  restartedWords,
+  syncAction,
+} from '../delivery/cards.ts';
+import type { PlanContext } from '../delivery/context.ts';
+import { prepareDelivery } from '../delivery/prepare.ts';
+import { confirmRegeneration } from '../delivery/regeneration.ts';
+import { restartConsumers } from '../delivery/restart.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import { provenMs, runsEverywhere } from '../delivery/state.ts';
+import { syncReaders } from '../delivery/sync.ts';
+import type { OperationStatus, StepContext } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { LoginInTurn } from '../ports/secret-sync.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import type { LoginTurn } from '../secrets/active-login.ts';
+import {
+  assertIdle,
+  recordLogin,
+  recordProvenLogin,
+  refused,
+  requireLoginTurn,
+} from '../secrets/active-login.ts';
+import { assertPasswordArrives } from '../secrets/decoding.ts';
+import {
+  planRoleDelivery,
+  RotateRoleState,
+  rotationStep,
+  setInDatabase,
+  touchedByRole,
+} from './static-role.ts';
+
+/** `role` and `user` are those that the apps go over to. */
+export const SwitchLoginState = z.strictObject({
+  ...RotateRoleState.shape,
+  /** Back to a login whose password stays as it is. */
+  isUndo: z.boolean(),
+  /** Whose custom_metadata says which login is in use, and what it says from now on. */
+  path: VaultPath,
+  key: z.string(),
+  /** The login until then. Its password stays as it is, so that running pods go on. */
+  old: z.strictObject({ role: RotateRoleState.shape.role, user: z.string() }),
+  /** intended: new pods may get either login. Both work. */
+  turn: z.enum(['waiting', 'intended', 'done']),
+});
+
+export type SwitchLoginState = z.infer<typeof SwitchLoginState>;
+
+export interface SwitchRequest {
+  readonly secret: Secret;
+  readonly mode: RestartMode;
+  readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
+  readonly isUndo: boolean;
+}
+
+/** Finds everything that a switch to the other login will touch, or throws the reason for refusing. Changes nothing. */
+export async function planSwitch(
+  context: PlanContext,
+  { secret, mode, reason, regenerate, isUndo }: SwitchRequest,
+): Promise<SwitchLoginState> {
+  const { vault, call } = context;
+  const target = secret.name;
+  const turn = await requireLoginTurn(context, secret);
+  const { path, active: old, idle: next } = turn;
+  checkPermission({ ...context, state: { target, path, role: next.role, old, isUndo } });
+  if (isUndo) assertWorks(target, turn);
+  else assertIdle(target, turn);
+  const [{ user, lastRotation }, was] = await Promise.all([
+    vault.staticRole(next.role, call),
+    vault.staticRole(old.role, call),
+  ]);
+  assertNamed(target, next, { user, other: old });
+  const delivery = await planRoleDelivery(context, next.role, { mode, isOtherLogin: true });
+  const left = delivery.readers.find(({ state }) => state === 'skipped');
+  if (left !== undefined) {
+    throw refused(target, {
+      wrong: `${formatObjectName(left)} would stay with ${was.user}: ${left.why ?? 'it can’t be synced'}`,
+      next: 'Change that first, then ask again.',
+    });
+  }
+  const doing = `switching the login of ${target}`;
+  if (!isUndo) assertPasswordArrives(context.cluster.readersOfRole(next.role), doing);
+  return {
+    ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
+    target,
+    role: next.role,
+    user,
+    reason,
+    before: lastRotation,
+    rotation: { state: isUndo ? 'done' : 'waiting' },
+    isUndo,
+    path,
+    inUse: old.key,
+    key: next.key,
+    old: { role: old.role, user: was.user },
+    turn: 'waiting',
+  };
+}
+
+/** The password of a login that takes its turn is new otherwise. */
+function assertWorks(target: string, { idle, isIdleUnsure }: LoginTurn): void {
+  if (!isIdleUnsure) return;
+  throw refused(target, {
+    wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
+    next: `Have it set another one: \`/secret rotate ${target} --overlap\`.`,
+  });
+}
+
+/** Threat: a Secret with one user's name and the other's password. */
+function assertNamed(
+  target: string,
+  { text }: LoginInTurn,
+  { user, other }: { readonly user: string; readonly other: LoginInTurn },
+): void {
+  if (text === undefined || (text.includes(user) && text !== other.text)) return;
+  throw refused(target, {
+    wrong: `its Secret would have the password of ${user}, but not the name`,
+    next: 'Have the template choose the username, too: docs/databases.md has one to paste.',
+  });
+}
+
+type Checked = Pick<SwitchLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
+  readonly old: Pick<SwitchLoginState['old'], 'role'>;
+};
+
+/** Threat: who may write an ExternalSecret names other people's users there, or their path. */
+function checkPermission({
+  state: { target, path, role, old, isUndo },
+  permissions,
+  actor,
+}: Pick<StepContext<Checked>, 'state' | 'permissions' | 'actor'>): void {
+  const namespace = Namespace.parse(target.split('/')[0]);
+  const right = isUndo ? 'set' : 'rotate';
+  permissions.require(actor, right, { namespace, path });
+  for (const each of [role, old.role]) permissions.require(actor, right, { namespace, role: each });
+}
+
+/**
+ * Has apps log in to their database as another user, whose password is new, or the one from before. Both users can log in all the
+ * while, whatever step it stops at.
+ */
+export const switchLogin = defineOperation({
+  kind: 'switch-login',
+  state: SwitchLoginState,
+  card: switchLoginCard,
+  check: checkPermission,
+  touches: touchedBySwitch,
+  provenMs,
+  isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
+  steps: [
+    { name: 'prepare', run: prepareDelivery },
+    { name: 'rotate', run: setInDatabase },
+    { name: 'switch', run: switchTurn },
+    { name: 'sync', run: syncReaders },
+    { name: 'restart', run: restartConsumers },
+    { name: 'prove', run: prove },
+  ],
+});
+
+export function touchedBySwitch(state: SwitchLoginState): readonly string[] {
+  return [...touchedByRole(state), state.path, credentialsPath(state.old.role)];
+}
+
+/** Safe to repeat. */
+async function switchTurn(context: StepContext<SwitchLoginState>): Promise<void> {
+  const { state } = context;
+  if (state.turn === 'done') return;
+  // This operation's id marks the restarts, so that a later sync can tell who has the new login.
+  const consumers = state.consumers.map((each) => ({ ...each, mark: undefined }));
+  await context.save({ turn: 'intended', consumers });
+  await recordLogin(context, { ...state, operation: context.id }, { isSwitch: true });
+  await context.save({ turn: 'done' });
+}
+
+/** Only then may the other login get a new password. */
+async function prove(context: StepContext<SwitchLoginState>): Promise<void> {
+  const { state, id } = context;
+  if (state.readers.length > 0 && runsEverywhere(state))
+    await recordProvenLogin(context, { ...state, operation: id });
+}
+
+function switchLoginCard(state: SwitchLoginState, { phase, fault, tookMs }: OperationStatus): Card {
+  const { readers, consumers, reason, role, old, isUndo } = state;
+  const steps = [
+    ...(isUndo ? [] : [rotationStep(state)]),
+    turnStep(state),
+    ...readerSteps(readers, 'the other login'),
+    ...consumerSteps(consumers),
+  ];
+  if (phase === 'working') return { ...workingContent(state), steps };
+  const details = [
+    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
+    `Took ${describeDuration(tookMs)}.`,
+  ];
+  const isBegun = state.turn !== 'waiting';
+  const content = fault !== undefined && !isBegun ? notSwitched(state, fault) : switched(state, fault);
+  return { ...content, steps: isBegun || state.rotation.state !== 'waiting' ? steps : [], details };
+}
+
+type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
+
+function workingContent({ target, user, old, consumers, isUndo }: SwitchLoginState): Content {
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
+  const goOver =
+    restarted.length === 0
+      ? `apps go over to ${user}`
+      : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
+  return {
+    state: 'working',
+    title: isUndo
+      ? `Going back to the previous database login of ${target}`
+      : `Rotating the database password of ${target}`,
+    lines: [
+      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${goOver}. ${old.user} can log in all the while.`,
+    ],
+  };
+}
+
+type Fault = NonNullable<OperationStatus['fault']>;
+
+function notSwitched({ target, old, rotation, isUndo }: SwitchLoginState, fault: Fault): Content {
+  const title = isUndo
+    ? `${target} still has its newest database login`
+    : `The database password of ${target} was not rotated`;
+  // What was begun has changed only the password that no app has.
+  if (rotation.state !== 'intended') return { state: 'failure', title, lines: faultLines(fault) };
+  return {
+    state: 'failure',
+    title,
+    lines: [`${sentence(fault.wrong)} Apps go on as ${old.user}, whose password works.`],
+    actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
+  };
+}
+
+function switched(state: SwitchLoginState, fault: Fault | undefined): Content {
+  const { target, user, old, isUndo } = state;
+  const undo: readonly Action[] = isUndo
+    ? []
+    : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
+  const problem =
+    findProblem(state, 'login') ??
+    (fault && { title: `Not every app of ${target} has its new login`, why: sentence(fault.wrong) });
+  if (problem !== undefined) {
+    return {
+      state: 'warning',
+      title: problem.title,
+      lines: [
+        `Nobody is locked out: ${old.user} and ${user} can both log in. ${problem.why}`,
+        ...nextLines(state, target, fault?.code === 'frozen'),
+      ],
+      actions: [...(canSync(state) ? [syncAction(target, fault?.code === 'frozen')] : []), ...undo],
+    };
+  }
+  const end: Action = { label: 'End the old password', command: `secret rotate ${target} ${old.role.name}` };
+  return {
+    state: 'success',
+    title: isUndo
+      ? `${target} has its previous database login again`
+      : `The database password of ${target} is rotated`,
+    lines: [
+      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${restartedWords(state)}`,
+      `The password of ${old.user} still works. End it if somebody else may know it.`,
+    ],
+    actions: [end, ...undo],
+  };
+}
+
+function turnStep({ turn, user }: SwitchLoginState): Step {
+  switch (turn) {
+    case 'waiting':
+      return { state: 'waiting', text: `have the Secret take ${user}` };
+    case 'intended':
+      return { state: 'working', text: `having the Secret take ${user}` };
+    case 'done':
+      return { state: 'done', text: `the Secret takes ${user} from now on` };
+  }
+}

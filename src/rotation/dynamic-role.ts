@@ -1,0 +1,188 @@
+import { z } from 'zod';
+import type { Card, Text } from '../core/card.ts';
+import { faultLines, sentence } from '../core/card.ts';
+import { ChatelaineError, isFault } from '../core/errors.ts';
+import { formatObjectName, Namespace, RoleName, VaultMount } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import {
+  canSync,
+  consumerSteps,
+  findProblem,
+  nextLines,
+  readerSteps,
+  restartedWords,
+  syncAction,
+} from '../delivery/cards.ts';
+import type { PlanContext } from '../delivery/context.ts';
+import { DatabaseUserProgress } from '../delivery/databases.ts';
+import { prepareDelivery } from '../delivery/prepare.ts';
+import { confirmRegeneration } from '../delivery/regeneration.ts';
+import { restartConsumers } from '../delivery/restart.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import { ConsumerProgress, isUpToDate, provenMs, ReaderProgress, touchedNames } from '../delivery/state.ts';
+import { syncReaders } from '../delivery/sync.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { DynamicRole } from '../ports/vault.ts';
+import { newUserPath } from '../ports/vault.ts';
+import { planDeliveryTo } from './static-role.ts';
+
+export const RotateUserState = z.strictObject({
+  /** `home/reports` */
+  target: z.string(),
+  roles: z.array(z.strictObject({ mount: VaultMount, name: RoleName })),
+  /** How long Vault lets the old user live at most, from when it was made. */
+  longestMs: z.number().optional(),
+  reason: z.string().optional(),
+  readers: z.array(ReaderProgress),
+  databaseUsers: z.array(DatabaseUserProgress).default([]),
+  consumers: z.array(ConsumerProgress),
+  syncMs: z.number(),
+  rolloutMs: z.number(),
+});
+
+export type RotateUserState = z.infer<typeof RotateUserState>;
+
+export interface UserRotationRequest {
+  readonly secret: Secret;
+  readonly mode: RestartMode;
+  readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
+}
+
+/** Finds who restarts with the new user, or throws the reason for refusing. Changes nothing. */
+export async function planUserRotation(
+  context: PlanContext,
+  { secret, mode, reason, regenerate }: UserRotationRequest,
+): Promise<RotateUserState> {
+  const { name, target, dynamicRoles } = secret;
+  context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
+  if (target.final !== undefined) {
+    throw new ChatelaineError({
+      code: 'not-rotatable',
+      doing: `rotating the user of ${name}`,
+      wrong: `External Secrets never reads another one: ${target.final.why}`,
+      state: 'Nothing changed.',
+      next: `Change that in Git first: ${target.final.fix}.`,
+    });
+  }
+  const lives = await Promise.all(dynamicRoles.map((role) => longestLife(context, role)));
+  const delivery = await planDeliveryTo(context, [target], { mode });
+  const regeneration = { doing: `rotating the user of ${name}`, regenerate, newCredentialsFor: name };
+  return {
+    ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, regeneration),
+    target: name,
+    longestMs: lives.includes(undefined) ? undefined : Math.max(...lives.map((each) => each ?? 0)),
+    roles: [...dynamicRoles],
+    reason,
+  };
+}
+
+/** Each read of External Secrets makes another user. Nobody is logged out: the old one outlives the restart. */
+export const rotateUser = defineOperation({
+  kind: 'rotate-user',
+  state: RotateUserState,
+  card: rotateUserCard,
+  check: ({ state, permissions, actor }) =>
+    permissions.require(actor, 'rotate', { namespace: Namespace.parse(state.target.split('/')[0]) }),
+  touches: ({ target, roles, readers, consumers }) => [
+    ...touchedNames(target, readers, consumers),
+    ...roles.map(newUserPath),
+  ],
+  provenMs,
+  isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),
+  steps: [
+    { name: 'prepare', run: prepareDelivery },
+    { name: 'sync', run: syncReaders },
+    { name: 'restart', run: restartConsumers },
+  ],
+});
+
+/** Undefined if it can't be told: nothing depends on it. */
+export async function longestLife(
+  { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
+  role: DynamicRole,
+): Promise<number | undefined> {
+  try {
+    return (await vault.dynamicRole(role, call)).longestMs;
+  } catch (error) {
+    if (!isFault(error) || call.signal.aborted) throw error;
+    return undefined;
+  }
+}
+
+/** Vault's own rule. When that token ends is a setting that the bot may not read. */
+export function describeEnd(longestMs: number | undefined): string {
+  const latest =
+    longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
+  return `ends with the token in Vault that External Secrets got it by${latest}`;
+}
+
+function rotateUserCard(state: RotateUserState, { phase, fault, tookMs }: OperationStatus): Card {
+  const { target, readers, consumers, reason, roles } = state;
+  const steps = [...readerSteps(readers, 'a new user'), ...consumerSteps(consumers)];
+  if (phase === 'working') {
+    const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
+    const then =
+      restarted.length === 0
+        ? ''
+        : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
+    return {
+      state: 'working',
+      title: `Rotating the user of ${target}`,
+      lines: [`Vault makes another one${then}. The old one works until then.`],
+      steps,
+    };
+  }
+  const details: readonly Text[] = [
+    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    // Threat: a role of others, named in somebody's own namespace. It brings no user there, and no command against all of its users.
+    ...(readers.some(isUpToDate) ? roles : []).map(
+      (role): Text => [
+        'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',
+        { code: `bao lease revoke -sync -prefix ${newUserPath(role)}` },
+      ],
+    ),
+    `Took ${describeDuration(tookMs)}.`,
+  ];
+  return { ...endedCard(state, fault), steps, details };
+}
+
+type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
+
+function endedCard(state: RotateUserState, fault: OperationStatus['fault']): Content {
+  const { target, readers } = state;
+  const end = describeEnd(state.longestMs);
+  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
+  if (!readers.some(isUpToDate)) {
+    const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
+    return {
+      state: 'failure',
+      title: `${target} got no new user`,
+      lines: [...(fault === undefined ? why : faultLines(fault)), `The old one ${end}.`],
+      actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
+    };
+  }
+  const problem =
+    findProblem(state, 'user') ??
+    (fault && { title: `Not every app has the new user of ${target}`, why: sentence(fault.wrong) });
+  if (problem !== undefined) {
+    return {
+      state: 'warning',
+      title: problem.title,
+      lines: [
+        `${problem.why} The old one ${end}, and locks out who still has it.`,
+        ...nextLines(state, target, fault?.code === 'frozen'),
+      ],
+      actions: canSync(state) ? [syncAction(target)] : [],
+    };
+  }
+  return {
+    state: 'success',
+    title: `${target} has a new user`,
+    lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
+  };
+}

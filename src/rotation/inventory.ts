@@ -1,0 +1,293 @@
+/** Caches the Vault metadata of every path, to find rotations that are due. */
+
+import { LRUCache } from 'lru-cache';
+import pLimit from 'p-limit';
+import type { Call, Clock } from '../core/call.ts';
+import { isFault, isTransient } from '../core/errors.ts';
+import type { VaultPath } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { RecordStore } from '../engine/records.ts';
+import { rejectedError } from '../engine/rejected-record.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SecretMetadata, StaticRole, StaticRoleStatus, Vault } from '../ports/vault.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import type { RotationPolicy } from '../secrets/metadata.ts';
+import { readRotationPolicies, readVersionRecords } from '../secrets/metadata.ts';
+import { RolePolicies, RolePolicy, roleRotationPolicy } from './role-policies.ts';
+
+interface PathSurvey {
+  /** How many paths were read, and how many could not be. */
+  readonly checked: number;
+  readonly unreadable: number;
+  /** Why the first path could not be read. */
+  readonly why?: string | undefined;
+}
+
+export interface RotationReport extends PathSurvey {
+  /** Longest overdue first. */
+  readonly overdue: readonly OverdueRotation[];
+}
+
+export interface DatedVersion {
+  readonly path: VaultPath;
+  /** The ExternalSecrets that read it. */
+  readonly names: readonly string[];
+  readonly version: number;
+  /** ISO 8601 */
+  readonly at: string;
+  /** An actor's id, or `?`; undefined if somebody else wrote it. */
+  readonly by?: string | undefined;
+}
+
+/** `names`: the ExternalSecrets that read the path, or the role's password. */
+export interface OverdueRotation extends RotationPolicy {
+  readonly path: string;
+  readonly names: readonly string[];
+  /** Whose password it is, if Vault itself sets it; the path is where it hands it out. */
+  readonly role?: StaticRole;
+}
+
+type PathReaders = Pick<OverdueRotation, 'names' | 'path'>;
+
+/** The secret to name, of those that read the path. */
+export function readerOf({ names, path }: PathReaders): string {
+  // Prefer the one that the path is named after.
+  return names.find((name) => name === path) ?? names[0] ?? '';
+}
+
+/** `media/jellyfin (+2)` if others read the same path. */
+export function overdueName(rotation: PathReaders): string {
+  const others = rotation.names.length - 1;
+  return others < 1 ? readerOf(rotation) : `${readerOf(rotation)} (+${others})`;
+}
+
+const maxConcurrentReads = 8;
+
+const maxCachedPaths = 20_000;
+
+const cacheMs = 60_000;
+
+/** After this many errors from Vault itself, and no success, the other paths are skipped. */
+const maxOutageErrors = 16;
+
+/** What is kept of a path's metadata. */
+interface KnownPath {
+  readonly policies: readonly RotationPolicy[];
+  /** The newest ones, newest first. */
+  readonly written: readonly Omit<DatedVersion, keyof PathReaders>[];
+  /** The syncs of its readers that had been seen. After another one there is probably a new version. */
+  readonly syncs: readonly string[];
+}
+
+/** How many changes `latest` returns. */
+const maxLatest = 10;
+
+/** Reads the metadata of many paths, a few at a time. What is asked for all the time is read at most once a minute. */
+export class RotationSurvey {
+  readonly #vault: Pick<Vault, 'metadata' | 'staticRole'>;
+  readonly #rolePolicies: RolePolicies;
+  readonly #clock: Clock;
+  readonly #limit = pLimit(maxConcurrentReads);
+  /** Created on first use: it allocates memory for all entries, and most processes never need it. */
+  #cache: LRUCache<VaultPath, KnownPath> | undefined;
+
+  constructor({
+    vault,
+    clock,
+    records,
+  }: {
+    readonly vault: Pick<Vault, 'metadata' | 'staticRole'>;
+    readonly clock: Clock;
+    readonly records: RecordStore;
+  }) {
+    this.#vault = vault;
+    this.#clock = clock;
+    this.#rolePolicies = new RolePolicies(records);
+  }
+
+  /** Throws only the reason of an aborted call. */
+  async overdue(secrets: readonly ExternalSecret[], call: Call): Promise<RotationReport> {
+    const now = this.#clock.now();
+    const [ofPaths, ofRoles] = await Promise.all([
+      this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
+        const { policies } = await this.#know(path, readers, call);
+        return policies.map((each) => ({ ...each, path, names: readers.map(formatObjectName) }));
+      }),
+      this.#rolesWithPolicy(secrets, call),
+    ]);
+    const overdue = [...ofPaths.found, ...ofRoles.found].filter(({ due }) => Date.parse(due) <= now);
+    return {
+      checked: ofPaths.checked + ofRoles.checked,
+      unreadable: ofPaths.unreadable + ofRoles.unreadable,
+      why: ofPaths.why ?? ofRoles.why,
+      overdue: overdue.toSorted((a, b) => a.due.localeCompare(b.due)),
+    };
+  }
+
+  /** Throws only the reason of an aborted call. */
+  async #rolesWithPolicy(
+    secrets: readonly ExternalSecret[],
+    call: Call,
+  ): Promise<PathSurvey & { readonly found: readonly OverdueRotation[] }> {
+    const readers = readersByRole(secrets);
+    if (readers.size === 0) return { found: [], checked: 0, unreadable: 0 };
+    const policies = await this.#rolePolicies.list(call).catch((error: unknown) => {
+      if (!isFault(error) || call.signal.aborted) throw error;
+      return error;
+    });
+    if (isFault(policies)) return { found: [], checked: 0, unreadable: readers.size, why: policies.wrong };
+    const wanted = new Map([...readers].filter(([path]) => policies(path) !== undefined));
+    return this.#ofEach(wanted, call, async (path, all) => {
+      const policy = policies(path);
+      if (policy === undefined) return [];
+      if ('problem' in policy) throw rejectedError(policy);
+      const { role } = policy;
+      const due = roleRotationPolicy(policy, await this.#vault.staticRole(role, call));
+      const names = all.map(formatObjectName);
+      const named = names.filter((name) => name === policy.target);
+      return due === undefined ? [] : [{ ...due, path, role, names: [...new Set([...named, ...names])] }];
+    });
+  }
+
+  /** Undefined if nobody has said how often it is to be rotated. Throws the API server's errors, and record-rejected. */
+  async policyOf(
+    role: StaticRole,
+    status: StaticRoleStatus,
+    call: Call,
+  ): Promise<RotationPolicy | undefined> {
+    const policy = (await this.#rolePolicies.list(call))(credentialsPath(role));
+    if (policy !== undefined && 'problem' in policy) throw rejectedError(policy);
+    return policy && roleRotationPolicy(policy, status);
+  }
+
+  /** Remembers how often a role's password is to be rotated; without `days` that ends. Throws the API server's errors. */
+  async remember(
+    { days, ...policy }: Omit<RolePolicy, 'days'> & { readonly days: number | undefined },
+    call: Call,
+  ): Promise<void> {
+    if (days === undefined) await this.#rolePolicies.remove(policy.role, call);
+    else await this.#rolePolicies.set({ ...policy, days }, call);
+  }
+
+  /** The versions that were written since a time, newest first. Throws only the reason of an aborted call. */
+  async written(
+    secrets: readonly ExternalSecret[],
+    since: number,
+    call: Call,
+  ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
+    const { found, ...survey } = await this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
+      const names = readers.map(formatObjectName);
+      return writtenVersions(await this.#vault.metadata(path, call))
+        .filter(({ at }) => Date.parse(at) >= since)
+        .map((each) => ({ ...each, path, names }));
+    });
+    return { ...survey, versions: newestFirst(found) };
+  }
+
+  /** The last versions that were written, newest first. One that no app has been given yet can be missing for a minute. */
+  async latest(
+    secrets: readonly ExternalSecret[],
+    call: Call,
+  ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
+    const { found, ...survey } = await this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
+      const { written } = await this.#know(path, readers, call);
+      const names = readers.map(formatObjectName);
+      return written.map((each) => ({ ...each, path, names }));
+    });
+    return { ...survey, versions: newestFirst(found).slice(0, maxLatest) };
+  }
+
+  async #ofEach<T, Path extends string>(
+    readers: ReadonlyMap<Path, readonly ExternalSecret[]>,
+    call: Call,
+    read: (path: Path, readers: readonly ExternalSecret[]) => Promise<readonly T[]>,
+  ): Promise<PathSurvey & { readonly found: readonly T[] }> {
+    const failed: string[] = [];
+    let [readable, outageErrors] = [0, 0];
+    const found = await Promise.all(
+      [...readers].map(([path, all]) =>
+        this.#limit(async (): Promise<readonly T[]> => {
+          // Threat: ten thousand requests a minute to a Vault that is being unsealed.
+          if (readable === 0 && outageErrors >= maxOutageErrors) {
+            failed.push(failed[0] ?? '');
+            return [];
+          }
+          try {
+            const answer = await read(path, all);
+            readable += 1;
+            return answer;
+          } catch (error) {
+            if (call.signal.aborted) throw call.signal.reason as Error;
+            // Nobody has written anything there yet.
+            if (isFault(error, 'vault-missing')) return [];
+            if (!isFault(error)) throw error;
+            if (isTransient(error) || isFault(error, 'vault-login')) outageErrors += 1;
+            failed.push(error.wrong);
+            return [];
+          }
+        }),
+      ),
+    );
+    const [why] = failed;
+    return { found: found.flat(), checked: readers.size - failed.length, unreadable: failed.length, why };
+  }
+
+  /** Call it when the policy of a path has changed. */
+  forget(path: VaultPath): void {
+    this.#cache?.delete(path);
+  }
+
+  async #know(path: VaultPath, readers: readonly ExternalSecret[], call: Call): Promise<KnownPath> {
+    const syncs = readers.map(({ uid, syncedResourceVersion }) => `${uid} ${syncedResourceVersion}`);
+    const cached = this.#cache?.get(path);
+    if (cached !== undefined && syncs.every((sync) => cached.syncs.includes(sync))) return cached;
+    call.signal.throwIfAborted();
+    const metadata = await this.#vault.metadata(path, call);
+    const policies = readRotationPolicies(metadata);
+    const written = newestFirst(writtenVersions(metadata)).slice(0, maxLatest);
+    // Of a path's readers each person sees other ones.
+    const known = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
+    this.#cache ??= new LRUCache({
+      max: maxCachedPaths,
+      ttl: cacheMs,
+      perf: { now: () => this.#clock.monotonic() },
+    });
+    this.#cache.set(path, known);
+    return known;
+  }
+}
+
+function writtenVersions({ versions, custom }: SecretMetadata): KnownPath['written'] {
+  const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
+  return versions.map(({ version, createdTime: at }) => ({ version, at, by: records.get(version)?.actor }));
+}
+
+function newestFirst<T extends Pick<DatedVersion, 'at' | 'version'>>(versions: readonly T[]): readonly T[] {
+  return versions.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at) || b.version - a.version);
+}
+
+function readersByPath(
+  secrets: readonly ExternalSecret[],
+): ReadonlyMap<VaultPath, readonly ExternalSecret[]> {
+  return readersBy(secrets, pathsOf);
+}
+
+function readersByRole(secrets: readonly ExternalSecret[]): ReadonlyMap<string, readonly ExternalSecret[]> {
+  return readersBy(secrets, ({ staticRoles = [] }) => staticRoles.map(credentialsPath));
+}
+
+function readersBy<Path extends string>(
+  secrets: readonly ExternalSecret[],
+  placesOf: (secret: ExternalSecret) => readonly Path[],
+): ReadonlyMap<Path, readonly ExternalSecret[]> {
+  const readers = new Map<Path, ExternalSecret[]>();
+  for (const secret of secrets) {
+    for (const path of placesOf(secret)) {
+      const all = readers.get(path);
+      if (all === undefined) readers.set(path, [secret]);
+      else all.push(secret);
+    }
+  }
+  return readers;
+}

@@ -1,0 +1,56 @@
+/** Counts overdue rotations for the metrics. */
+
+import type { Call } from '../core/call.ts';
+import type { Loop } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { ReminderOptions } from './reminder.ts';
+import { reminderTimeoutMs } from './reminder.ts';
+
+type CountOptions = Pick<ReminderOptions, 'survey' | 'cluster' | 'role' | 'clock' | 'log'>;
+
+/** So that a new leader soon knows it. */
+const countCheckMs = 10_000;
+
+const minCountPauseMs = 5 * 60_000;
+
+/** So that Vault hardly notices: ten thousand paths are read once an hour. */
+const countPauseMsPerPath = 360;
+
+/** Counts overdue rotations now and then, while this replica leads. */
+export class OverdueCount {
+  readonly #options: CountOptions;
+  #last: { readonly count?: number; readonly nextAt: number } | undefined;
+
+  constructor(options: CountOptions) {
+    this.#options = options;
+  }
+
+  loop(): Loop {
+    return everyWhileLeading(this.#options, {
+      name: 'the count of overdue rotations',
+      everyMs: countCheckMs,
+      timeoutMs: reminderTimeoutMs,
+      isLeader: () => this.#options.role() === 'leader',
+      work: (call) => this.#update(call),
+      forget: () => {
+        this.#last = undefined;
+      },
+    });
+  }
+
+  readings(): { readonly overdue?: number } {
+    return this.#options.role() === 'leader' ? { overdue: this.#last?.count } : {};
+  }
+
+  async #update(call: Call): Promise<void> {
+    const { survey, cluster, clock } = this.#options;
+    if (!cluster.health().ready || clock.monotonic() < (this.#last?.nextAt ?? 0)) return;
+    const { overdue, checked, unreadable } = await survey.overdue(cluster.externalSecrets(), call);
+    const hasAnswer = checked > 0 || unreadable === 0;
+    const pauseMs = Math.max(minCountPauseMs, (checked + unreadable) * countPauseMsPerPath);
+    this.#last = {
+      count: hasAnswer ? overdue.length : this.#last?.count,
+      nextAt: clock.monotonic() + pauseMs,
+    };
+  }
+}

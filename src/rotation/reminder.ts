@@ -1,0 +1,119 @@
+import { z } from 'zod';
+import type { Call, Clock } from '../core/call.ts';
+import type { Log } from '../core/log.ts';
+import { dayMs, localTime } from '../core/time.ts';
+import type { Loop, Role } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { RecordKind, RecordStore, StoredRecord } from '../engine/records.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ReplyTarget, Surface } from '../ports/surface.ts';
+import { RotationSurvey } from './inventory.ts';
+import { reminderCard } from './reminder-cards.ts';
+
+export interface ReminderOptions {
+  readonly survey: RotationSurvey;
+  readonly cluster: Pick<Cluster, 'health' | 'externalSecrets'>;
+  readonly records: RecordStore;
+  readonly surface: Surface;
+  readonly place: ReplyTarget;
+  readonly weekly: WeeklySchedule;
+  readonly role: () => Role;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly checkIntervalMs?: number;
+}
+
+/** In local time. */
+export interface WeeklySchedule {
+  readonly day: Weekday;
+  readonly hour: number;
+  /** An IANA time zone: `Europe/Berlin`. */
+  readonly zone: string;
+}
+
+export type Weekday = (typeof weekdays)[number];
+
+export const defaultCheckIntervalMs = 60_000;
+
+/**
+ * Posts one message a week with everything that is overdue, if anything is. Only the elected leader does it.
+ * The leader claims the week in a Lease before it posts, so that two replicas never post the same list. If it
+ * dies in between, the list is lost, and next week's has it all again. A new installation waits for its first
+ * slot.
+ */
+export function remindOfOverdueRotations(options: ReminderOptions): Loop {
+  return everyWhileLeading(options, {
+    name: 'the reminders of rotations',
+    everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
+    timeoutMs: reminderTimeoutMs,
+    isLeader: () => options.role() === 'leader',
+    work: (call) => remindOncePerWeek(options, call),
+  });
+}
+
+/** From reading ten thousand paths to posting the list. */
+export const reminderTimeoutMs = 5 * 60_000;
+
+/** The slot of the last list, or an empty text. */
+export const lastReminder: RecordKind<string> = {
+  role: 'reminders',
+  schema: z.string().max(10),
+  replacesUnsigned: true,
+};
+
+async function remindOncePerWeek(options: ReminderOptions, call: Call): Promise<void> {
+  const slot = weeklySlot(options.clock.now(), options.weekly);
+  const reminders = options.records.of(lastReminder);
+  const last = await reminders.get(call);
+  if (last?.record === slot || last?.rejected?.problem === 'unreadable') return;
+  // An unsigned record counts as a new installation, too.
+  if (last?.record === undefined) await reminders.save(last, slot, call);
+  else if (options.cluster.health().ready) await postWeeklyList(options, last, slot, call);
+}
+
+export const weekdays = [
+  'monday',
+  'tuesday',
+  'wednesday',
+  'thursday',
+  'friday',
+  'saturday',
+  'sunday',
+] as const;
+
+/** The local date (2026-11-23) of the last slot, the same until the next one, even if the clocks change. */
+export function weeklySlot(now: number, { day, hour, zone }: WeeklySchedule): string {
+  const { date, hour: localHour } = localTime(now, zone);
+  const today = Date.parse(date);
+  // 1970-01-01 was a Thursday.
+  const weekday = (Math.floor(today / dayMs) + 3) % 7;
+  const since = (weekday - weekdays.indexOf(day) + 7) % 7;
+  const days = since === 0 && localHour < hour ? 7 : since;
+  return new Date(today - days * dayMs).toISOString().slice(0, 10);
+}
+
+const releaseTimeoutMs = 2_000;
+
+async function postWeeklyList(
+  options: ReminderOptions,
+  last: StoredRecord<string | undefined>,
+  slot: string,
+  call: Call,
+): Promise<void> {
+  const report = await options.survey.overdue(options.cluster.externalSecrets(), call);
+  // Vault is sealed or unreachable: try again later.
+  if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
+  const reminders = options.records.of(lastReminder);
+  // Undefined if another replica was faster.
+  const claimed = await reminders.change(last, slot, call);
+  if (claimed === undefined || report.overdue.length === 0) return;
+  try {
+    await options.surface.show(options.place, reminderCard(report, options.clock.now()), call);
+    options.log.info({ count: report.overdue.length }, 'rotation reminders posted');
+  } catch (error) {
+    // The claim is released, so that this process or, if it has to stop, the next one tries again.
+    const releaseCall = { ...call, signal: AbortSignal.timeout(releaseTimeoutMs) };
+    await reminders.change(claimed, last.record ?? '', releaseCall);
+    throw error;
+  }
+}

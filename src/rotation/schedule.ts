@@ -1,0 +1,73 @@
+/** Starts scheduled rotations during the nightly window. */
+
+import { z } from 'zod';
+import type { Call } from '../core/call.ts';
+import type { DailyHours } from '../core/time.ts';
+import { isWithin, localTime } from '../core/time.ts';
+import type { Loop } from '../engine/leader-election.ts';
+import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { RecordKind } from '../engine/records.ts';
+import type { OverdueRotation } from './inventory.ts';
+import type { ReminderOptions } from './reminder.ts';
+import { defaultCheckIntervalMs } from './reminder.ts';
+
+export interface AutoRotationOptions
+  extends Pick<ReminderOptions, 'survey' | 'cluster' | 'records' | 'role' | 'clock' | 'log'> {
+  readonly hours: DailyHours;
+  /** Rotates them as if this person had asked for it, and reports it like any rotation. */
+  readonly rotate: (due: readonly OverdueRotation[], by: string, night: string, call: Call) => Promise<void>;
+  readonly checkIntervalMs?: number;
+}
+
+/** The night, as its date, in which this was last done. */
+export const lastNight: RecordKind<string> = {
+  role: 'auto-rotations',
+  schema: z.string().max(10),
+  replacesUnsigned: true,
+};
+
+/**
+ * Once a night rotates what is due and may be rotated by itself, one after the other. The leader claims the night first: if
+ * it dies, what is left stays due until the next one.
+ */
+export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
+  const { hours, clock, role } = options;
+  const isLeader = (): boolean => role() === 'leader';
+  const night = (): string | undefined => {
+    const now = clock.now();
+    return isWithin(now, hours) ? localTime(now, hours.zone).date : undefined;
+  };
+  return everyWhileLeading(options, {
+    name: 'the rotations that are due',
+    everyMs: options.checkIntervalMs ?? defaultCheckIntervalMs,
+    timeoutMs: 24 * 60 * 60_000,
+    isLeader,
+    async work(call) {
+      const tonight = night();
+      if (tonight === undefined) return;
+      const due = Map.groupBy(await claimDue(options, tonight, call), ({ autoBy }) => autoBy ?? '');
+      for (const [by, rotations] of due) {
+        if (night() === undefined || !isLeader()) return;
+        await options.rotate(rotations, by, tonight, call);
+      }
+    },
+  });
+}
+
+/** What is to be rotated in a night; nothing if that was done, or can't be known yet. */
+async function claimDue(
+  { records, survey, cluster }: AutoRotationOptions,
+  night: string,
+  call: Call,
+): Promise<readonly OverdueRotation[]> {
+  if (!cluster.health().ready) return [];
+  const nights = records.of(lastNight);
+  const last = await nights.get(call);
+  // An unreadable record may be another release's claim on this night.
+  if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
+  const { overdue, checked, unreadable } = await survey.overdue(cluster.externalSecrets(), call);
+  // Vault is sealed or unreachable: try again later.
+  if (checked === 0 && unreadable > 0) return [];
+  const claimed = await nights.save(last, night, call);
+  return claimed === undefined ? [] : overdue.filter(({ autoBy }) => autoBy !== undefined);
+}

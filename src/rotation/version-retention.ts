@@ -1,0 +1,133 @@
+/* Decides which old versions of a rotated secret can be deleted. A version is kept if anything may need it. */
+
+import type { ObjectName, VaultPath } from '../core/names.ts';
+import { formatObjectName, PropertyName } from '../core/names.ts';
+import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import type { KeyPath, SecretMetadata, SecretVersion } from '../ports/vault.ts';
+
+export interface RetentionFacts {
+  readonly path: VaultPath;
+  readonly metadata: Pick<SecretMetadata, 'currentVersion' | 'versions'>;
+  /** The version that the rotation wrote. It differs from the previous version only in the `rotated` keys. */
+  readonly written: number;
+  readonly rotated: readonly string[];
+  /** The keys in each version. A version is missing if its keys couldn't be listed. */
+  readonly keys: ReadonlyMap<number, readonly KeyPath[]>;
+  /** False if the lists of readers may be out of date. */
+  readonly isClusterVisible: boolean;
+  readonly readers: readonly ExternalSecret[];
+  /** The readers that were verified to have the written version. */
+  readonly verified: readonly ObjectName[];
+  /** ExternalSecrets that may read the path through a store that the bot can't identify. */
+  readonly otherReaders: readonly ObjectName[];
+}
+
+export type KeepReason =
+  | { readonly code: 'cluster-not-visible' | 'no-readers' | 'superseded' | 'keys-unknown' }
+  | { readonly code: 'other-store' | 'pinned' | 'pin-unknown' | 'not-synced'; readonly reader: string }
+  | { readonly code: 'key-in-use' | 'key-maybe-in-use'; readonly reader: string; readonly key: string };
+
+export interface Retention {
+  readonly deletable: readonly number[];
+  readonly kept: readonly { readonly version: number; readonly reason: KeepReason }[];
+}
+
+/** Sorts the live versions older than the written one into those to delete and those to keep. */
+export function decideRetention(facts: RetentionFacts): Retention {
+  const decisions = facts.metadata.versions
+    .filter(({ version, state }) => version < facts.written && state === 'live')
+    .map(({ version }) => ({ version, reason: reasonToKeepAll(facts) ?? reasonToKeep(facts, version) }));
+  return {
+    deletable: decisions.filter(({ reason }) => reason === undefined).map(({ version }) => version),
+    kept: decisions.flatMap(({ version, reason }) => (reason === undefined ? [] : [{ version, reason }])),
+  };
+}
+
+function reasonToKeepAll(facts: RetentionFacts): KeepReason | undefined {
+  const newest = facts.metadata.versions.at(-1);
+  const [other] = facts.otherReaders;
+  if (!facts.isClusterVisible) return { code: 'cluster-not-visible' };
+  if (newest?.version !== facts.written || newest.state !== 'live') return { code: 'superseded' };
+  if (other !== undefined) return { code: 'other-store', reader: formatObjectName(other) };
+  return facts.readers.length === 0 ? { code: 'no-readers' } : undefined;
+}
+
+function reasonToKeep(facts: RetentionFacts, version: number): KeepReason | undefined {
+  const [old, newest] = [facts.keys.get(version), facts.keys.get(facts.written)];
+  if (old === undefined || newest === undefined) return { code: 'keys-unknown' };
+  const dropped = old.filter((key) => !newest.some((each) => key.every((name, at) => each[at] === name)));
+  return facts.readers
+    .map((reader) => reasonOfReader(facts, reader, { version, dropped }))
+    .find((reason) => reason !== undefined);
+}
+
+interface OldVersion {
+  readonly version: number;
+  /** Its keys that the newest version lacks. */
+  readonly dropped: readonly KeyPath[];
+}
+
+function reasonOfReader(
+  facts: RetentionFacts,
+  secret: ExternalSecret,
+  { version, dropped }: OldVersion,
+): KeepReason | undefined {
+  const reader = formatObjectName(secret);
+  const reads = readsOfPath(secret, facts.path);
+  const pins = reads.flatMap((read) => read.version ?? []);
+  if (pins.some((pin) => !/^[1-9]\d*$/.test(pin))) return { code: 'pin-unknown', reader };
+  if (pins.includes(String(version))) return { code: 'pinned', reader };
+  const unpinned = reads.filter((read) => read.version === undefined);
+  for (const read of unpinned) {
+    const key = dropped.find((each) => mayUseKey(secret, read, each));
+    if (key === undefined) continue;
+    // Names inside a nested object can be data, so only the top-level name is shown.
+    return read.property === undefined || key.join('.').startsWith(`${read.property}.`)
+      ? { code: 'key-maybe-in-use', reader, key: key[0] ?? '' }
+      : { code: 'key-in-use', reader, key: read.property };
+  }
+  return unpinned.length > 0 && mayHoldVersion(facts, secret, { reads: unpinned, version })
+    ? { code: 'not-synced', reader }
+    : undefined;
+}
+
+/** A `find` over the whole mount has no entry in `reads`, so a reader without a matching entry reads everything. */
+function readsOfPath({ reads }: ExternalSecret, path: VaultPath): readonly SecretRead[] {
+  const matching = reads.filter(
+    (read) => read.path === path || (read.how === 'find' && path.startsWith(`${read.path}/`)),
+  );
+  return matching.length > 0 ? matching : [{ path, how: 'find' }];
+}
+
+function mayUseKey({ template }: ExternalSecret, { how, property }: SecretRead, key: KeyPath): boolean {
+  if (property !== undefined) return overlaps(property, key.join('.'));
+  if (how !== 'extract' || template?.settled !== true) return true;
+  // External Secrets converts unusual characters, so the template may use such a key under another name.
+  return key.some((name) => template.takes.includes(name) || !PropertyName.safeParse(name).success);
+}
+
+/** Whether two dotted names are the same key, or one is nested in the other. */
+function overlaps(one: string, other: string): boolean {
+  return one === other || one.startsWith(`${other}.`) || other.startsWith(`${one}.`);
+}
+
+/** Whether the reader's Secret may still contain values that exist only in this version. */
+function mayHoldVersion(
+  { verified, rotated, written, metadata }: RetentionFacts,
+  secret: ExternalSecret,
+  { reads, version }: { readonly reads: readonly SecretRead[]; readonly version: number },
+): boolean {
+  if (verified.some((each) => formatObjectName(each) === formatObjectName(secret))) return false;
+  const readsRotatedKey = reads.some(
+    ({ property }) => property === undefined || rotated.some((key) => overlaps(property, key)),
+  );
+  if (readsRotatedKey) return true;
+  if (version === written - 1) return false;
+  const next = metadata.versions.find((each) => each.version === version + 1);
+  return next === undefined || !hasSyncedSince(secret, next);
+}
+
+/** `refreshTime` is the last successful sync, in whole seconds. */
+function hasSyncedSince({ refreshTime, final }: ExternalSecret, { createdTime }: SecretVersion): boolean {
+  return final === undefined && Date.parse(refreshTime ?? '') >= Date.parse(createdTime);
+}

@@ -1,0 +1,153 @@
+/** Works out whether a workload already has the newest value. */
+
+import { VaultPath } from '../core/names.ts';
+import { parseDuration } from '../core/time.ts';
+import type { RestartRules } from '../delivery/restart-decision.ts';
+import { keepsPreviousValue } from '../delivery/restart-decision.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import { isFluxKind } from '../ports/workloads.ts';
+import type { LoginTurn } from './active-login.ts';
+import { isTurnProven } from './active-login.ts';
+import { readProvenVersion, readSeenSecrets, readVersionRecords } from './metadata.ts';
+
+/** The newest value of a path or of a database's role, and what is known of its delivery. */
+export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
+  isReadBy(reader: ExternalSecret): boolean;
+  /** ISO 8601; empty if nobody knows. */
+  readonly writtenAt: string;
+  /** Whether the Secrets had it at that time, too. */
+  readonly isInSecret?: true;
+  /** Whether an operation of the bot wrote it, and nothing but its restart brings it to the pods. */
+  readonly isOurs: boolean;
+  /** What a workload is marked with that was restarted for it. */
+  readonly mark?: string | undefined;
+  /** Whether the path has never had another version. */
+  readonly isFirst?: boolean;
+  /** Whether it was seen to run everywhere. */
+  readonly isProven: boolean;
+}
+
+export interface NewestVersion extends Newest {
+  readonly path: VaultPath;
+  readonly version: number;
+  /** By the database's user: the version of its Secret before this one was written. */
+  readonly seenBefore: ReadonlyMap<string, string>;
+}
+
+export function newestVersion(
+  path: VaultPath,
+  { currentVersion: version, updatedTime, versions, custom }: SecretMetadata,
+): NewestVersion {
+  const record = readVersionRecords(custom).find((each) => each.version === version);
+  return {
+    isReadBy: ({ reads }) => reads.some((each) => each.path === path || path.startsWith(`${each.path}/`)),
+    path,
+    version,
+    writtenAt: versions.find((each) => each.version === version)?.createdTime ?? updatedTime,
+    isOurs: record !== undefined,
+    isFirst: version === 1,
+    mark: record?.operation,
+    isProven: readProvenVersion(custom) === version,
+    seenBefore: record === undefined ? new Map() : readSeenSecrets(custom, version),
+  };
+}
+
+/**
+ * Vault sets it by itself, too, and keeps no record of who asked. Undefined if nobody can say when it last did. `turn`: of two
+ * logins, since when apps have this one.
+ */
+export function newestPassword(
+  role: StaticRole,
+  lastRotation: string | undefined,
+  turn?: Pick<LoginTurn, 'active' | 'record'>,
+): Newest {
+  const path = credentialsPath(role);
+  const isReadBy: Newest['isReadBy'] = ({ staticRoles = [] }) =>
+    staticRoles.some((each) => credentialsPath(each) === path);
+  const record = turn?.record;
+  const base = { isReadBy, isProven: false, isOtherLogin: turn !== undefined && !isTurnProven(turn) };
+  // Somebody has switched by hand, and nobody knows when.
+  if (record?.key !== turn?.active.key) return { ...base, writtenAt: '', isOurs: false };
+  if (record === undefined || record.lastRotation !== lastRotation)
+    return { ...base, writtenAt: lastRotation ?? '', isOurs: false, mark: lastRotation };
+  const { at: writtenAt, operation: mark, isProven } = record;
+  return { ...base, writtenAt, isOurs: true, mark, isProven };
+}
+
+/** The last user that Vault has made for an ExternalSecret, which makes one at each refresh. */
+export function newestUser({ namespace, name, refreshTime = '' }: ExternalSecret): Newest {
+  return {
+    isReadBy: (reader) => reader.namespace === namespace && reader.name === name,
+    writtenAt: refreshTime,
+    isInSecret: true,
+    isOurs: false,
+    isProven: false,
+  };
+}
+
+/** Whether a workload's pods have a version. If they keep values until a restart, their last start tells. */
+function hasVersion(consumer: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
+  const { workload } = consumer;
+  const { isOurs, mark, isProven } = newest;
+  if (isProven || !keepsPreviousValue(workload, newest)) return 'yes';
+  // Only the restart for it is known to have come after the Secret changed.
+  if (mark !== undefined && firstMark(workload) === mark) return 'yes';
+  if (isOurs && isRestartedByHand(consumer)) return 'unknown';
+  const isLeftToUs = workload.restartedBy.who !== 'reloader' && !isFluxKind(workload.kind);
+  return isOurs && isLeftToUs ? 'no' : startedWith(consumer, newest);
+}
+
+/**
+ * StatefulSets and DaemonSets don't report when their pods started, so their creation time is the only evidence. It counts
+ * only for a path's first version: a recreated workload can adopt older pods, which may hold an earlier one.
+ */
+function isCreatedAfterOnlyVersion({ workload, reader }: Consumer, { isFirst, writtenAt }: Newest): boolean {
+  const createdAfterMs = Date.parse(workload.createdAt ?? '') - Date.parse(writtenAt);
+  return isFirst === true && createdAfterMs > parseDuration(reader.refreshInterval);
+}
+
+/** Of a workload that was restarted again with the value that it had: its mark without the time of that. */
+export function firstMark({ restartMark }: Consumer['workload']): string | undefined {
+  return restartMark?.split('~', 1)[0];
+}
+
+/** Such as Dragonfly: whoever restarts it leaves no mark. */
+export function isRestartedByHand({ workload }: Consumer): boolean {
+  return workload.restartedBy.who === 'no' && !isFluxKind(workload.kind) && keepsPreviousValue(workload);
+}
+
+function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
+  if (isCreatedAfterOnlyVersion({ workload, reader }, newest)) return 'yes';
+  const { writtenAt, isOurs, isInSecret } = newest;
+  // Not a number if nobody knows when it started.
+  const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);
+  if (startedAfterMs > (startsForIt(workload, newest) ? 0 : parseDuration(reader.refreshInterval)))
+    return 'yes';
+  if (startedAfterMs > 0) return 'unknown';
+  // External Secrets writes whole seconds, too: both may have been in the same one.
+  const isBefore = isInSecret === true ? startedAfterMs < 0 : startedAfterMs <= 0;
+  return isBefore || isOurs ? 'no' : 'unknown';
+}
+
+/**
+ * Reloader restarts a workload as soon as the Secret changes, and Flux upgrades a release only for what has changed. Any other
+ * restart may have come before the value was in the Secret.
+ */
+function startsForIt({ kind, restartedBy }: Consumer['workload'], { isOurs, isInSecret }: Newest): boolean {
+  return restartedBy.who === 'reloader' || isInSecret === true || (kind === 'HelmRelease' && isOurs);
+}
+
+/** Whether a workload's pods lack the newest version: certainly (`no`) or possibly (`unknown`). */
+export function isBehind(consumer: Consumer, newest: Newest, answer: 'no' | 'unknown'): boolean {
+  return newest.isReadBy(consumer.reader) && hasVersion(consumer, newest) === answer;
+}
+
+/** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */
+export function hasRead(reader: ExternalSecret, newest: Newest): boolean {
+  if (newest.isProven || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
+  const read = Date.parse(reader.refreshTime ?? '');
+  return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;
+}

@@ -1,0 +1,328 @@
+import type { Call } from '../core/call.ts';
+import { ChatelaineError, isFault } from '../core/errors.ts';
+import type { VaultPath } from '../core/names.ts';
+import { formatObjectName, PropertyName } from '../core/names.ts';
+import { closestMatch, plural, quote } from '../core/text.ts';
+import type { PlanContext } from '../delivery/context.ts';
+import type { DatabaseSide } from '../delivery/databases.ts';
+import {
+  assertAllFollow,
+  assertNoneFails,
+  findDatabaseSide,
+  isSetInDatabase,
+} from '../delivery/databases.ts';
+import { isAffected, planDelivery, reasonForNoUpdates } from '../delivery/plan.ts';
+import { assertEditKeepsValues, confirmRegeneration } from '../delivery/regeneration.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { ExternalSecret, FinalReason } from '../ports/secret-sync.ts';
+import type { KeyTree, SecretMetadata, Vault } from '../ports/vault.ts';
+import { readProvenVersion } from './metadata.ts';
+import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from './nested-keys.ts';
+import { assertUnprotected } from './protection.ts';
+import type { PathMetadata, VersionPlanWords } from './rate-limit.ts';
+import { assertWithinLimits } from './rate-limit.ts';
+import type { VersionState } from './write.ts';
+
+export interface VersionContext extends PlanContext {
+  /** Throws if the first values of these properties wait for somebody else's approval. */
+  assertApproved(path: VaultPath, names: readonly PropertyName[], call: Call): Promise<void>;
+}
+
+export interface VersionRequest {
+  readonly secret: Secret;
+  readonly path: VaultPath;
+  /** If empty, the only one that there is. */
+  readonly properties: readonly PropertyName[];
+  /** Properties of a merged proposal, which nothing in the cluster may read yet. */
+  readonly approved?: readonly PropertyName[];
+  readonly mode: RestartMode;
+  readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
+  /** The whole path goes back to an earlier version, so `properties` are its top-level keys, objects included. */
+  readonly isRestore?: true;
+  readonly words: VersionPlanWords;
+}
+
+export interface VersionPlan {
+  readonly state: Omit<VersionState, 'properties'>;
+  readonly properties: readonly PropertyName[];
+  /** Properties that Vault has. */
+  readonly existing: readonly PropertyName[];
+  readonly tree: KeyTree;
+  readonly custom: SecretMetadata['custom'];
+  readonly databases: DatabaseSide;
+}
+
+/**
+ * Finds everything that new values of one path will touch, or throws the reason for refusing. Changes
+ * nothing. A property that Vault lacks is fine if an ExternalSecret reads it: only its value is missing.
+ */
+export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
+  const { vault, cluster, settings, clock } = context;
+  const { secret, path, mode, words, approved = [] } = request;
+  const target = secret.name;
+  const { metadata, tree } = await readPath(context, path);
+  const existing = request.isRestore ? request.properties : findLeaves(tree).names;
+  const readers = cluster.readersOf(path);
+  const assertPlain = (names: readonly PropertyName[]): void => {
+    if (request.isRestore) return;
+    const structured = findStructuredKeys({ target, path, tree, readers }, names, words.verb);
+    assertUnprotected(`${words.doing} ${target}`, structured);
+  };
+  assertPlain(request.properties);
+  const expected = [
+    ...approved,
+    ...propertiesNamedByReaders(readers, path, existing),
+    ...propertiesUsedByTemplates(readers, path).filter((name) => request.properties.includes(name)),
+  ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
+  const where = `${vault.mount}/${path}`;
+  const properties = chooseProperties({ ...request, existing, expected, where });
+  // If no key was named, one has only just been chosen.
+  assertPlain(properties);
+  const created = properties.filter((name) => !existing.includes(name));
+  if (created.length > 0) await context.assertApproved(path, created, context.call);
+  assertOurs({ target, where, custom: metadata.custom, words });
+  assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
+  const affected = readers.filter((reader) => isAffected(reader, path, properties));
+  assertTaken(
+    { target, words },
+    affected.map((reader) => ({ reader, final: reasonForNoUpdates(reader, path, properties) })),
+  );
+  const databases = await findDatabaseSide(cluster, { readers: affected, path, properties }, context.call);
+  const delivery = await planDelivery(context, { path, properties, mode, databases });
+  if (properties.some((name) => isSetInDatabase(name, databases))) {
+    assertAllFollow({ target, doing: words.doing }, delivery, mode !== 'none');
+    // A first or entered value may be what repairs them.
+    if (words.verb === 'rotate' && created.length === 0)
+      assertNoneFails(target, affected, databases.carriers.users);
+  }
+  const state = {
+    target,
+    mount: vault.mount,
+    path,
+    reason: request.reason,
+    before: metadata.currentVersion,
+    write: { state: 'waiting' as const },
+    ...delivery,
+    readers: confirmRegeneration(context, delivery.readers, {
+      ...request,
+      doing: `${words.doing} ${target}`,
+    }),
+    lastProvenVersion: readProvenVersion(metadata.custom),
+  };
+  return { state, properties, existing, tree, custom: metadata.custom, databases };
+}
+
+async function readPath(
+  { vault, call }: PlanContext,
+  path: VaultPath,
+): Promise<{ readonly metadata: PathMetadata; readonly tree: KeyTree }> {
+  try {
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+    return { metadata, tree };
+  } catch (error) {
+    if (!isFault(error, 'vault-missing')) throw error;
+    const metadata = {
+      currentVersion: 0,
+      custom: {},
+      versions: [],
+      maxVersions: 10,
+      maxVersionsIs: 'default' as const,
+    };
+    return { metadata, tree: new Map() };
+  }
+}
+
+/**
+ * The properties of a path that ExternalSecrets refer to by name, so they may be created. Any other name
+ * would be a mistake, or would reach readers that nobody approved. `smtp.password` may be read from the JSON
+ * in `smtp`: then it isn't a property.
+ */
+export function propertiesNamedByReaders(
+  readers: readonly ExternalSecret[],
+  path: VaultPath,
+  existing: readonly PropertyName[],
+): readonly PropertyName[] {
+  const names = readers.flatMap(({ reads }) =>
+    reads.flatMap((read) =>
+      read.how === 'data' && read.path === path && read.property !== undefined ? [read.property] : [],
+    ),
+  );
+  return names.filter((name) => !existing.some((each) => name.startsWith(`${each}.`)));
+}
+
+/**
+ * The properties that an ExternalSecret reads by name and that Vault lacks, of the first path that lacks any. Throws
+ * what reading Vault throws.
+ */
+export async function findMissingProperties(
+  secret: ExternalSecret,
+  vault: Pick<Vault, 'properties'>,
+  call: Call,
+): Promise<readonly PropertyName[]> {
+  for (const path of new Set(secret.reads.map((read) => read.path))) {
+    const existing = await vault.properties(path, call).catch((error: unknown): readonly PropertyName[] => {
+      if (isFault(error, 'vault-missing')) return [];
+      throw error;
+    });
+    const missing = propertiesNamedByReaders([secret], path, existing).filter(
+      (name) => !existing.includes(name),
+    );
+    if (missing.length > 0) return [...new Set(missing)];
+  }
+  return [];
+}
+
+/**
+ * The names that templates use if an ExternalSecret reads the whole path. Some of them may be other literals,
+ * so this only confirms a name that somebody requested.
+ */
+export function propertiesUsedByTemplates(
+  readers: readonly ExternalSecret[],
+  path: VaultPath,
+): readonly PropertyName[] {
+  return readers
+    .filter(({ reads }) => reads.some((read) => read.how === 'extract' && read.path === path))
+    .flatMap(({ template }) => template?.takes ?? [])
+    .flatMap((name) => PropertyName.safeParse(name).data ?? []);
+}
+
+interface Refusal {
+  readonly target: string;
+  /** `kv/media/jellyfin` */
+  readonly where: string;
+  readonly words: Pick<VersionPlanWords, 'doing'>;
+}
+
+/** Throws not-rotatable if a new property would be overwritten, or never reach the Secret. */
+export async function assertCanAdd(
+  context: Pick<PlanContext, 'vault' | 'call'>,
+  reader: ExternalSecret,
+  path: VaultPath,
+): Promise<void> {
+  const refusal = { target: formatObjectName(reader), words: { doing: 'adding to' } };
+  const { custom } = await context.vault.metadata(path, context.call).catch((error: unknown) => {
+    if (!isFault(error, 'vault-missing')) throw error;
+    return { custom: {} };
+  });
+  assertOurs({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
+  assertTaken(refusal, [{ reader, final: reader.final }]);
+  assertEditKeepsValues(reader, `adding to ${refusal.target}`);
+}
+
+/** A PushSecret marks what it writes, and writes it again at its next interval. */
+function assertOurs({
+  target,
+  where,
+  custom,
+  words,
+}: Refusal & { readonly custom: SecretMetadata['custom'] }): void {
+  const manager = custom['managed-by'];
+  if (manager === undefined) return;
+  const isPushed = manager === 'external-secrets';
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing: `${words.doing} ${target}`,
+    wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where} (managed-by in its metadata)`,
+    state: 'It would overwrite a new value. Nothing changed.',
+    next: isPushed
+      ? `Change the value in the Secret that this PushSecret copies. If there is none any more, remove managed-by from the metadata.`
+      : 'Change the value there. If nothing writes it any more, remove managed-by from the metadata.',
+  });
+}
+
+/** Throws not-rotatable if nobody would take a new value. */
+function assertTaken(
+  { target, words }: Pick<Refusal, 'target' | 'words'>,
+  reasons: readonly { readonly reader: ExternalSecret; readonly final: FinalReason | undefined }[],
+): void {
+  if (reasons.length === 0 || reasons.some(({ final }) => final === undefined)) return;
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing: `${words.doing} ${target}`,
+    wrong: reasons
+      .map(({ reader, final }) => `${formatObjectName(reader)} would not take a new value: ${final?.why}`)
+      .join('; '),
+    state: 'Nothing changed.',
+    next: `Change that in Git first: ${reasons.map(({ reader, final }) => `in ${formatObjectName(reader)} ${final?.fix}`).join('; ')}.`,
+  });
+}
+
+interface PropertyChoice {
+  readonly secret: Secret;
+  readonly properties: readonly PropertyName[];
+  /** Properties that the path has. */
+  readonly existing: readonly PropertyName[];
+  /** Properties that the path doesn't have yet, and that may be written too. */
+  readonly expected?: readonly PropertyName[];
+  /** `kv/media/jellyfin` */
+  readonly where: string;
+  readonly words: VersionPlanWords;
+}
+
+/**
+ * Returns the named properties; if none were named, the only one that exists or is expected. Throws
+ * no-such-property, with all of these as candidates.
+ */
+function chooseProperties(choice: PropertyChoice): readonly PropertyName[] {
+  const { properties, existing, expected = [], secret, words } = choice;
+  const all = [...new Set([...existing, ...expected])];
+  const unknown = properties.filter((name) => !all.includes(name));
+  const chosen = properties.length === 0 && all.length === 1 ? all : properties;
+  if (unknown.length === 0 && chosen.length > 0) return [...new Set(chosen)];
+  const { wrong, next } =
+    unknown.length > 0 ? unknownProperties(choice, unknown, all) : noneNamed(choice, all);
+  throw new ChatelaineError({
+    code: 'no-such-property',
+    doing: `${words.doing} ${secret.name}`,
+    wrong,
+    state: 'Nothing changed.',
+    next,
+    candidates: all,
+    argument: 'properties',
+  });
+}
+
+type MissingChoice = Pick<ChatelaineError, 'wrong' | 'next'>;
+
+function unknownProperties(
+  { secret, where, words }: PropertyChoice,
+  unknown: readonly PropertyName[],
+  all: readonly PropertyName[],
+): MissingChoice {
+  return {
+    wrong: `${where} has no ${unknown.join(', ')}`,
+    next: `${suggestProperties(unknown, all)}To add a new one: \`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}\``,
+  };
+}
+
+function noneNamed(
+  { secret, expected = [], where, words }: PropertyChoice,
+  all: readonly PropertyName[],
+): MissingChoice {
+  if (all.length === 0) {
+    return {
+      wrong: `${where} has no property, and no ExternalSecret asks for one by name`,
+      next: `To add the first one: \`/secret new ${secret.name} NAME${words.newFlags}\``,
+    };
+  }
+  const command = `/secret ${words.verb} ${secret.name}`;
+  const missing =
+    expected.length === 0
+      ? ''
+      : ` Vault has no ${expected.join(', ')} yet: naming it writes its first value.`;
+  return {
+    wrong: `it has ${all.length} values, and you didn’t say which`,
+    next: `Say it: ${all
+      .slice(0, 5)
+      .map((name) => `\`${command} ${name}\``)
+      .join(' or ')}.${missing}`,
+  };
+}
+
+function suggestProperties(unknown: readonly PropertyName[], all: readonly PropertyName[]): string {
+  const similar = unknown.flatMap((name) => closestMatch(name, all) ?? []);
+  if (similar.length === unknown.length) return `Did you mean ${similar.join(', ')}? `;
+  return all.length === 0 ? '' : `There ${plural(all.length, 'is', 'are')} ${all.join(', ')}. `;
+}

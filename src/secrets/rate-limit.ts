@@ -1,0 +1,76 @@
+/** Limits how often a path is written, so that Vault keeps its last good version. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import { dayMs, describeDuration } from '../core/time.ts';
+import type { Settings } from '../engine/operation.ts';
+import type { SecretMetadata } from '../ports/vault.ts';
+import { describeMaxVersions } from '../ports/vault.ts';
+import { readProvenVersion, readWriteTimes } from './metadata.ts';
+
+/** `rotate`, `rotating`, `rotated`, and the flags for `/secret new` to propose a property that nothing reads yet. */
+export interface VersionPlanWords {
+  readonly verb: 'rotate' | 'set';
+  readonly doing: string;
+  readonly done: string;
+  readonly newFlags: string;
+}
+
+export type PathMetadata = Pick<
+  SecretMetadata,
+  'currentVersion' | 'custom' | 'versions' | 'maxVersions' | 'maxVersionsIs'
+>;
+
+/**
+ * Threat: KV v2 keeps `max_versions` versions (10 by default) and drops the oldest, so anyone who may write
+ * could destroy the last good value by writing often, without any right to delete. Throws limit-reached well
+ * before that: after `rotationsPerDay` in 24 hours, or half of `max_versions`; and during the pause after the
+ * last write.
+ */
+export function assertWithinLimits(check: {
+  readonly target: string;
+  readonly metadata: PathMetadata;
+  readonly settings: Settings;
+  readonly now: number;
+  readonly words: VersionPlanWords;
+}): void {
+  const { metadata, settings, now } = check;
+  const recent = readWriteTimes(metadata)
+    .map((record) => ({ ...record, ageMs: now - Date.parse(record.at) }))
+    // A record from a clock that was ahead counts too, but its age isn't known.
+    .filter(({ ageMs }) => Math.abs(ageMs) < dayMs);
+  const [last] = recent;
+  if (last !== undefined && last.ageMs >= 0 && last.ageMs < settings.pauseSeconds * 1000) {
+    throw limitError(
+      check,
+      `it was ${check.words.done} ${describeDuration(last.ageMs)} ago as v${last.version}`,
+      pauseRule(settings),
+    );
+  }
+  const limit = Math.max(1, Math.min(settings.rotationsPerDay, Math.floor(metadata.maxVersions / 2)));
+  if (recent.length < limit) return;
+  const proven = readProvenVersion(metadata.custom);
+  const good = proven === undefined ? '' : ` The last proven version is v${proven}.`;
+  throw limitError(
+    check,
+    `it was ${check.words.done} ${recent.length} times in 24 hours`,
+    `The limit is ${limit}, so that the last good version isn't dropped: Vault keeps ${describeMaxVersions(metadata)}.${good} Find out why it is ${check.words.done} so often.`,
+  );
+}
+
+function limitError(
+  { target, words }: { readonly target: string; readonly words: VersionPlanWords },
+  wrong: string,
+  next: string,
+): ChatelaineError {
+  return new ChatelaineError({
+    code: 'limit-reached',
+    doing: `${words.doing} ${target}`,
+    wrong,
+    state: 'Nothing changed.',
+    next,
+  });
+}
+
+function pauseRule({ pauseSeconds }: Settings): string {
+  return `Two rotations of one path are at least ${pauseSeconds} s apart; look at the first with /secret status.`;
+}

@@ -1,0 +1,220 @@
+import type { Card, Step, Text } from '../core/card.ts';
+import { faultLines, sentence } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import {
+  byWhatIsDone,
+  canSync,
+  consumerSteps,
+  databaseSteps,
+  findProblem,
+  nextLines,
+  readerSteps,
+  restartedWords,
+  syncAction,
+} from '../delivery/cards.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { isUpToDate } from '../delivery/state.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import type { VersionState } from './write.ts';
+import { describeProperties, describeSubject } from './write.ts';
+
+/** What differs between the operations that write a version. */
+export interface VersionWords {
+  /** `Rotating` */
+  readonly doing: string;
+  /** `rotated` */
+  readonly done: string;
+  /** `rotate` */
+  readonly retryVerb: string;
+  /** Where the value comes from: `generated: a password of 32 characters`. */
+  readonly value: string;
+  /** Replaces the write's step, if somebody else writes. */
+  readonly write?: Step;
+  /** Whether no warning is needed that somebody else may have written it. Default: if Vault answered us. */
+  readonly isWriterKnown?: boolean;
+  /** What the person should know, before and after. */
+  readonly lines?: readonly Text[];
+}
+
+/** The card of an operation that writes a new version and delivers it. */
+export function versionCard(state: VersionState, status: OperationStatus, words: VersionWords): Card {
+  const { phase, fault } = status;
+  const steps = stepsOf(state, words);
+  if (phase === 'working') {
+    const title = `${words.doing} ${describeSubject(state)}`;
+    return { state: 'working', title, lines: [...databaseLines(state), ...(words.lines ?? [])], steps };
+  }
+  const details = detailsOf(state, status, words);
+  const isWritten = state.write.state !== 'waiting';
+  if (fault !== undefined)
+    return { ...stoppedCard(state, fault, words), steps: isWritten ? steps : [], details };
+  return { ...endedCard(state, words), steps, details };
+}
+
+function detailsOf(
+  state: VersionState,
+  { takenOver, tookMs }: OperationStatus,
+  words: VersionWords,
+): readonly Text[] {
+  const { before, lastProvenVersion, reason, unrecorded } = state;
+  return [
+    `Value: ${words.value}`,
+    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    ...(before === 0 ? [] : [`The previous version is v${before}.`]),
+    ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
+      ? []
+      : [`The last one that ran everywhere was v${lastProvenVersion}.`]),
+    ...(unrecorded === undefined
+      ? []
+      : [`Who asked for this version could not be recorded in Vault: ${unrecorded}.`]),
+    ...(takenOver === 0 ? [] : ['Another replica finished it after the first one stopped.']),
+    `Took ${describeDuration(tookMs)}.`,
+  ];
+}
+
+function stepsOf(state: VersionState, words: VersionWords): readonly Step[] {
+  return [
+    words.write ?? writeStep(state),
+    ...readerSteps(state.readers, versionName(state)),
+    ...databaseSteps(state.databaseUsers),
+    ...consumerSteps(state.consumers),
+  ];
+}
+
+/** How it goes, for who sees that a database is part of it. */
+function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Text[] {
+  const [first] = databaseUsers;
+  if (first === undefined) return [];
+  const { restarted } = byWhatIsDone(consumers.filter(({ by }) => by !== 'nobody'));
+  if (restarted.length === 0) return [`${first.operator} sets it in ${first.server}.`];
+  const names = nameOrCount(restarted.map(formatObjectName), 'workload');
+  return [
+    `${first.operator} sets it in ${first.server}, then ${names} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between.`,
+  ];
+}
+
+function writeStep(state: VersionState): Step {
+  const { write, before, mount, path } = state;
+  const took = write.tookMs === undefined ? {} : { tookMs: write.tookMs };
+  const [now, was] = before === 0 ? ['which is new', ''] : [`now v${before}`, `, was v${before}`];
+  switch (write.state) {
+    case 'waiting':
+      return { state: 'waiting', text: `write ${mount}/${path}, ${now}` };
+    case 'intended':
+      return { state: 'working', text: `writing ${mount}/${path}, ${now}` };
+    case 'written':
+      return { state: 'done', text: `Vault wrote ${versionName(state)}${was}`, ...took };
+    case 'unknown':
+      return {
+        state: 'unsure',
+        text: `Vault has ${versionName(state)}${was}: perhaps somebody else’s`,
+        ...took,
+      };
+  }
+}
+
+function versionName({ write, before }: VersionState): string {
+  return `v${write.version ?? before + 1}`;
+}
+
+type Fault = NonNullable<OperationStatus['fault']>;
+
+type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
+
+/** What matters most after an error is whether Vault has a new version. */
+function stoppedCard(state: VersionState, fault: Fault, words: VersionWords): Content {
+  const subject = describeSubject(state);
+  const status = { label: 'Status', command: `secret status ${state.target}` };
+  if (state.write.version !== undefined) {
+    const isFrozen = fault.code === 'frozen';
+    return {
+      state: 'warning',
+      title: `${subject} ${isAre(state)} ${words.done}, but ${missingDelivery(state)}`,
+      lines: [
+        `${versionName(state)} is in Vault, then the work stopped. ${sentence(fault.wrong)}`,
+        ...unknownWriterLines(state, words),
+        ...nextLines(state, state.target, isFrozen),
+      ],
+      actions: [...(canSync(state) ? [syncAction(state.target, isFrozen)] : []), status],
+    };
+  }
+  if (state.write.state === 'intended') {
+    return {
+      state: 'warning',
+      title: `${subject} may have been ${words.done}`,
+      lines: faultLines(fault),
+      actions: [status],
+    };
+  }
+  return {
+    state: 'failure',
+    title: `${subject} ${plural(state.properties.length, 'was', 'were')} not ${words.done}`,
+    lines: faultLines(fault),
+    actions: [status],
+  };
+}
+
+/** What a stop left undone after the write. */
+function missingDelivery({ readers, consumers }: VersionState): string {
+  const updated = readers.filter(isUpToDate).length;
+  if (updated < readers.length) return updated === 0 ? 'not delivered' : 'not delivered everywhere';
+  const isRestarted = consumers.every(({ by, state }) => by === 'nobody' || state === 'ready');
+  return isRestarted ? 'not confirmed' : 'not every app was restarted';
+}
+
+function isAre({ properties }: VersionState): string {
+  return plural(properties.length, 'is', 'are');
+}
+
+function endedCard(state: VersionState, words: VersionWords): Content {
+  const { readers, target } = state;
+  const problem = findProblem(state, describeProperties(state));
+  const unknown = unknownWriterLines(state, words);
+  const version = versionName(state);
+  if (problem !== undefined) {
+    return {
+      state: 'warning',
+      title: problem.title,
+      lines: [
+        `${version} is in Vault. ${problem.why}`,
+        ...nextLines(state, target),
+        ...unknown,
+        ...(words.lines ?? []),
+      ],
+      actions: canSync(state) ? [syncAction(target)] : [],
+    };
+  }
+  const subject = describeSubject(state);
+  const delivered =
+    readers.length === 0
+      ? `${version} is in Vault. Nothing in this cluster reads it through External Secrets.`
+      : `${databaseWords(state)}Live as ${version} in ${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')}.${restartedWords(state)}`;
+  return {
+    state: unknown.length === 0 ? 'success' : 'warning',
+    title:
+      unknown.length === 0
+        ? `${subject} ${isAre(state)} ${words.done}`
+        : `${subject} has a new value, perhaps somebody else’s`,
+    lines: [delivered, ...unknown, ...(words.lines ?? [])],
+  };
+}
+
+/** `PostgreSQL accepts it for paperless. ` */
+function databaseWords({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>): string {
+  const [first] = databaseUsers;
+  if (first === undefined) return '';
+  const users = nameOrCount(
+    databaseUsers.map(({ user }) => user),
+    'user',
+  );
+  return `${first.server} accepts it for ${users}. `;
+}
+
+function unknownWriterLines(state: VersionState, words: VersionWords): readonly Text[] {
+  if (state.write.state !== 'unknown' || words.isWriterKnown === true) return [];
+  return [
+    `An answer of Vault was lost, so ${versionName(state)} may be ours or somebody else’s. If nobody else wrote, all is well; otherwise ${words.retryVerb} it again.`,
+  ];
+}

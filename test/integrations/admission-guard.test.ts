@@ -1,0 +1,92 @@
+import { describe, expect, test } from 'vitest';
+import { hastyClock } from '../support/hasty-clock.ts';
+import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from './cluster.ts';
+
+const dryRuns = (received: readonly { readonly method: string; readonly url: string }[]) =>
+  received.filter(({ method, url }) => method === 'PATCH' && url.includes('dryRun=All')).length;
+
+describe('the policy guard', () => {
+  test('detects by a dry run that the policy is enforced, and caches the result', async () => {
+    const { adapter, received, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const before = standIn.object('ExternalSecret', 'media', 'jellyfin');
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toEqual({ state: 'enforced' });
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toEqual({ state: 'enforced' });
+    expect(dryRuns(received)).toBe(1);
+    expect(standIn.object('ExternalSecret', 'media', 'jellyfin')).toEqual(before);
+  });
+
+  test.each(['ClusterSecretStore', 'SecretStore'] as const)('checks a %s, too', async (kind) => {
+    const own = { ...vaultStore, kind: 'SecretStore', metadata: { name: 'own', namespace: 'media' } };
+    const { adapter } = await startCluster({ objects: [own] });
+    expect(await adapter.cluster.policyStatus(kind, call())).toEqual({ state: 'enforced' });
+    const other = await startCluster({ objects: [own] });
+    other.standIn.faults.noAdmissionPolicy = true;
+    expect(await other.adapter.cluster.policyStatus(kind, call())).toMatchObject({ state: 'not-enforced' });
+  });
+
+  test('detects that the policy is missing, and then nothing is patched', async () => {
+    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    standIn.faults.noAdmissionPolicy = true;
+    const before = standIn.object('ExternalSecret', 'media', 'jellyfin');
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
+      state: 'not-enforced',
+      why: expect.stringContaining('annotations-only') as string,
+    });
+    expect(await codeOf(adapter.cluster.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
+      'policy-not-enforced',
+    );
+    expect(standIn.object('ExternalSecret', 'media', 'jellyfin')).toEqual(before);
+  });
+
+  test('notices at once that the policy was applied', async () => {
+    const { adapter, standIn } = await startCluster({
+      objects: [manifest('media/jellyfin')],
+      options: { clock: hastyClock(10) },
+    });
+    standIn.faults.noAdmissionPolicy = true;
+    const state = async () => (await adapter.cluster.policyStatus('ExternalSecret', call())).state;
+    expect(await state()).toBe('not-enforced');
+    standIn.faults.noAdmissionPolicy = false;
+    await expect.poll(state, { timeout: 1_000 }).toBe('enforced');
+  });
+
+  test('is not fooled by the refusal of another policy', async () => {
+    const { connect } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const adapter = await connect({ policy: 'of-somebody-else' });
+    await adapter.ready(AbortSignal.timeout(10_000));
+    expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
+      state: 'unknown',
+      why: expect.stringContaining('another admission policy') as string,
+    });
+  });
+
+  test('reports "unknown" without the right, without an object and without an answer', async () => {
+    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const why = async (kind: 'ExternalSecret' | 'DaemonSet') => {
+      const guard = await adapter.cluster.policyStatus(kind, call());
+      return guard.state === 'unknown' ? guard.why : guard.state;
+    };
+    expect(await why('DaemonSet')).toBe('there is no DaemonSet to test the admission policy on');
+    standIn.faults.down = true;
+    expect(await why('ExternalSecret')).toMatch(/API server cut the connection without an answer/);
+    standIn.faults.down = false;
+    standIn.faults.denied = true;
+    expect(await why('ExternalSecret')).toMatch(/may not patch externalsecrets in media/);
+  });
+
+  test('reports an unreachable API server as that, not as a missing policy', async () => {
+    const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    standIn.faults.down = true;
+    expect(await codeOf(adapter.cluster.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
+      'kubernetes-unreachable',
+    );
+  });
+
+  test('throws the reason why the call was aborted', async () => {
+    const { adapter } = await startCluster({ objects: [manifest('media/jellyfin')] });
+    const signal = AbortSignal.abort(fault('lease-lost'));
+    expect(await codeOf(adapter.cluster.policyStatus('ExternalSecret', { ...call(), signal }))).toBe(
+      'lease-lost',
+    );
+  });
+});

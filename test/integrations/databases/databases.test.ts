@@ -1,0 +1,343 @@
+import { describe, expect, test } from 'vitest';
+import type { KubernetesApi } from '../../../src/clients/kubernetes/api.ts';
+import { PropertyName, VaultPath } from '../../../src/core/names.ts';
+import { createDatabases } from '../../../src/integrations/databases/databases.ts';
+import { readExternalSecret } from '../../../src/integrations/external-secrets/external-secret.ts';
+import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
+import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
+import { WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';
+import type { DatabaseKind, ValueChange } from '../../../src/ports/databases.ts';
+import type { WorkloadKind } from '../../../src/ports/workloads.ts';
+import { hastyClock } from '../../support/hasty-clock.ts';
+import { call, fault, name } from '../cluster.ts';
+import { externalSecret, identity, store } from '../manifests.ts';
+
+/*
+ * The contract of whatever carries a password from a Secret to its database. The objects are those of the operators' own
+ * documentation, with names of ours.
+ */
+
+interface Operator {
+  readonly kind: DatabaseKind;
+  readonly words: { readonly operator: string; readonly server: string; readonly user: string };
+  readonly label: string;
+  readonly object: { readonly metadata: object; readonly spec: object };
+  /** The Secret's key with the password. */
+  readonly key: string;
+  /** What `awaitPassword` says of a status, if the operator had seen version 646 before. */
+  readonly outcomes: readonly [status: object, state: string, why?: string][];
+}
+
+const metadata = { name: 'paperless', namespace: 'home' };
+
+const postgres = { operator: 'CloudNativePG', server: 'PostgreSQL', user: 'paperless' };
+
+function managed(seen: string, set: string, cannotReconcile: object = {}) {
+  return {
+    secretsResourceVersion: { managedRoleSecretVersion: { 'paperless-db': seen } },
+    managedRolesStatus: { passwordStatus: { paperless: { resourceVersion: set } }, cannotReconcile },
+  };
+}
+
+function condition(type: string, status: string, more: object = {}) {
+  return { conditions: [{ type, status, ...more }] };
+}
+
+const operators: readonly Operator[] = [
+  {
+    kind: 'Cluster',
+    words: postgres,
+    label: 'cnpg.io/reload',
+    object: {
+      metadata,
+      spec: { managed: { roles: [{ name: 'paperless', passwordSecret: { name: 'paperless-db' } }] } },
+    },
+    key: 'password',
+    outcomes: [
+      [managed('694', '694'), 'set'],
+      [managed('646', '646'), 'late', 'hasn’t seen the new password'],
+      [managed('694', '646'), 'late', 'PostgreSQL hasn’t taken it'],
+      [managed('694', '646', { paperless: ['the username does not match'] }), 'failed', 'names another user'],
+    ],
+  },
+  {
+    kind: 'DatabaseRole',
+    words: postgres,
+    label: 'cnpg.io/reload',
+    object: { metadata, spec: { name: 'paperless', passwordSecret: { name: 'paperless-db' } } },
+    key: 'password',
+    outcomes: [
+      [
+        {
+          applied: true,
+          secretResourceVersion: '694',
+          ...condition('PasswordSecretChange', 'True', { message: '694' }),
+        },
+        'set',
+      ],
+    ],
+  },
+  {
+    kind: 'MariaDB User',
+    words: { operator: 'mariadb-operator', server: 'MariaDB', user: 'user-custom' },
+    label: 'k8s.mariadb.com/watch',
+    object: {
+      metadata,
+      spec: {
+        name: 'user-custom',
+        mariaDbRef: { name: 'mariadb' },
+        passwordSecretKeyRef: { name: 'paperless-db', key: 'db-pass' },
+        maxUserConnections: 20,
+        host: '%',
+      },
+    },
+    key: 'db-pass',
+    outcomes: [
+      [condition('Ready', 'True', { reason: 'Created' }), 'unprovable', 'isn’t in its status'],
+      [
+        condition('Ready', 'False', { reason: 'Failed', message: 'ALTER USER … hunter2' }),
+        'late',
+        'isn’t Ready',
+      ],
+    ],
+  },
+  {
+    kind: 'RabbitMQ User',
+    words: { operator: 'messaging-topology-operator', server: 'RabbitMQ', user: 'paperless' },
+    label: 'rabbitmq.com/topology-operator',
+    object: {
+      metadata,
+      spec: {
+        tags: ['management'],
+        rabbitmqClusterReference: { name: 'test' },
+        importCredentialsSecret: { name: 'paperless-db' },
+      },
+    },
+    key: 'password',
+    outcomes: [
+      [
+        {
+          username: 'paperless',
+          credentials: { name: 'paperless-db' },
+          ...condition('PasswordSynced', 'True'),
+        },
+        'unprovable',
+        'isn’t in its status',
+      ],
+      [
+        { username: 'paperless', ...condition('Ready', 'False', { message: 'hunter2' }) },
+        'late',
+        'isn’t Ready',
+      ],
+    ],
+  },
+];
+
+interface World {
+  readonly objects?: Partial<Record<DatabaseKind, object>>;
+  readonly labels?: object;
+  readonly data?: Readonly<Record<string, string>>;
+  readonly workloads?: readonly ReturnType<typeof readWorkload>[];
+  /** The longest list that is answered. */
+  readonly longestList?: number;
+}
+
+/** `kv/home/paperless` with `db-password` and `db-user`, in the Secret `paperless-db`. */
+function startWorld({ objects = {}, labels = {}, data = {}, workloads = [], longestList = 500 }: World) {
+  const reader = externalSecret('home/paperless', {
+    spec: {
+      target: { name: 'paperless-db', template: { metadata: { labels }, data } },
+      dataFrom: [{ extract: { key: 'home/paperless' } }],
+    },
+  });
+  const secrets = new SecretIndex(identity);
+  secrets.putStore(store('vault', { path: 'kv' }));
+  secrets.put(readExternalSecret(reader));
+  const index = new WorkloadIndex({ matchedByReloader: () => false, watchedByFlux: () => false });
+  for (const each of workloads) index.put(each);
+  const api: Pick<KubernetesApi, 'get'> = {
+    async get({ kind, name: one }, _doing, _call, { limit = '500' } = {}) {
+      if (kind === 'ExternalSecret') return reader;
+      if (one === undefined && Number(limit) > longestList) throw fault('kubernetes-unexpected');
+      const object = objects[kind as DatabaseKind];
+      if (object === undefined) throw fault('kubernetes-missing');
+      return one === undefined ? { metadata: {}, items: [object] } : object;
+    },
+  };
+  const databases = createDatabases({
+    api: api as KubernetesApi,
+    cache: { workloads: index },
+    clock: hastyClock(50),
+    pollMs: 500,
+  });
+  const change: ValueChange = {
+    readers: secrets.all(),
+    path: VaultPath.parse('home/paperless'),
+    properties: ['db-password', 'db-user'].map((each) => PropertyName.parse(each)),
+  };
+  return { databases, change };
+}
+
+describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }) => {
+  const data = { [key]: '{{ index . "db-password" }}', username: '{{ index . "db-user" }}' };
+
+  test('is found by the Secret that it takes the password from', async () => {
+    const { databases, change } = startWorld({
+      objects: { [kind]: object },
+      labels: { [label]: 'true' },
+      data,
+    });
+    const [found, ...more] = await databases.databaseUsers(change, call());
+    expect(found).toMatchObject({ ...name('home/paperless'), ...words, kind, password: ['db-password'] });
+    expect([found?.final, more]).toEqual([undefined, []]);
+  });
+
+  test('is found if the password is a nested key of an extracted object', async () => {
+    const { databases, change } = startWorld({ objects: { [kind]: object }, data });
+    const reads = [{ path: change.path, how: 'extract' as const, selector: 'db' }];
+    const readers = change.readers.map((reader) => ({ ...reader, reads }));
+    const properties = [PropertyName.parse('db.db-password')];
+    const [found] = await databases.databaseUsers({ ...change, readers, properties }, call());
+    expect(found?.password).toEqual(properties);
+  });
+
+  test('has a line to add where it would not notice a new one', async () => {
+    const { databases, change } = startWorld({ objects: { [kind]: object }, data });
+    const [found] = await databases.databaseUsers(change, call());
+    expect(found?.final).toMatchObject({
+      why: `${words.operator} only notices Secrets with the label ${label}`,
+      fix: expect.stringContaining(`add \`${label}: "true"\``),
+    });
+  });
+
+  test.each(outcomes)('%j is %s', async (status, state, why = '') => {
+    const { databases } = startWorld({ objects: { [kind]: { ...object, status } } });
+    const user = { kind, ...name('home/paperless'), user: words.user };
+    const outcome = await databases.awaitPassword(user, '646', call(300));
+    expect(outcome).toMatchObject({ state, ...(why === '' ? {} : { why: expect.stringContaining(why) }) });
+    // An operator's message may quote a statement with the password.
+    expect(JSON.stringify(outcome)).not.toContain('hunter2');
+  });
+
+  test('that is deleted meanwhile is gone', async () => {
+    const { databases } = startWorld({});
+    const user = { kind, ...name('home/paperless'), user: words.user };
+    expect(await databases.awaitPassword(user, '646', call(300))).toEqual({ state: 'gone' });
+  });
+});
+
+test('a CloudNativePG that catches up with the old password has not set the new one', async () => {
+  const user = { kind: 'Cluster', ...name('home/paperless'), user: 'paperless' } as const;
+  const saying = (status: object) =>
+    startWorld({ objects: { Cluster: { ...operators[0]?.object, status } } }).databases;
+  const before = await saying(managed('600', '646')).seenSecret(user, call());
+  expect(await saying(managed('646', '646')).awaitPassword(user, before, call(100))).toMatchObject({
+    state: 'late',
+  });
+  expect(await saying(managed('694', '694')).awaitPassword(user, before, call())).toEqual({ state: 'set' });
+});
+
+test('a messaging-topology-operator that has copied the password is not relied on', async () => {
+  const rabbit = operators.find(({ kind }) => kind === 'RabbitMQ User');
+  const status = { username: 'paperless', credentials: { name: 'paperless-user-credentials' } };
+  const { databases, change } = startWorld({
+    objects: { 'RabbitMQ User': { ...rabbit?.object, status } },
+    labels: { 'rabbitmq.com/topology-operator': 'true' },
+    data: { username: 'paperless', password: '{{ index . "db-password" }}' },
+  });
+  const [found] = await databases.databaseUsers(change, call());
+  expect(found?.final?.fix).toBe('update messaging-topology-operator to 1.20 or newer');
+});
+
+test('a key that every object of JavaScript has is a key like any other', async () => {
+  const spec = { passwordSecretKeyRef: { name: 'paperless-db', key: 'constructor' } };
+  const { databases, change } = startWorld({
+    objects: { 'MariaDB User': { metadata, spec } },
+    data: { password: '{{ index . "db-password" }}' },
+  });
+  expect(await databases.databaseUsers(change, call())).toEqual([]);
+});
+
+test('a reason to refuse is found behind any number of other users', async () => {
+  const passwordSecret = { name: 'paperless-db' };
+  const roles = Array.from({ length: 30 }, (_, index) => ({ name: `user-${index}`, passwordSecret }));
+  const { databases, change } = startWorld({
+    objects: {
+      Cluster: { metadata, spec: { managed: { roles } } },
+      'MariaDB User': { metadata, spec: { passwordSecretKeyRef: { ...passwordSecret, key: 'password' } } },
+    },
+    labels: { 'cnpg.io/reload': 'true' },
+    data: { username: 'any', password: '{{ index . "db-password" }}' },
+  });
+  const found = await databases.databaseUsers(change, call());
+  expect(found.filter(({ final }) => final !== undefined)).toMatchObject([{ server: 'MariaDB' }]);
+});
+
+test('users are found among objects that are too long to be read at once', async () => {
+  const spec = { passwordSecretKeyRef: { name: 'paperless-db', key: 'password' } };
+  const { databases, change } = startWorld({
+    objects: { 'MariaDB User': { metadata, spec } },
+    data: { password: '{{ index . "db-password" }}' },
+    longestList: 5,
+  });
+  expect(await databases.databaseUsers(change, call())).toMatchObject([{ user: 'paperless' }]);
+});
+
+test('a name that no Secret can have gets into no record', async () => {
+  const roles = [{ name: 'paperless', passwordSecret: { name: 'x'.repeat(300_000) } }];
+  const status = managed('694', '646', { paperless: ['the username does not match'] });
+  const { databases } = startWorld({
+    objects: { Cluster: { metadata, spec: { managed: { roles } }, status } },
+  });
+  const user = { kind: 'Cluster' as const, ...name('home/paperless'), user: 'paperless' };
+  expect(await databases.awaitPassword(user, '646', call(300))).toEqual({ state: 'gone' });
+});
+
+/** A server with a container's fields. Dragonfly's operator replaces the pods of its StatefulSet itself. */
+function server(container: object, spec: object = {}, kind: WorkloadKind = 'StatefulSet') {
+  return readWorkload(kind, {
+    metadata: { ...metadata, uid: 'uid', resourceVersion: '9', generation: 1 },
+    spec: { replicas: 1, template: { spec: { containers: [container] } }, ...spec },
+    status: { readyReplicas: 1 },
+  });
+}
+
+describe('a server that takes its own password', () => {
+  const from = (variable: string, key = 'password') => ({
+    image: 'registry.example/any:1',
+    env: [{ name: variable, valueFrom: { secretKeyRef: { name: 'paperless-db', key } } }],
+  });
+  const onDelete = { updateStrategy: { type: 'OnDelete' } };
+  const none = { ofApps: [], ofServers: [], byHand: [], ofSuperuser: [], takenOnce: [] };
+  test.each([
+    ['at each start', server(from('DFLY_requirepass')), { ...none, ofServers: ['db-password'] }],
+    [
+      'at each start, which only a person can bring about',
+      server(from('DFLY_requirepass'), onDelete),
+      { ...none, byHand: ['db-password'] },
+    ],
+    [
+      'only when it makes its database',
+      server(from('MARIADB_ROOT_PASSWORD')),
+      { ...none, takenOnce: ['db-password'] },
+    ],
+    [
+      'from a Secret whose keys are its variables',
+      server({ image: 'docker.io/library/mariadb:11', envFrom: [{ secretRef: { name: 'paperless-db' } }] }),
+      { ...none, takenOnce: ['db-user'] },
+    ],
+    [
+      'that apps call the same',
+      server({ ...from('POSTGRES_PASSWORD'), image: 'docker.io/library/postgres:18' }),
+      { ...none, takenOnce: ['db-password'] },
+    ],
+    ['unless it is an app', server(from('POSTGRES_PASSWORD')), none],
+    ['of another Secret', server({ ...from('DFLY_requirepass'), env: [] }), none],
+  ])('%s', async (_, workload, expected) => {
+    const { databases, change } = startWorld({
+      workloads: [workload],
+      data: { password: '{{ index . "db-password" }}', MARIADB_ROOT_PASSWORD: '{{ index . "db-user" }}' },
+    });
+    expect(await databases.passwordsSetAtStart(change, call())).toEqual(expected);
+  });
+});

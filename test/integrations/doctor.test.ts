@@ -1,0 +1,398 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, test } from 'vitest';
+import { parseAllDocuments } from 'yaml';
+import { findExcessRights, neededRights } from '../../src/integrations/rbac-audit.ts';
+import type { Area, Finding } from '../../src/ports/doctor.ts';
+import type { Replica } from '../../src/ports/vault.ts';
+import type { TestCluster } from './cluster.ts';
+import { call, manifest, startCluster, vaultStore } from './cluster.ts';
+
+const rbac = 'rbac.authorization.k8s.io/v1';
+const deployment = {
+  apiVersion: 'apps/v1',
+  kind: 'Deployment',
+  metadata: { name: 'jellyfin', namespace: 'media' },
+  spec: {
+    selector: { matchLabels: { app: 'a' } },
+    template: { metadata: { labels: { app: 'a' } }, spec: { containers: [{ name: 'a', image: 'a:1' }] } },
+  },
+};
+const objects = [manifest('media/jellyfin'), deployment];
+
+const vaults: readonly Replica[] = [
+  { name: 'vault-0', address: 'http://vault-0:8200', state: 'active', version: '2.4.0' },
+  { name: 'vault-1', address: 'http://vault-1:8200', state: 'standby', version: '2.4.0' },
+];
+
+async function inspect(
+  { adapter }: TestCluster,
+  replicas = vaults,
+  only?: Area,
+): Promise<readonly Finding[]> {
+  const inspectors = adapter.inspectors({ role: 'chatelaine', replicas: async () => replicas });
+  const asked = inspectors.filter(({ area }) => only === undefined || area === only);
+  const found = await Promise.all(asked.map((each) => each.inspect(call())));
+  return found.flat();
+}
+
+function problemsIn(found: readonly Finding[]): readonly string[] {
+  const wrong = found.filter(({ state }) => state === 'error' || state === 'warning');
+  for (const { fix } of wrong) expect(fix).toBeDefined();
+  return wrong.map(({ state, area, what, evidence }) => `${state}: ${area}: ${what} (${evidence})`);
+}
+
+/** The problems in one area of a healthy cluster after `damage`. */
+async function problemsAfter(
+  area: Area,
+  damage: (cluster: TestCluster) => void,
+  replicas = vaults,
+): Promise<string> {
+  const cluster = await startCluster({ objects });
+  await expect.poll(() => cluster.adapter.cluster.externalSecrets()[0]?.ready.status).toBe('True');
+  damage(cluster);
+  return problemsIn(await inspect(cluster, replicas, area)).join('\n');
+}
+
+function bindRule(cluster: TestCluster, rule: object, namespace?: string): void {
+  const scope = namespace === undefined ? 'Cluster' : '';
+  const metadata = { name: 'more', ...(namespace === undefined ? {} : { namespace }) };
+  cluster.standIn.put({ apiVersion: rbac, kind: `${scope}Role`, metadata, rules: [rule] });
+  cluster.standIn.put({
+    apiVersion: rbac,
+    kind: `${scope}RoleBinding`,
+    metadata,
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: `${scope}Role`, name: 'more' },
+    subjects: [{ kind: 'ServiceAccount', name: 'chatelaine', namespace: 'chatelaine' }],
+  });
+}
+
+test('the rights that are checked are those of the manifests', () => {
+  const text = readFileSync(join(import.meta.dirname, '../../../manifests/chatelaine.yaml'), 'utf8');
+  const roles = parseAllDocuments(text)
+    .map(
+      (document) =>
+        document.toJS() as {
+          kind: string;
+          metadata: { namespace?: string };
+          rules?: { apiGroups: string[]; resources: string[]; verbs: string[] }[];
+        },
+    )
+    .filter(({ kind }) => kind === 'ClusterRole' || kind === 'Role');
+  const given = roles.flatMap(({ metadata, rules = [] }) =>
+    rules.flatMap(({ apiGroups, resources, verbs }) =>
+      resources.map((resource) => ({ group: apiGroups[0], resource, verbs, in: metadata.namespace })),
+    ),
+  );
+  expect(
+    neededRights.map(({ group, resource, verbs, only }) => ({
+      group,
+      resource,
+      verbs,
+      in: only && { own: 'chatelaine', snapshots: 'vault-snapshots' }[only],
+    })),
+  ).toEqual(given);
+});
+
+test('a healthy cluster has no problems, and the inspection changes nothing', async () => {
+  const cluster = await startCluster({ objects });
+  await expect.poll(async () => problemsIn(await inspect(cluster)), { timeout: 20_000 }).toEqual([]);
+  const found = await inspect(cluster);
+  expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual([
+    'the API server answers',
+    'the bot is its own ServiceAccount',
+    'the account has the rights that the bot needs',
+    'the account has no other rights',
+    'the admission policy holds for ExternalSecret, Deployment, ClusterSecretStore',
+    'snapshots have a CronJob',
+    "the admission policy holds the bot to the snapshots' Job",
+    'Leases can be written in chatelaine',
+    'the clock of the API server agrees with ours',
+    'external-secrets.io/v1 is served',
+    'ClusterSecretStore vault is Ready',
+    'no ExternalSecret fails',
+    'Flux applies nothing here',
+    'certificates are Ready, and so are their issuers',
+  ]);
+  const unknown = found.filter(({ state }) => state === 'unknown');
+  expect(unknown.map(({ what }) => what)).toEqual([
+    'whether the admission policy holds for StatefulSet',
+    'whether the admission policy holds for DaemonSet',
+    'who else may write Leases in chatelaine',
+  ]);
+  expect(unknown[0]?.fix).toBe('Nothing to do: it is tested once there is one.');
+  expect(cluster.standIn.objects('Lease')).toEqual([]);
+  const changing = cluster.received.filter(
+    ({ method, url }) => method !== 'GET' && !/dryRun=All|reviews$/.test(url),
+  );
+  expect(changing).toEqual([]);
+});
+
+describe('the inspection of the cluster reports', () => {
+  test.each<[what: string, damage: (cluster: TestCluster) => void, wanted: string]>([
+    [
+      'a policy that is not enforced',
+      ({ standIn }) => void (standIn.faults.noAdmissionPolicy = true),
+      'error: Kubernetes: the admission policy does not hold for ExternalSecret, Deployment, ClusterSecretStore: the bot could have Secrets handed to it',
+    ],
+    [
+      'a missing binding of the policy',
+      ({ standIn }) =>
+        standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-annotations-only'),
+      'error: Kubernetes: the admission policy does not hold for ExternalSecret, Deployment',
+    ],
+    [
+      'a missing binding of the policy for snapshots',
+      ({ standIn }) =>
+        standIn.remove('ValidatingAdmissionPolicyBinding', undefined, 'chatelaine-snapshot-job-only'),
+      'error: Kubernetes: the admission policy does not hold for Jobs: the bot could run anything in that namespace',
+    ],
+    [
+      'a missing CronJob for snapshots',
+      ({ standIn }) => standIn.remove('CronJob', 'vault-snapshots', 'vault-snapshots'),
+      'error: Kubernetes: no snapshots are taken (there is no CronJob vault-snapshots/vault-snapshots)',
+    ],
+    [
+      'access to all Secrets',
+      (cluster) => bindRule(cluster, { apiGroups: [''], resources: ['secrets'], verbs: ['get', 'list'] }),
+      'error: Kubernetes: the account has rights that lead to Secrets or to more rights (get secrets (everywhere), list secrets (everywhere))',
+    ],
+    [
+      'access to the Secrets of one namespace',
+      (cluster) => bindRule(cluster, { apiGroups: [''], resources: ['secrets'], verbs: ['get'] }, 'media'),
+      '(get secrets (in media))',
+    ],
+    [
+      'rights that are not needed',
+      (cluster) => bindRule(cluster, { apiGroups: [''], resources: ['configmaps'], verbs: ['get'] }),
+      'warning: Kubernetes: the account has rights that the bot does not need (get configmaps (everywhere))',
+    ],
+    [
+      'a missing Role for Leases',
+      ({ standIn }) => standIn.remove('RoleBinding', 'chatelaine', 'chatelaine'),
+      "error: Kubernetes: no Lease can be written in chatelaine: no work can be begun (the bot's account may not create leases in chatelaine)",
+    ],
+    [
+      'a missing ClusterRole',
+      ({ standIn }) => standIn.remove('ClusterRoleBinding', undefined, 'chatelaine'),
+      'error: Kubernetes: the account lacks rights that the bot needs (get externalsecrets, list externalsecrets, watch externalsecrets, patch externalsecrets, get secretstores, list secretstores and',
+    ],
+    [
+      'Leases that can not be written',
+      ({ standIn }) => void (standIn.faults.leaseWritesFail = true),
+      'error: Kubernetes: no Lease can be written in chatelaine',
+    ],
+    [
+      'an API server that is down',
+      ({ standIn }) => void (standIn.faults.down = true),
+      'error: Kubernetes: the API server cut the connection without an answer',
+    ],
+  ])('%s', async (_what, damage, wanted) => {
+    expect(await problemsAfter('Kubernetes', damage)).toContain(wanted);
+  });
+
+  test('an unreachable API server without waiting for the caches', async () => {
+    const cluster = await startCluster({ objects });
+    cluster.standIn.faults.down = true;
+    const adapter = await cluster.connect();
+    const [kubernetes] = adapter.inspectors({ replicas: async () => [] });
+    const found = (await kubernetes?.inspect(call())) ?? [];
+    expect(found[0]).toMatchObject({ area: 'Kubernetes', state: 'error' });
+    expect(found[1]).toMatchObject({ state: 'unknown' });
+  });
+
+  test('a clock that is ahead', async () => {
+    const { connect } = await startCluster({
+      objects,
+      standIn: { now: () => new Date(Date.now() + 600_000) },
+    });
+    const adapter = await connect();
+    await adapter.ready(AbortSignal.timeout(10_000));
+    const [kubernetes] = adapter.inspectors({ replicas: async () => [] });
+    await kubernetes?.inspect(call());
+    expect(adapter.clock.now() - Date.now()).toBeGreaterThan(590_000);
+    expect(adapter.clock.now() - Date.now()).toBeLessThan(610_000);
+    expect(problemsIn((await kubernetes?.inspect(call())) ?? [])).toEqual([
+      expect.stringMatching(
+        /^error: Kubernetes: the clock of the API server is (?:9|10) min .* ahead of ours/,
+      ),
+    ]);
+  });
+});
+
+describe('the inspection of External Secrets reports', () => {
+  const storeWith = (vault: object, name = 'vault') => ({
+    ...vaultStore,
+    metadata: { name },
+    spec: { provider: { vault: { ...vaultStore.spec.provider.vault, ...vault } } },
+  });
+
+  test.each<[what: string, store: object, wanted: string]>([
+    [
+      'another server',
+      { server: 'http://other:8200' },
+      'error: External Secrets: no store reads the mount that the bot writes to (ClusterSecretStore vault at http://other:8200, mount kv; the bot writes to http://vault.security.svc:8200',
+    ],
+    [
+      'another mount',
+      { path: 'secret' },
+      'error: External Secrets: no store reads the mount that the bot writes to (ClusterSecretStore vault at http://vault.security.svc:8200, mount secret',
+    ],
+    [
+      'another version of the mount',
+      { version: 'v1' },
+      'error: External Secrets: ClusterSecretStore vault reads the mount as KV v1',
+    ],
+    [
+      'the role of the bot',
+      { auth: { kubernetes: { mountPath: 'kubernetes', role: 'chatelaine' } } },
+      'error: External Secrets: ClusterSecretStore vault logs in with the bot’s own role',
+    ],
+  ])('a store with %s', async (_what, store, wanted) => {
+    expect(
+      await problemsAfter('External Secrets', ({ standIn }) => void standIn.put(storeWith(store))),
+    ).toContain(wanted);
+  });
+
+  test('a second store that uses another Vault', async () => {
+    const wrong = await problemsAfter(
+      'External Secrets',
+      ({ standIn }) => void standIn.put(storeWith({ server: 'http://other:8200' }, 'second')),
+    );
+    expect(wrong).toContain(
+      'warning: External Secrets: stores read another Vault, so what they read is not seen (ClusterSecretStore second at http://other:8200',
+    );
+  });
+
+  test('that there is no store', async () => {
+    const wrong = await problemsAfter('External Secrets', ({ standIn }) =>
+      standIn.remove('ClusterSecretStore', undefined, 'vault'),
+    );
+    expect(wrong).toContain(
+      'error: External Secrets: no store reads the mount that the bot writes to (there is no store;',
+    );
+  });
+
+  test('a store that is not Ready', async () => {
+    const cluster = await startCluster({ objects });
+    cluster.vault.isSealed = true;
+    cluster.standIn.put(storeWith({ caProvider: {} }));
+    await expect
+      .poll(async () => problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n'), {
+        timeout: 5_000,
+      })
+      .toContain(
+        'error: External Secrets: ClusterSecretStore vault is not Ready: External Secrets delivers nothing (InvalidProviderConfig: unable to create client',
+      );
+  });
+
+  test('ExternalSecrets that fail, with the reason', async () => {
+    const cluster = await startCluster({ objects: [...objects, manifest('media/gone')] });
+    await expect
+      .poll(async () => problemsIn(await inspect(cluster)), { timeout: 5_000 })
+      .toEqual([
+        'warning: External Secrets: an ExternalSecret fails: the secret does not exist (media/gone)',
+      ]);
+  });
+
+  test('paths that Chatelaine does not accept', async () => {
+    const odd = manifest('media/odd', {
+      data: [{ secretKey: 'a', remoteRef: { key: 'kv/data/a b', property: 'a' } }],
+    });
+    const cluster = await startCluster({ objects: [...objects, odd] });
+    expect(problemsIn(await inspect(cluster, vaults, 'External Secrets')).join('\n')).toContain(
+      'warning: External Secrets: ExternalSecrets read paths whose names Chatelaine does not take (media/odd)',
+    );
+  });
+
+  test.each<[what: string, server: string, replicas: readonly Replica[], wanted: string]>([
+    [
+      'a standby',
+      'http://vault-1:8200',
+      vaults,
+      'error: External Secrets: ClusterSecretStore vault points at a replica that is not active (http://vault-1:8200 is vault-1, standby now)',
+    ],
+    [
+      'one replica',
+      'http://vault-0:8200',
+      vaults,
+      'warning: External Secrets: ClusterSecretStore vault points at a single replica',
+    ],
+    [
+      'a service of OpenBao 2.5',
+      'http://vault.security.svc:8200',
+      vaults.map((each) => ({ ...each, version: '2.5.1' })),
+      'warning: External Secrets: ClusterSecretStore vault may be answered by a standby, which may be behind',
+    ],
+    [
+      'a service of HashiCorp Vault',
+      'http://vault.security.svc:8200',
+      vaults.map((each) => ({ ...each, version: '1.19.0' })),
+      '',
+    ],
+    [
+      'the active service',
+      'http://vault-active.security.svc:8200',
+      vaults.map((each) => ({ ...each, version: '2.5.1' })),
+      '',
+    ],
+  ])('whether a standby may answer, if a store points at %s', async (_what, server, replicas, wanted) => {
+    const cluster = await startCluster({
+      objects: [...objects, storeWith({ server })],
+      options: { vault: { addresses: [server], mount: 'kv' } },
+    });
+    const wrong = async (): Promise<string> => problemsIn(await inspect(cluster, replicas)).join('\n');
+    const poll = { timeout: 5_000 };
+    await (wanted === '' ? expect.poll(wrong, poll).toBe('') : expect.poll(wrong, poll).toContain(wanted));
+  });
+});
+
+describe('RBAC rules', () => {
+  const rule = (group: string, resource: string, verb: string) =>
+    findExcessRights([{ apiGroups: [group], resources: [resource], verbs: [verb] }]);
+
+  test.each([
+    ['', 'secrets', 'watch'],
+    ['*', '*', '*'],
+    ['', '*', 'get'],
+    ['*', 'secrets', 'list'],
+    ['', 'pods', 'create'],
+    ['', 'pods/exec', 'get'],
+    ['', 'pods/ephemeralcontainers', 'patch'],
+    ['', 'serviceaccounts/token', 'create'],
+    ['', 'serviceaccounts', 'impersonate'],
+    ['', 'nodes/proxy', 'get'],
+    ['apps', 'deployments', 'create'],
+    ['apps', 'deployments', '*'],
+    ['apps', 'replicasets', 'patch'],
+    ['batch', 'jobs', 'create'],
+    ['batch', 'cronjobs', 'patch'],
+    ['rbac.authorization.k8s.io', 'clusterroles', 'escalate'],
+    ['rbac.authorization.k8s.io', 'rolebindings', 'create'],
+    ['admissionregistration.k8s.io', 'validatingadmissionpolicies', 'delete'],
+    ['external-secrets.io', 'externalsecrets', 'create'],
+    ['external-secrets.io', 'pushsecrets', 'create'],
+    ['external-secrets.io', 'clustersecretstores', 'update'],
+    ['certificates.k8s.io', 'certificatesigningrequests/approval', 'update'],
+  ])('%s/%s: %s is a way to a Secret or to more rights', (group, resource, verb) => {
+    expect(rule(group, resource, verb)).toEqual([expect.objectContaining({ harmful: true })]);
+  });
+
+  test.each([
+    ['', 'configmaps', 'get'],
+    ['', 'namespaces', 'list'],
+    ['coordination.k8s.io', 'leases', 'update'],
+    ['networking.k8s.io', 'ingresses', 'create'],
+  ])('%s/%s: %s is only not needed', (group, resource, verb) => {
+    expect(rule(group, resource, verb)).toEqual([expect.objectContaining({ harmful: false })]);
+  });
+
+  test('Leases are needed only in the own namespace, and rights that everybody has are not reported', () => {
+    const leases = [
+      { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create', 'update'] },
+    ];
+    expect(findExcessRights(leases, 'own')).toEqual([]);
+    expect(findExcessRights(leases)).toHaveLength(2);
+    expect(rule('authorization.k8s.io', 'selfsubjectrulesreviews', 'create')).toEqual([]);
+  });
+});

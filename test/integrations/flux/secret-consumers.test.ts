@@ -1,0 +1,224 @@
+import { describe, expect, test } from 'vitest';
+import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts';
+import type { ReadTree } from '../../../playground/kubernetes/flux/build.ts';
+import { Namespace, ResourceName } from '../../../src/core/names.ts';
+import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
+import { WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';
+import type { Workload, WorkloadName } from '../../../src/ports/workloads.ts';
+import type { TestCluster } from '../cluster.ts';
+import { call, codeOf, manifest, name, startCluster, until } from '../cluster.ts';
+
+const url = 'https://git.example.org/robin/home-ops.git';
+
+const source: Manifest = {
+  apiVersion: 'source.toolkit.fluxcd.io/v1',
+  kind: 'GitRepository',
+  metadata: { name: 'home-ops', namespace: 'media' },
+  spec: { interval: '1h', url, ref: { branch: 'main' } },
+};
+
+function kustomization(spec: object = {}): Manifest {
+  return {
+    apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+    kind: 'Kustomization',
+    metadata: { name: 'apps', namespace: 'media' },
+    spec: {
+      interval: '1h',
+      path: './apps',
+      prune: true,
+      sourceRef: { kind: 'GitRepository', name: 'home-ops' },
+      postBuild: { substituteFrom: [{ kind: 'Secret', name: 'jellyfin' }] },
+      ...spec,
+    },
+  };
+}
+
+function helmRelease(spec: object = {}): Manifest {
+  return {
+    apiVersion: 'helm.toolkit.fluxcd.io/v2',
+    kind: 'HelmRelease',
+    metadata: { name: 'jellyfin', namespace: 'media' },
+    spec: { interval: '1h0m0s', valuesFrom: [{ kind: 'Secret', name: 'jellyfin' }], ...spec },
+  };
+}
+
+const trees: ReadTree = async () => ({
+  commit: 'a'.repeat(40),
+  files: new Map([
+    [
+      'apps/word.yaml',
+      'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: word, namespace: media}\ndata: {word: "${API_KEY}"}\n',
+    ],
+  ]),
+});
+
+const watched = { metadata: { labels: { 'reconcile.fluxcd.io/watch': 'Enabled' } } };
+
+/** An ExternalSecret whose Secret has the variable API_KEY, and what takes it. */
+async function start(user: Manifest, template: object = {}): Promise<TestCluster> {
+  const data = [{ secretKey: 'API_KEY', remoteRef: { key: 'kv/data/media/jellyfin', property: 'api-key' } }];
+  const cluster = await startCluster({
+    objects: [source, manifest('media/jellyfin', { data, target: { template } }), user],
+    standIn: { trees },
+  });
+  await until(
+    () => cluster.standIn.object(user.kind, 'media', user.metadata.name ?? '')?.status !== undefined,
+    'Flux',
+  );
+  return cluster;
+}
+
+function usersOf({ adapter }: TestCluster): readonly Workload[] {
+  return adapter.cluster.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'));
+}
+
+async function rotate({ vault, adapter }: TestCluster, value: string): Promise<void> {
+  vault.write('media/jellyfin', { 'api-key': value });
+  const ticket = await adapter.cluster.forceSync(name('media/jellyfin'), `sync-${value}`, call());
+  expect(await adapter.cluster.awaitSync(ticket, call())).toMatchObject({ state: 'live' });
+}
+
+const apps: WorkloadName = { kind: 'Kustomization', ...name('media/apps') };
+const release: WorkloadName = { kind: 'HelmRelease', ...name('media/jellyfin') };
+
+describe('a Kustomization that fills in values of a Secret', () => {
+  const word = ({ standIn }: TestCluster): unknown =>
+    standIn.object('ConfigMap', 'media', 'word')?.data?.['word'];
+
+  test('uses it, and has the new value once it has answered the request', async () => {
+    const cluster = await start(kustomization());
+    await until(() => word(cluster) === 'one', 'the first value');
+    await until(() => usersOf(cluster).length === 1, 'the cache');
+    expect(usersOf(cluster)).toMatchObject([
+      { ...apps, uses: ['substituteFrom'], restartedBy: { who: 'bot' } },
+    ]);
+    await rotate(cluster, 'two');
+    expect(word(cluster)).toBe('one');
+    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toEqual({
+      state: 'ready',
+      replicas: 0,
+    });
+    expect(word(cluster)).toBe('two');
+    await until(() => usersOf(cluster)[0]?.restartMark === 'op-1', 'the cache to have the answer');
+  });
+
+  test('has it, too, once it has answered a later request of somebody else', async () => {
+    const annotations = { 'reconcile.fluxcd.io/requestedAt': 'by hand' };
+    const cluster = await start(kustomization());
+    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    const later = { ...kustomization(), metadata: { name: 'apps', namespace: 'media', annotations } };
+    cluster.standIn.put(later);
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
+  });
+
+  test('says in our own words why it could not be applied', async () => {
+    const cluster = await start(kustomization());
+    cluster.standIn.put(
+      kustomization({
+        postBuild: {
+          substituteFrom: [
+            { kind: 'Secret', name: 'jellyfin' },
+            { kind: 'Secret', name: 'gone' },
+          ],
+        },
+      }),
+    );
+    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toEqual({
+      state: 'failed',
+      reason: 'Flux could not apply it',
+      message: 'a variable could not be filled in',
+    });
+  });
+
+  test('that is suspended would answer with Ready=True, and proves nothing', async () => {
+    const cluster = await start(kustomization());
+    cluster.standIn.put(kustomization({ suspend: true }));
+    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    const message = 'Flux applies nothing until somebody resumes it';
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({
+      state: 'failed',
+      message,
+    });
+    await until(() => usersOf(cluster)[0]?.restartedBy.who === 'no', 'the cache');
+    expect(usersOf(cluster)).toMatchObject([
+      { restartedBy: { who: 'no', why: `it is suspended: ${message}` } },
+    ]);
+  });
+});
+
+describe('a HelmRelease that takes values from a Secret', () => {
+  test('has the new ones when its values have changed and it is Ready', async () => {
+    const cluster = await start(helmRelease(), watched);
+    await until(() => usersOf(cluster)[0]?.rolledOutAt !== undefined, 'the first release');
+    expect(usersOf(cluster)).toMatchObject([
+      { ...release, uses: ['valuesFrom'], restartedBy: { who: 'flux' } },
+    ]);
+    const ticket = await cluster.adapter.cluster.watchRollout(release, call());
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call(200))).toEqual({
+      state: 'late',
+      ready: 0,
+      wanted: 0,
+      message: 'Flux has not reconciled it with the new value yet',
+    });
+    await rotate(cluster, 'two');
+    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
+  });
+
+  test('takes only the keys that it names', async () => {
+    const valuesFrom = [
+      { kind: 'Secret', name: 'jellyfin' },
+      { kind: 'Secret', name: 'jellyfin', valuesKey: 'password', targetPath: 'auth.password' },
+    ];
+    const cluster = await start(helmRelease({ valuesFrom }));
+    await until(() => usersOf(cluster).length === 1, 'the cache');
+    expect(usersOf(cluster)).toMatchObject([{ keys: ['values.yaml', 'password'] }]);
+    expect(cluster.adapter.cluster.externalSecret(name('media/jellyfin'))?.isPlain).toBe(true);
+  });
+
+  test('is left to Flux, which without the label of the Secret looks in its own time', async () => {
+    const cluster = await start(helmRelease());
+    await until(() => usersOf(cluster).length === 1, 'the cache');
+    const why = 'Flux upgrades it in its own time, within 1h';
+    expect(usersOf(cluster)).toMatchObject([{ restartedBy: { who: 'no', why } }]);
+    expect(await codeOf(cluster.adapter.cluster.restart(release, 'op-1', call()))).toBe(
+      'kubernetes-unexpected',
+    );
+  });
+});
+
+const metadata = { namespace: 'media', name: 'a', uid: 'u', resourceVersion: '1' };
+
+test.each([
+  ['an upgrade', 30, '2026-12-01T12:00:00.000Z'],
+  ['a look at an interval, though nothing was to be changed', 300, '2026-12-01T15:54:00.000Z'],
+])('a HelmRelease has what its Secrets held at %s', (_, minutes, since) => {
+  const now = Date.parse('2026-12-01T12:00:00Z') + minutes * 60_000;
+  const marks = { matchedByReloader: () => false, watchedByFlux: () => false };
+  const index = new WorkloadIndex(marks, { now: () => now });
+  const conditions = [{ type: 'Ready', status: 'True' }];
+  const history = [{ lastDeployed: '2026-12-01T12:00:00.000Z' }];
+  const release = helmRelease();
+  index.put(readWorkload('HelmRelease', { ...release, metadata, status: { conditions, history } }));
+  const [found] = index.using(Namespace.parse('media'), ResourceName.parse('jellyfin'));
+  expect(found?.rolledOutAt).toBe(since);
+});
+
+describe('what somebody wrote into such an object', () => {
+  test('is bounded: names, their number, the digest and the interval', () => {
+    const secrets = [
+      { kind: 'Secret', name: 'NOT a name' },
+      { kind: 'ConfigMap', name: 'other' },
+      ...Array.from({ length: 5_000 }, (_, index) => ({ kind: 'Secret', name: `s${index}` })),
+    ];
+    const { uses, flux } = readWorkload('HelmRelease', {
+      metadata,
+      spec: { interval: '1h'.repeat(5_000), valuesFrom: secrets },
+      status: { lastAttemptedConfigDigest: `sha256:${'a'.repeat(10_000)}`, history: 'no list' },
+    });
+    expect([...uses.keys()].slice(0, 2)).toEqual(['s0', 's1']);
+    expect(uses.size).toBe(100);
+    expect(flux).toMatchObject({ values: undefined, interval: undefined, succeededAt: undefined });
+  });
+});

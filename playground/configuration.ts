@@ -4,7 +4,7 @@ import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import { type EventEmitter, once } from 'node:events';
 import { createServer } from 'node:net';
-import { rights } from '../src/permissions/permissions.ts';
+import { permissionNames } from '../src/permissions/permissions.ts';
 import { accounts } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
 
@@ -25,7 +25,7 @@ interface HomelabEndpoints {
 export const grants = [
   {
     to: ['platform-admins'],
-    may: [...rights],
+    may: [...permissionNames],
     namespaces: ['*'],
   },
   {

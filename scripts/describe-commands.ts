@@ -7,7 +7,8 @@ import { describeConditions, usageOf } from '../src/dispatcher/help.ts';
 /** Returns the help for every command, built from the same schemas as the argument parser and the modals. */
 export function commandsPage(): string {
   const overview = commands.map(
-    ({ name, summary, may }) => `| [\`/${name}\`](#${name.replaceAll(' ', '-')}) | ${summary} | \`${may}\` |`,
+    ({ name, summary, permission }) =>
+      `| [\`/${name}\`](#${name.replaceAll(' ', '-')}) | ${summary} | \`${permission}\` |`,
   );
   return `# Commands
 
@@ -29,7 +30,7 @@ This page is made from the commands' schemas by \`npm run docs\`.
 }
 
 function section(command: Command): string {
-  const { name, summary, details, may, writes, examples } = command;
+  const { name, summary, details, permission, writes, examples } = command;
   const fields = fieldsOf(command);
   const shown = writes ? 'Its card is shown to everybody in the channel.' : 'The answer is for you alone.';
   return `## ${name}
@@ -40,7 +41,7 @@ ${summary}.${details === undefined ? '' : ` ${details}`}
 ${usageOf(command)}
 \`\`\`
 
-Takes the right \`${may}\`. ${shown}
+Takes the right \`${permission}\`. ${shown}
 ${fields.length === 0 ? '' : `\n${fieldTable(fields)}\n`}
 \`\`\`
 ${examples.map((example) => `/${example}`).join('\n')}

@@ -3,7 +3,7 @@
 import { stringify } from 'yaml';
 import { z } from 'zod';
 import { Configuration } from '../src/config/schema.ts';
-import { renamedRights, rights } from '../src/permissions/permissions.ts';
+import { permissionNames, renamedPermissions } from '../src/permissions/permissions.ts';
 
 /** The subset of JSON Schema that the configuration's schema converts to. */
 interface Schema {
@@ -68,7 +68,7 @@ function describeType(schema: Schema): string {
   }
   if (schema.enum !== undefined)
     return schema.enum
-      .filter((each) => !Object.hasOwn(renamedRights, each))
+      .filter((each) => !Object.hasOwn(renamedPermissions, each))
       .map((each) => `\`${each}\``)
       .join(', ');
   if (schema.items !== undefined) return `list of ${describeType(schema.items)}`;
@@ -134,7 +134,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
     value: [
       {
         to: ['platform-admins'],
-        may: [...rights],
+        may: [...permissionNames],
         namespaces: ['*'],
       },
       { to: ['media'], may: ['read', 'rotate', 'sync'], namespaces: ['media'], paths: ['media/**'] },

@@ -17,7 +17,7 @@ import {
   readSigningKeys,
 } from './connect.ts';
 import type { Clock } from './core/call.ts';
-import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import type { Dispatcher } from './dispatcher/command.ts';
 import { createDispatcher } from './dispatcher/dispatcher.ts';
 import { createInspectors } from './doctor.ts';
@@ -35,17 +35,17 @@ import type { KeptRequest, OperationSurface } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
 import { applyOperation } from './proposals/apply.ts';
 import { approvalOfFirstValues } from './proposals/approval.ts';
-import type { GitOps } from './proposals/proposal.ts';
+import type { ProposalServices } from './proposals/proposal.ts';
 import { requestCheck } from './proposals/proposal.ts';
 import { approvedValues, proposeOperation, takeNewValues } from './proposals/propose.ts';
 import type { Recovery } from './recovery/readiness.ts';
 import { Confirmations } from './recovery/readiness.ts';
 import { snapshot } from './recovery/snapshot.ts';
-import { rotateMany } from './rotation/batch.ts';
-import { switchLogin } from './rotation/dual-login.ts';
-import { rotateUser } from './rotation/dynamic-role.ts';
+import { rotateBatch } from './rotation/batch.ts';
+import { switchDualLogin } from './rotation/dual-login.ts';
+import { rotateDynamicRole } from './rotation/dynamic-role.ts';
 import { rotate } from './rotation/kv.ts';
-import { rotateRole } from './rotation/static-role.ts';
+import { rotateStaticRole } from './rotation/static-role.ts';
 import { handleSetValues, setByHand, setOperation } from './secrets/set.ts';
 import { sync } from './secrets/sync.ts';
 import type { ValueHandler } from './secrets/value-request.ts';
@@ -172,7 +172,7 @@ interface AssembleOptions {
 
 type Parts = CommandRunner & {
   readonly operations: Operations;
-  readonly gitops?: GitOps;
+  readonly gitops?: ProposalServices;
   readonly gitHost?: GitHost;
   readonly kubernetes: KubernetesAdapter;
   readonly vault: VaultAdapter;
@@ -212,7 +212,7 @@ async function assemble(
   vault.start();
   const { cluster, flux, certificates, clock } = kubernetes;
   const permissions = permissionsFrom(loaded.grants, cluster);
-  const records = isFault(keys)
+  const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
   const gitops = createGitOps(options, { git, kubernetes, records });
@@ -308,10 +308,10 @@ export function operationKinds(
   const { pendingValues, gitops } = options;
   return [
     rotate,
-    rotateMany,
-    rotateRole,
-    rotateUser,
-    switchLogin,
+    rotateBatch,
+    rotateStaticRole,
+    rotateDynamicRole,
+    switchDualLogin,
     renew,
     sync,
     setOperation(pendingValues),
@@ -377,7 +377,7 @@ const checkRequestTimeoutMs = 10_000;
  */
 export async function startWebhook(
   { loaded, clock, log }: StartOptions,
-  gitops: Pick<GitOps, 'proposals'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals'> | undefined,
 ): Promise<ServedWebhooks | undefined> {
   const { git } = loaded.configuration;
   if (git?.webhook === undefined || gitops === undefined) return undefined;

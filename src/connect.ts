@@ -18,7 +18,7 @@ import type { KubernetesAdapter } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';
 import type { Leases } from './ports/leases.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
-import type { GitOps } from './proposals/proposal.ts';
+import type { ProposalServices } from './proposals/proposal.ts';
 import { deletedPathRecords, proposalRecords } from './proposals/proposal.ts';
 
 export interface StartOptions {
@@ -129,7 +129,7 @@ export function createGitOps(
     readonly kubernetes: KubernetesAdapter;
     readonly records: RecordStore;
   },
-): GitOps | undefined {
+): ProposalServices | undefined {
   const { configuration } = loaded;
   if (git === undefined || configuration.git === undefined) return undefined;
   const { people, approval, labels, expiryDays, graceDays } = configuration.git;

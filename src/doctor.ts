@@ -10,7 +10,7 @@ import type { SecretSource } from './config/schema.ts';
 import type { StartOptions } from './connect.ts';
 import { openGit, openKubernetes, openVault, readSigningKeys } from './connect.ts';
 import type { Call } from './core/call.ts';
-import { isFault } from './core/errors.ts';
+import { isKnownError } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
 import { createStoredRecordInspector } from './engine/inspect-records.ts';
@@ -19,8 +19,8 @@ import { RecordStore } from './engine/records.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import { createOldRecordInspector } from './migration/inspect.ts';
 import { permissionsFrom } from './permissions/permissions.ts';
-import type { Area, Finding, Inspector } from './ports/doctor.ts';
-import { findingsFor, inspectAll } from './ports/doctor.ts';
+import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
+import { findingsFor, runChecks } from './ports/doctor.ts';
 import { proposalRecords, secretsAwaitingValues } from './proposals/proposal.ts';
 import { recordChecks } from './record-checks.ts';
 import { createSlackInspector } from './slack/inspect.ts';
@@ -61,7 +61,7 @@ export async function runDoctor(
   const examination = await startExamination({ ...options, loaded }, fileFindings);
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
-    const found = await inspectAll(examination.inspectors, call);
+    const found = await runChecks(examination.inspectors, call);
     const card = reportAnswer(doctor, doctorAnswer(found, given['all'] === true));
     print(context, card);
     if (card.state === 'failure') return exitCodes.failed;
@@ -79,17 +79,17 @@ function readConfiguration(config: string): {
     const { loaded, faults } = checkConfigurationFile(config);
     return { loaded, fileFindings: configurationFaults(faults) };
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return { loaded: undefined, fileFindings: [findingsFor('Configuration').fromError('error', error)] };
   }
 }
 
 export interface Examination {
-  readonly inspectors: readonly Inspector[];
+  readonly inspectors: readonly DoctorCheck[];
   close(): Promise<void>;
 }
 
-const unreadableConfiguration: Inspector = {
+const unreadableConfiguration: DoctorCheck = {
   area: 'Configuration',
   inspect: async () => [
     findingsFor('Configuration').unknown(
@@ -108,11 +108,11 @@ export async function startExamination(
   fileFindings: readonly Finding[],
 ): Promise<Examination> {
   const { loaded } = options;
-  const fileInspector: Inspector = { area: 'Configuration', inspect: async () => fileFindings };
+  const fileInspector: DoctorCheck = { area: 'Configuration', inspect: async () => fileFindings };
   if (loaded === undefined)
     return { inspectors: [fileInspector, unreadableConfiguration], close: async () => undefined };
   const complete = { ...options, loaded };
-  const broken: Inspector[] = [];
+  const broken: DoctorCheck[] = [];
   const vault = await connectOrReport(async () => openVault(complete), 'Vault', broken);
   const kubernetes = await connectOrReport(() => openKubernetes(complete), 'Kubernetes', broken);
   const git = await connectOrReport(async () => openGit(complete), 'Git', broken);
@@ -136,12 +136,12 @@ export async function startExamination(
 async function connectOrReport<Part>(
   connect: () => Promise<Part>,
   area: Area,
-  broken: Inspector[],
+  broken: DoctorCheck[],
 ): Promise<Part | undefined> {
   try {
     return await connect();
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     const fault = findingsFor(area).fromError('error', error);
     broken.push({ area, inspect: async () => [fault] });
     return undefined;
@@ -161,7 +161,7 @@ export interface Adapters {
   readonly connectionCount?: () => number;
 }
 
-export function createInspectors({ loaded, log }: StartOptions, parts: Adapters): readonly Inspector[] {
+export function createInspectors({ loaded, log }: StartOptions, parts: Adapters): readonly DoctorCheck[] {
   const { configuration } = loaded;
   const { vault, kubernetes, git, records, connectionCount } = parts;
   const { auth } = configuration.vault;

@@ -5,8 +5,8 @@ import { startBot, startTerminal, version } from './app.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { loadConfiguration } from './config/load.ts';
 import { systemClock } from './core/call.ts';
-import { faultCard } from './core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from './core/errors.ts';
+import { errorCard } from './core/card.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { createLog, silentLog } from './core/log.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
@@ -69,8 +69,8 @@ async function runConfigured(
     return await runCommand(loadConfiguration(config, { terminal: true }), output, words);
   } catch (error) {
     // A script gets a JSON document, and the error still goes to standard error.
-    if (output === 'json' && isFault(error))
-      print({ output, style: terminalStyle(), write }, reportError(faultCard(error), error.code));
+    if (output === 'json' && isKnownError(error))
+      print({ output, style: terminalStyle(), write }, reportError(errorCard(error), error.code));
     throw error;
   }
 }
@@ -270,7 +270,7 @@ for (const event of ['unhandledRejection', 'uncaughtException'] as const) {
 try {
   process.exitCode = await main();
 } catch (error) {
-  process.exitCode = isFault(error)
+  process.exitCode = isKnownError(error)
     ? printError(`${error.message}\n${error.state} ${error.next}`, exitCodes.failed)
     : printError(`a fault of Chatelaine itself: ${describeUnknown(error)}`, exitCodes.failed);
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { LoadedConfiguration } from './config/load.ts';
 import { createGitOps, openGit, openKubernetes, readSigningKeys, type StartOptions } from './connect.ts';
-import { ChatelaineError, isFault } from './core/errors.ts';
+import { ChatelaineError, isKnownError } from './core/errors.ts';
 import { RecordStore, type SigningKeys } from './engine/records.ts';
 import { migrate } from './migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
@@ -59,7 +59,7 @@ function readBotKeys(loaded: LoadedConfiguration): SigningKeys {
   try {
     return readSigningKeys(loaded, 'bot');
   } catch (error) {
-    if (!isFault(error, 'config-invalid')) throw error;
+    if (!isKnownError(error, 'config-invalid')) throw error;
     throw wrongKey(`only the bot’s own key can sign old records (${error.message})`, runInBotPod);
   }
 }

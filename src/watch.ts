@@ -4,8 +4,8 @@ import { maxSnapshotAge, mentionedUsers } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import type { Call } from './core/call.ts';
 import type { Card } from './core/card.ts';
-import { faultCard } from './core/card.ts';
-import { isFault } from './core/errors.ts';
+import { errorCard } from './core/card.ts';
+import { isKnownError } from './core/errors.ts';
 import type { Actor } from './core/names.ts';
 import { PropertyName, VaultPath } from './core/names.ts';
 import type { DailyHours } from './core/time.ts';
@@ -27,14 +27,14 @@ import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import type { Vault } from './ports/vault.ts';
-import type { GitOps } from './proposals/proposal.ts';
+import type { ProposalServices } from './proposals/proposal.ts';
 import { defaultApplyTimeoutMs, secretsAwaitingValues } from './proposals/proposal.ts';
 import { remindDeletedPaths } from './proposals/removal.ts';
 import type { WatchProposalsOptions } from './proposals/watch.ts';
 import { ProposalWatch } from './proposals/watch.ts';
 import { stateOfDue } from './rotation/batch.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
-import { RotationSurvey, readerOf } from './rotation/inventory.ts';
+import { MetadataInventory, readerOf } from './rotation/inventory.ts';
 import { OverdueCount } from './rotation/overdue-count.ts';
 import type { ReminderOptions } from './rotation/reminder.ts';
 import { remindOfOverdueRotations } from './rotation/reminder.ts';
@@ -44,7 +44,7 @@ import { findMissingProperties } from './secrets/plan-write.ts';
 
 interface WatchParts {
   readonly operations: Operations;
-  readonly gitops?: GitOps;
+  readonly gitops?: ProposalServices;
   readonly gitHost?: GitHost;
   readonly kubernetes: KubernetesAdapter;
   readonly vault: VaultAdapter;
@@ -176,7 +176,7 @@ function alertOptions(
         if (refusal !== undefined) await surface.show(place, refusal, call).catch(() => undefined);
       },
     },
-    survey: new RotationSurvey({ vault: parts.vault.vault, clock, records: parts.records }),
+    survey: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
     pollMs: alerts.pollSeconds * 1000,
     calmMs: alerts.calmSeconds * 1000,
     failingMs: alerts.failingSeconds * 1000,
@@ -219,9 +219,9 @@ async function rotateDue(
     await operations.start(start);
     return undefined;
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     log.warn({ requestId, actor: by, code: error.code, reason: error.wrong }, 'nothing was rotated at night');
-    return faultCard(error, requestId, 'What was due last night was not rotated');
+    return errorCard(error, requestId, 'What was due last night was not rotated');
   }
 }
 

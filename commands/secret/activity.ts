@@ -15,7 +15,7 @@ export const activity = defineCommand({
   summary: 'Show who did what: new versions, open proposals and freezes, newest first',
   details: 'Vault keeps no author: what is not recorded was written by somebody else, without Chatelaine.',
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({
     since: z

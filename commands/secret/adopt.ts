@@ -17,7 +17,7 @@ export const adopt = defineCommand({
     'secret adopt home/mealie db-password --database paperless-db --user mealie',
     'secret adopt home/wallabag password --overlap',
   ],
-  may: 'propose',
+  permission: 'propose',
   writes: true,
   args: z.object({
     target: secretTarget(),

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type Card, formatWords } from '../../src/core/card.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { count } from '../../src/core/text.ts';
 import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
@@ -36,7 +36,7 @@ export const freeze = defineCommand({
     'secret freeze --reason "Vault is being moved"',
     'secret freeze media/** --reason "the backup is restored"',
   ],
-  may: 'freeze',
+  permission: 'freeze',
   writes: true,
   allowedWhileFrozen: true,
   args: z.object({
@@ -103,7 +103,7 @@ async function coveredBy(
     // The scope may match a proposal that can't be read.
     return rejected.length === 0 ? '' : undefined;
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return undefined;
   }
 }

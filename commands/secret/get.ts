@@ -9,7 +9,7 @@ export const get = defineCommand({
   notDone: (target) => `${target} can’t be shown`,
   summary: 'Say how to read a value yourself: the bot can’t, by design',
   examples: ['secret get media/jellyfin'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   needsPerson: () => true,
   args: z.object({ target: secretTarget() }),

@@ -12,7 +12,7 @@ export const history = defineCommand({
   summary: 'Show who changed a secret, and when',
   details: 'Vault itself keeps no author. A version without one was written by somebody else, or long ago.',
   examples: ['secret history media/jellyfin'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({ target: secretTarget() }),
   positional: ['target'],

@@ -12,7 +12,7 @@ export const leaked = defineCommand({
     'First shows what can be replaced at once, and what needs a person. A scope is a namespace (media), a secret, a path, ' +
     'a workload, a pattern (media/*), or a person (@U024BE7LH): then everything that their grants reach.',
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
-  may: 'rotate',
+  permission: 'rotate',
   writes: true,
   // Each secret is checked when its turn comes.
   allowedWhileFrozen: true,

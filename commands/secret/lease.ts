@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { AccessState } from '../../src/access/access.ts';
 import { describeLength, formatRole } from '../../src/access/access.ts';
-import { ChatelaineError, isFault } from '../../src/core/errors.ts';
+import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import type { Actor } from '../../src/core/names.ts';
 import { RoleName } from '../../src/core/names.ts';
 import { parseDuration } from '../../src/core/time.ts';
@@ -25,7 +25,7 @@ export const lease = defineCommand({
     'For what Vault makes credentials for, such as `database/creds/readonly`. Somebody else approves it in Vault, then you fetch a credential of your own with your ' +
     'own login, and Vault ends it. The bot never has it. A freeze does not stop it: the bot changes nothing.',
   examples: ['secret lease database/readonly --for 1h --reason "invoices of May are missing"'],
-  may: 'lease',
+  permission: 'lease',
   writes: true,
   allowedWhileFrozen: true,
   needsPerson: () => true,
@@ -108,7 +108,7 @@ async function assertPossible(
   length: string,
 ): Promise<void> {
   const terms = await vault.accessTerms(role, person, call).catch((error: unknown) => {
-    if (isFault(error, 'vault-missing')) throw notSetUp(role, person);
+    if (isKnownError(error, 'vault-missing')) throw notSetUp(role, person);
     throw error;
   });
   if (!terms.isOnce) {

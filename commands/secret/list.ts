@@ -12,7 +12,7 @@ import { reportFreezes, uncheckedLines } from '../../src/dispatcher/signed-state
 import { describeOutage } from '../../src/incidents/seal-incidents.ts';
 import { pathsOf } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
 import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
 import { overdueName } from '../../src/rotation/inventory.ts';
@@ -24,7 +24,7 @@ export const list = defineCommand({
   notDone: () => 'The secrets can’t be listed',
   summary: 'List the secrets that you may see, failing ones first',
   examples: ['secret list', 'secret list media', 'secret list --overdue'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({
     namespace: Namespace.optional().meta({ title: 'Namespace', description: 'only this one' }),
@@ -95,14 +95,14 @@ function withOutage(card: Card, outage: string, summary: string): Card {
 }
 
 function failingFirst(
-  all: readonly ExternalSecret[],
-  notReady: readonly ExternalSecret[],
-): readonly ExternalSecret[] {
+  all: readonly SyncedSecret[],
+  notReady: readonly SyncedSecret[],
+): readonly SyncedSecret[] {
   return notReady.length === 0 ? all : [...notReady, ...all.filter(({ ready }) => ready.status === 'True')];
 }
 
 function summaryOf(
-  all: readonly ExternalSecret[],
+  all: readonly SyncedSecret[],
   { notReady, waiting }: { readonly notReady: number; readonly waiting: number },
   namespace: Namespace | undefined,
 ): string {
@@ -152,8 +152,8 @@ function overdueFacts(
 }
 
 function tableWithPaths(
-  shown: readonly ExternalSecret[],
-  waiting: readonly ExternalSecret[],
+  shown: readonly SyncedSecret[],
+  waiting: readonly SyncedSecret[],
   mount: string,
 ): Table {
   return {
@@ -170,7 +170,7 @@ function lineOf(each: OverdueRotation, now: number): Text {
   ];
 }
 
-function rowOf(secret: ExternalSecret, waiting: readonly ExternalSecret[]): readonly string[] {
+function rowOf(secret: SyncedSecret, waiting: readonly SyncedSecret[]): readonly string[] {
   const { status, reason } = secret.ready;
   const state = status === 'True' ? 'Ready' : waiting.includes(secret) ? 'waits for its value' : reason;
   return [formatObjectName(secret), state];

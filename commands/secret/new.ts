@@ -1,11 +1,11 @@
 import { z } from 'zod';
 import type { Answer, Card } from '../../src/core/card.ts';
 import type { ChatelaineError } from '../../src/core/errors.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { startApply } from '../../src/proposals/apply.ts';
 import { planEdit } from '../../src/proposals/edit.ts';
 import type { Category } from '../../src/proposals/manifests/manifests.ts';
@@ -62,7 +62,7 @@ export const newSecret = defineCommand({
     'secret new home/mealie db-password --database paperless-db',
     'secret new network/web --category certificate --dns web.example.org',
   ],
-  may: 'propose',
+  permission: 'propose',
   writes: true,
   needsPerson: ({ category, kind, typed }) =>
     category === 'bootstrap' && (kind === 'typed' || typed !== undefined),
@@ -190,8 +190,8 @@ export const newSecret = defineCommand({
         return await askForValues(context, request);
       return { operationCard: await startProposal(context, await planNewSecret(context, request)) };
     } catch (error) {
-      if (isFault(error, 'path-unclear')) return { card: askPath(error, args) };
-      if (category !== 'bootstrap' || !isFault(error, 'manifest-exists')) throw error;
+      if (isKnownError(error, 'path-unclear')) return { card: askPath(error, args) };
+      if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
       // If it is an existing encrypted file, a person edits it.
       const edit = await planEdit(context, { target, properties: propertyNames(request.sources), reason });
       if (edit === undefined) throw error;
@@ -233,7 +233,7 @@ function askPath(
 async function add(
   context: CommandContext,
   request: NewSecretRequest,
-  secret: ExternalSecret,
+  secret: SyncedSecret,
 ): Promise<Answer> {
   const state = await planAddition(context, request, secret);
   const start = state.files.length === 0 ? startApply : startProposal;

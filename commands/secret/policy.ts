@@ -77,7 +77,7 @@ export const policy = defineCommand({
     'secret policy media/jellyfin every 90d --auto',
     'secret policy media/jellyfin api-key --every never',
   ],
-  may: 'policy',
+  permission: 'policy',
   writes: false,
   allowedWhileFrozen: false,
   needsPerson: ({ location, auto }) => location !== undefined || auto !== undefined,

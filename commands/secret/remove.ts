@@ -19,7 +19,7 @@ export const remove = defineCommand({
     'secret remove media/jellyfin',
     'secret remove home/paperless secret-key --confirm --reason "nothing reads it any more"',
   ],
-  may: 'remove',
+  permission: 'remove',
   writes: true,
   args: z.object({
     target: typedName(3).meta({ title: 'Name', description: 'namespace/name of what is to go' }),

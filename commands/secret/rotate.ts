@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { renewCertificate } from '../../src/certificates/renew.ts';
 import { type Answer, type Card } from '../../src/core/card.ts';
-import { ChatelaineError, isFault } from '../../src/core/errors.ts';
+import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { errorFacts } from '../../src/core/result.ts';
 import { plural } from '../../src/core/text.ts';
@@ -88,7 +88,7 @@ export const rotate = defineCommand({
     'secret rotate network/envoy-gateway',
     'secret rotate media/*',
   ],
-  may: 'rotate',
+  permission: 'rotate',
   writes: true,
   needsPerson: ({ location, confirm, regenerate }) =>
     location !== undefined || confirm !== undefined || regenerate === true,
@@ -152,7 +152,7 @@ async function rotateOne(
     );
     return await start(context, 'rotate', state, state.path);
   } catch (error) {
-    if (isFault(error, 'location-unknown'))
+    if (isKnownError(error, 'location-unknown'))
       return {
         card: askLocation(context, secret, error, {
           ...recipeOptions,
@@ -181,7 +181,7 @@ async function rotateInDatabase(
 ): Promise<Answer | undefined> {
   const { name, target, paths } = request.secret;
   const isWhole = properties.length === 0 && paths.length === 0;
-  if (overlap === true || (isWhole && target.turns !== undefined)) {
+  if (overlap === true || (isWhole && target.dualLogin !== undefined)) {
     if (properties.length + chosen.length > 0) throw notForRole(name, [...properties, ...chosen]);
     return switchLogins(context, { ...request, isUndo: false });
   }
@@ -249,7 +249,7 @@ function roleMeant(
   if (paths.length === 0 && another === undefined && properties.length === 0) return only;
   if (paths.length > 0 && properties.length > 0) return undefined;
   const names = staticRoles.map((role) => role.name);
-  const commands = target.turns === undefined ? names : ['--overlap'];
+  const commands = target.dualLogin === undefined ? names : ['--overlap'];
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `rotating ${name}`,

@@ -33,7 +33,7 @@ export const set = defineCommand({
     'secret set media/plex claim-token',
     'secret set media/jellyfin api-key --reason "new key of the vendor"',
   ],
-  may: 'set',
+  permission: 'set',
   writes: true,
   needsPerson: () => true,
   args: z.object({

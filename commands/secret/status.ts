@@ -2,7 +2,7 @@ import { z } from 'zod';
 import { showCertificate } from '../../src/certificates/status-cards.ts';
 import type { Action, Card, Field, Text } from '../../src/core/card.ts';
 import { mentionPeople } from '../../src/core/card.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import type { VaultPath } from '../../src/core/names.ts';
 import { formatObjectName, PropertyName } from '../../src/core/names.ts';
 import type { ResultEntry, ResultFacts } from '../../src/core/result.ts';
@@ -19,13 +19,13 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { findSecretOrCertificate } from '../../src/permissions/visible-secrets.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
 import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
 import { describeEnd, longestLife } from '../../src/rotation/dynamic-role.ts';
-import type { LoginTurn } from '../../src/secrets/active-login.ts';
-import { readLoginTurn } from '../../src/secrets/active-login.ts';
+import type { ActiveLogin } from '../../src/secrets/active-login.ts';
+import { readActiveLogin } from '../../src/secrets/active-login.ts';
 import type { StoredLocation } from '../../src/secrets/locations.ts';
 import { locationWords, readLocations } from '../../src/secrets/locations.ts';
 import type { RotationPolicy } from '../../src/secrets/metadata.ts';
@@ -44,7 +44,7 @@ export const status = defineCommand({
   summary: 'Say whether the newest version of a secret runs everywhere',
   details: 'Shows a certificate, too, named by its Certificate or by the Secret that it makes.',
   examples: ['secret status media/jellyfin', 'secret status network/envoy-gateway'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({ target: secretTarget() }),
   positional: ['target'],
@@ -61,8 +61,8 @@ export const status = defineCommand({
     }
     const { secret } = found;
     // Without an answer, each role says why.
-    const turn = await readLoginTurn(context, secret.target).catch((error: unknown) => {
-      if (isFault(error)) return undefined;
+    const turn = await readActiveLogin(context, secret.target).catch((error: unknown) => {
+      if (isKnownError(error)) return undefined;
       throw error;
     });
     const paths = await Promise.all([
@@ -236,7 +236,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
       },
     };
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     const facts = { mount: vault.mount, path, errorCode: error.code };
     const nothing = { where, fields: [], details: [], facts };
     if (error.code === 'vault-missing') {
@@ -262,7 +262,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
 async function readRole(
   { vault, call, clock, rotations, noSigningKey }: CommandContext,
   role: StaticRole,
-  turn: LoginTurn | undefined,
+  turn: ActiveLogin | undefined,
 ): Promise<PathStatus> {
   const named = { mount: role.mount, name: role.name, type: 'static' } as const;
   const nothing = {
@@ -284,7 +284,7 @@ async function readRole(
       return { ...found, line: `${line} Its turn comes with the next rotation.`, fields };
     return { ...found, line, fields, newest: newestPassword(role, lastRotation, turn) };
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return {
       ...nothing,
       line: `Vault’s role ${role.name} can’t be looked at: ${error.wrong}.`,
@@ -383,7 +383,7 @@ function dueField({ property, days, last, by, due }: RotationPolicy, now: number
 
 /** Who is known not to have the newest version, and who may not have it. */
 interface Coverage {
-  readonly notReady: readonly ExternalSecret[];
+  readonly notReady: readonly SyncedSecret[];
   readonly outdated: readonly string[];
   readonly unknown: readonly string[];
 }
@@ -406,7 +406,7 @@ function coverageOf({ secrets }: CommandContext, secret: Secret, newest: readonl
   };
 }
 
-function failureLine(reader: ExternalSecret): string {
+function failureLine(reader: SyncedSecret): string {
   return `${formatObjectName(reader)}: “${reader.ready.message}” (${reader.ready.reason})`;
 }
 
@@ -488,15 +488,15 @@ function cardOf(context: CommandContext, secret: Secret, paths: readonly PathSta
   };
 }
 
-function readerLine(reader: ExternalSecret, now: number): string {
+function readerLine(reader: SyncedSecret, now: number): string {
   const last = lastSync(reader, now);
   return `${formatObjectName(reader)}: ${readyState(reader)}, ${last === undefined ? 'never synced' : `synced ${last}`}`;
 }
 
-function readyState({ ready }: ExternalSecret): string {
+function readyState({ ready }: SyncedSecret): string {
   return ready.status === 'True' ? 'Ready' : ready.reason;
 }
 
-function lastSync({ refreshTime }: ExternalSecret, now: number): string | undefined {
+function lastSync({ refreshTime }: SyncedSecret, now: number): string | undefined {
   return refreshTime === undefined ? undefined : `${describeDuration(now - Date.parse(refreshTime))} ago`;
 }

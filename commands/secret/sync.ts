@@ -11,7 +11,7 @@ export const sync = defineCommand({
   details:
     'Also finishes what a rotation left open: restarts what still runs with an older version, and waits for the proof.',
   examples: ['secret sync media/jellyfin', 'secret sync media/jellyfin --restart'],
-  may: 'sync',
+  permission: 'sync',
   writes: true,
   needsPerson: ({ regenerate }) => regenerate === true,
   args: z.object({

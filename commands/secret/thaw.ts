@@ -25,7 +25,7 @@ export const thaw = defineCommand({
     'Without a scope: the freeze of everything. Otherwise the scope as it was frozen; other freezes stay. ' +
     'What was stopped does not go on by itself.',
   examples: ['secret thaw', 'secret thaw media/**'],
-  may: 'thaw',
+  permission: 'thaw',
   writes: true,
   runsOnce: true,
   allowedWhileFrozen: true,

@@ -19,7 +19,7 @@ export const undo = defineCommand({
     'Everything at that path goes back. Then it is delivered as any new version is. ' +
     'Of two database users that take turns, the apps get the last one back, without a command.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
-  may: 'set',
+  permission: 'set',
   writes: true,
   needsPerson: () => true,
   args: z.object({
@@ -41,11 +41,11 @@ export const undo = defineCommand({
     const { secrets, vault, call } = context;
     const secret = secrets.find(target, 'set');
     const { paths, target: reader } = secret;
-    if (overlap === true || (paths.length === 0 && reader.turns !== undefined)) {
+    if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
       if (version !== undefined) throw withoutVersions(secret.name);
       return switchLogins(context, { secret, mode: 'needed', reason, regenerate, isUndo: true });
     }
-    if (reader.turns !== undefined && version === undefined) throw whichOfBoth(secret.name);
+    if (reader.dualLogin !== undefined && version === undefined) throw whichOfBoth(secret.name);
     const path = singlePath(secret, vault.mount);
     const [metadata, properties] = await Promise.all([
       vault.metadata(path, call),

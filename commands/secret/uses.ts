@@ -4,7 +4,7 @@ import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
-import { byWhatIsDone, nameWorkloads } from '../../src/delivery/cards.ts';
+import { nameWorkloads, partitionByAction } from '../../src/delivery/cards.ts';
 import type { DatabaseSide, DatabaseUserProgress } from '../../src/delivery/databases.ts';
 import { findDatabaseSide } from '../../src/delivery/databases.ts';
 import type { DeliveryPlan } from '../../src/delivery/plan.ts';
@@ -15,7 +15,7 @@ import { defineCommand, secretProperties, secretTarget } from '../../src/dispatc
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
 import { planDeliveryTo, planRoleDelivery } from '../../src/rotation/static-role.ts';
 
@@ -25,7 +25,7 @@ export const uses = defineCommand({
   notDone: (target) => `What uses ${target} can’t be shown`,
   summary: 'Show who uses a secret, and what a rotation would restart',
   examples: ['secret uses media/jellyfin'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({ target: secretTarget(), properties: secretProperties().default([]) }),
   positional: ['target', 'properties'],
@@ -42,7 +42,7 @@ export const uses = defineCommand({
     const plans: DeliveryPlan[] = await Promise.all(
       changes.map((change) => planDelivery(context, { ...change, mode: 'needed' })),
     );
-    const isOtherLogin = secret.target.turns !== undefined;
+    const isOtherLogin = secret.target.dualLogin !== undefined;
     for (const role of secret.staticRoles)
       plans.push(await planRoleDelivery(context, role, { mode: 'needed', isOtherLogin }));
     if (secret.dynamicRoles.length > 0)
@@ -82,7 +82,7 @@ interface Usage {
 function readersInUse(
   { readers }: Pick<Secret, 'readers'>,
   { properties, planned }: Pick<Usage, 'properties' | 'planned'>,
-): readonly ExternalSecret[] {
+): readonly SyncedSecret[] {
   return readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
 }
 
@@ -111,7 +111,7 @@ function cardOf(
   secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
   { properties, planned, databaseUsers, atStart, consumers, lastSeen }: Usage,
 ): Card {
-  const { restarted, reconciled } = byWhatIsDone(consumers.filter(({ by }) => by !== 'nobody'));
+  const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
   const readers = readersInUse(secret, { properties, planned });
   return {
@@ -142,7 +142,7 @@ function cardOf(
 
 function titleOf(
   subject: string,
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   consumers: readonly ConsumerProgress[],
 ): string {
   if (consumers.length > 0)
@@ -152,16 +152,16 @@ function titleOf(
     : `No workload was seen to use ${subject}`;
 }
 
-function isPlanned(reader: ExternalSecret, planned: readonly ReaderProgress[]): boolean {
+function isPlanned(reader: SyncedSecret, planned: readonly ReaderProgress[]): boolean {
   return planned.some((each) => formatObjectName(each) === formatObjectName(reader));
 }
 
-function readerLine(reader: ExternalSecret, planned: readonly ReaderProgress[]): string {
+function readerLine(reader: SyncedSecret, planned: readonly ReaderProgress[]): string {
   const how = [...new Set(reader.reads.map((read) => read.how))].join(', ');
   return `ExternalSecret ${formatObjectName(reader)} (${how}): ${onRotation(reader, planned)}`;
 }
 
-function onRotation(reader: ExternalSecret, planned: readonly ReaderProgress[]): string {
+function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): string {
   const name = formatObjectName(reader);
   const plan = planned.find((each) => formatObjectName(each) === name);
   if (plan === undefined) return 'would not be touched, it reads none of the properties that are there';

@@ -10,7 +10,7 @@ export const confirm = defineCommand({
   summary: 'Confirm something that a recovery needs and that the bot can’t see',
   details: `The bot looks at snapshots and replicas itself. Each holder of a share confirms their own with \`shares\`; never put a share, a token or a key into the note. A freeze does not stop it.`,
   examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored into a spare machine"'],
-  may: 'confirm',
+  permission: 'confirm',
   writes: true,
   runsOnce: true,
   needsPerson: () => true,

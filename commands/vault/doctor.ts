@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Answer, Card, Text } from '../../src/core/card.ts';
 import { count, plural } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { areas, type Finding, inspectAll } from '../../src/ports/doctor.ts';
+import { areas, type Finding, runChecks } from '../../src/ports/doctor.ts';
 
 /** Checks the whole installation with the bot's own credentials. Changes nothing. */
 export const doctor = defineCommand({
@@ -12,14 +12,14 @@ export const doctor = defineCommand({
   details:
     'The configuration, Slack, Vault, Kubernetes, External Secrets, database logins from Vault, the Git host, Flux and cert-manager: rights too little and too much. What can’t be seen from here is named, with who can look. From a terminal `chatelaine doctor` does the same before the first start.',
   examples: ['vault doctor', 'vault doctor --all'],
-  may: 'inspect',
+  permission: 'inspect',
   writes: false,
   args: z.object({
     all: z.boolean().optional().meta({ title: 'All', description: 'also each thing that is well' }),
   }),
   positional: [],
   async handler({ inspectors, call }, { all = false }) {
-    return doctorAnswer(await inspectAll(inspectors, call), all);
+    return doctorAnswer(await runChecks(inspectors, call), all);
   },
 });
 

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type Card, type Step, stepMark, type Text } from '../../src/core/card.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { count, trimEndSlashes } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
@@ -13,7 +13,7 @@ export const readiness = defineCommand({
   details:
     'Snapshots and replicas are looked at. What the bot has no right to see is confirmed by a person with `/vault confirm`, and holds for a while.',
   examples: ['vault readiness'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({}),
   positional: [],
@@ -44,7 +44,7 @@ async function orReason<Result>(result: Promise<Result> | string): Promise<Resul
   try {
     return await result;
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return error.wrong;
   }
 }

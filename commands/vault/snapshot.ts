@@ -15,7 +15,7 @@ export const snapshot = defineCommand({
     'The bot has no right to a snapshot: it makes a Job that is an exact copy of the CronJob’s, which an admission policy holds it to. ' +
     'A freeze does not stop it.',
   examples: ['vault snapshot'],
-  may: 'snapshot',
+  permission: 'snapshot',
   writes: true,
   // It changes no secret, and is needed most while everything is frozen.
   allowedWhileFrozen: true,

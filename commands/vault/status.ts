@@ -14,7 +14,7 @@ import {
   takesShares,
 } from '../../src/incidents/seal-incidents.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
-import type { ExternalSecret, Store } from '../../src/ports/secret-sync.ts';
+import type { Store, SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { RaftPeer, RaftView, Replica, VaultSession } from '../../src/ports/vault.ts';
 
 /** Asks every replica itself, because the service in front of them hides the sealed ones. */
@@ -23,7 +23,7 @@ export const status = defineCommand({
   notDone: () => 'The status of Vault can’t be shown',
   summary: 'Show each replica of Vault, its Raft peers, how the bot is logged in, and what depends on it',
   examples: ['vault status'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({}),
   positional: [],
@@ -63,7 +63,7 @@ interface Status {
   readonly raft: RaftView;
   readonly session: VaultSession;
   readonly stores: readonly Store[];
-  readonly secrets: readonly ExternalSecret[];
+  readonly secrets: readonly SyncedSecret[];
   readonly lastSeen: readonly string[];
   readonly now: number;
 }
@@ -243,7 +243,7 @@ function storeName({ namespace, name }: Store): string {
   return namespace === undefined ? name : `${namespace}/${name}`;
 }
 
-function describeStore(described: Store, secrets: readonly ExternalSecret[]): string {
+function describeStore(described: Store, secrets: readonly SyncedSecret[]): string {
   const { kind, name, namespace, ready } = described;
   const readers = secrets.filter(
     ({ store, namespace: of }) =>
@@ -253,7 +253,7 @@ function describeStore(described: Store, secrets: readonly ExternalSecret[]): st
   return `${kind} ${storeName(described)} ${state}, ${count(readers.length, 'ExternalSecret')} read through it`;
 }
 
-function dueLines(secrets: readonly ExternalSecret[], now: number): readonly Text[] {
+function dueLines(secrets: readonly SyncedSecret[], now: number): readonly Text[] {
   const { next, more, past } = nextRefreshes(secrets, now);
   const line: Inline[] = next.flatMap(({ name, at }, index): Inline[] => [
     `${index === 0 ? 'Next to be synced: ' : ', '}${name}, `,

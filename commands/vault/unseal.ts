@@ -21,7 +21,7 @@ export const unseal = defineCommand({
   details:
     'It takes no share, ever: shares are typed at the prompt of the command that it shows, on a machine that reaches the replica.',
   examples: ['vault unseal', 'vault unseal vault-1'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   args: z.object({
     replica: z.string().min(1).max(63).optional().meta({

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { type Call, type Clock, retryWhileUnavailable } from '../core/call.ts';
-import { type Action, type Card, faultLines, type Inline, type Text } from '../core/card.ts';
+import { type Action, type Card, errorLines, type Inline, type Text } from '../core/card.ts';
 import { isTransient } from '../core/errors.ts';
 import { type Actor, RoleName, StoredActor } from '../core/names.ts';
 import { defineOperation, type OperationStatus, type StepContext } from '../engine/operation.ts';
@@ -183,7 +183,7 @@ async function hasEnded({ vault, call, state }: Work, login: string): Promise<bo
 
 function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card {
   const fields = [{ label: 'Reason', value: state.reason }];
-  if (fault !== undefined) return { ...unseenCard(state, faultLines(fault)), fields };
+  if (fault !== undefined) return { ...unseenCard(state, errorLines(fault)), fields };
   if (phase === 'ended') return endedCard(state, fields);
   if (state.login !== undefined) return openCard(state, fields);
   if (state.fetchUntil !== undefined) return { ...approvedCard(state), fields };

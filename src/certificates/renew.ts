@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer, Card, Step, Text } from '../core/card.ts';
-import { faultLines } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
@@ -184,7 +184,7 @@ function renewCard(state: RenewState, status: OperationStatus): Card {
   return {
     state: 'failure',
     title: `Certificate ${name} was not renewed`,
-    lines: faultLines(status.fault),
+    lines: errorLines(status.fault),
     steps,
     details,
     actions,

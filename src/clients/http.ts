@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream';
 import { Agent, type Dispatcher } from 'undici';
 import type { Clock } from '../core/call.ts';
-import { ChatelaineError, describeConnectionFault, isFault } from '../core/errors.ts';
+import { ChatelaineError, describeConnectionFault, isKnownError } from '../core/errors.ts';
 
 /** How a request is sent and retried. */
 export interface ExchangeOptions {
@@ -101,14 +101,14 @@ export function retryAfterMs(response: HttpResponse): number | undefined {
 
 /** Returns the signal's reason if it is a `ChatelaineError`. Any other reason is treated as a timeout. */
 export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineError {
-  if (isFault(reason)) return reason;
+  if (isKnownError(reason)) return reason;
   return new ChatelaineError({
     code: 'deadline-passed',
     doing,
     wrong: 'it took too long',
     state: 'What was done until then stays as it is.',
     next: 'Ask again.',
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 

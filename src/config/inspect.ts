@@ -1,11 +1,11 @@
 import type { Call } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { isOwnPath, reachesEveryPath } from '../permissions/permissions.ts';
 import { matchesPattern } from '../permissions/scope.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import { type Finding, findingsFor, type Inspector, listSome } from '../ports/doctor.ts';
+import { type DoctorCheck, type Finding, findingsFor, listSome } from '../ports/doctor.ts';
 import type { Configuration } from './schema.ts';
 
 export interface ConfigurationInspection {
@@ -25,7 +25,7 @@ export function createConfigurationInspector({
   configuration,
   namespaces,
   cluster,
-}: ConfigurationInspection): Inspector {
+}: ConfigurationInspection): DoctorCheck {
   return {
     area: 'Configuration',
     async inspect(call) {
@@ -151,7 +151,7 @@ function inspectReach(configuration: Configuration, cluster: SecretReaders | und
   try {
     return checkReach(configuration, cluster);
   } catch (error) {
-    if (!isFault(error, 'cache-not-ready')) throw error;
+    if (!isKnownError(error, 'cache-not-ready')) throw error;
     return [findings.unknown('which paths the grants reach', error.wrong)];
   }
 }

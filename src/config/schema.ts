@@ -11,8 +11,8 @@ import {
   VaultMount,
 } from '../core/names.ts';
 import { isTimeZone } from '../core/time.ts';
-import type { Right } from '../permissions/permissions.ts';
-import { renamedRights, rights } from '../permissions/permissions.ts';
+import type { Permission } from '../permissions/permissions.ts';
+import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';
 import { weekdays } from '../rotation/reminder.ts';
 import { maxVersionRecords } from '../secrets/metadata.ts';
 
@@ -405,18 +405,18 @@ const Kubernetes = z
   .prefault({})
   .meta({ description: 'which cluster, and how it is reached' });
 
-const oldRights = Object.keys(renamedRights) as (keyof typeof renamedRights)[];
+const oldRights = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
 
 /** Accepts old names too, but doesn't suggest them. */
 const GrantedRight = z
-  .enum([...rights, ...oldRights], {
-    error: `Invalid option: expected one of ${rights.map((name) => `"${name}"`).join('|')}`,
+  .enum([...permissionNames, ...oldRights], {
+    error: `Invalid option: expected one of ${permissionNames.map((name) => `"${name}"`).join('|')}`,
   })
   // Not `transform`, which would remove the default of `grants` from the JSON schema.
-  .overwrite((name) => (isOldRight(name) ? renamedRights[name] : name)) as z.ZodType<Right>;
+  .overwrite((name) => (isOldRight(name) ? renamedPermissions[name] : name)) as z.ZodType<Permission>;
 
-function isOldRight(name: string): name is keyof typeof renamedRights {
-  return Object.hasOwn(renamedRights, name);
+function isOldRight(name: string): name is keyof typeof renamedPermissions {
+  return Object.hasOwn(renamedPermissions, name);
 }
 
 const Grant = z.strictObject({

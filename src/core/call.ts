@@ -1,4 +1,4 @@
-import { ChatelaineError, type ErrorCode, isFault, isTransient } from './errors.ts';
+import { ChatelaineError, type ErrorCode, isKnownError, isTransient } from './errors.ts';
 import type { Actor } from './names.ts';
 
 /** Time, passed in so that tests can control it. */
@@ -52,7 +52,7 @@ export function withDeadline(
         wrong: `it took longer than ${Math.round(milliseconds / 1000)} s`,
         state: 'What was done until then stays as it is.',
         next: 'Look at `/secret status` for where things are now.',
-        isUnsure: true,
+        outcomeUnknown: true,
       }),
     );
   }, milliseconds);
@@ -131,7 +131,7 @@ export async function retryWhileUnavailable<T>(
 }
 
 function mayRepeat(error: unknown, { onlyOnce = false, also = [] }: RetryOptions): error is ChatelaineError {
-  if (also.length > 0 && isFault(error, ...also)) return true;
+  if (also.length > 0 && isKnownError(error, ...also)) return true;
   return isTransient(error) && !(onlyOnce && error.code === 'vault-no-answer');
 }
 

@@ -1,4 +1,4 @@
-import { ChatelaineError, isSlip } from './errors.ts';
+import { ChatelaineError, isUserError } from './errors.ts';
 import type { Actor } from './names.ts';
 import type { ResultFacts } from './result.ts';
 
@@ -162,20 +162,20 @@ export function stepMark(state: StepState): string {
  * What the person wanted and did not get (`media/jellyfin was not rotated`), then why, what state things are in, and what
  * to do. A refusal speaks for itself, and so does what went wrong before it was clear what they want.
  */
-export function faultCard(error: ChatelaineError, requestId?: string, notDone?: string): Card {
+export function errorCard(error: ChatelaineError, requestId?: string, notDone?: string): Card {
   const { code, wrong, state, next } = error;
   const title = code === 'not-permitted' ? undefined : notDone;
   return {
     state: 'failure',
     title: title ?? capitalise(wrong),
-    isQuiet: isSlip(error),
-    lines: title === undefined ? [formatWords(state), formatWords(next)] : faultLines(error),
+    isQuiet: isUserError(error),
+    lines: title === undefined ? [formatWords(state), formatWords(next)] : errorLines(error),
     requestId,
   };
 }
 
 /** Why it was not done and what state things are in, then what to do. */
-export function faultLines({
+export function errorLines({
   wrong,
   state,
   next,
@@ -191,7 +191,7 @@ export function internalError(doing: string): ChatelaineError {
     wrong: 'Chatelaine ran into a bug of its own',
     state: 'How far it got is on the card or in the log.',
     next: 'Search the log for the request id: its line names the step.',
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 

@@ -74,7 +74,7 @@ export const errorCodes = [
 export type ErrorCode = (typeof errorCodes)[number];
 
 /** What a person needs to know when something went wrong. None of it may ever contain a secret value. */
-export interface Fault {
+export interface ErrorDetails {
   readonly code: ErrorCode;
   /** The action in progress, as a gerund: "writing kv/media/jellyfin". */
   readonly doing: string;
@@ -85,7 +85,7 @@ export interface Fault {
   /** What the person can do next. */
   readonly next: string;
   /** It may have been done all the same, or still be: the answer was lost, or somebody else goes on with it. */
-  readonly isUnsure?: boolean;
+  readonly outcomeUnknown?: boolean;
   /** For the program, never shown: an HTTP status, the candidates for an ambiguous name. */
   readonly status?: number;
   readonly candidates?: readonly string[];
@@ -99,27 +99,27 @@ export interface Fault {
  * An error that people may see. It never wraps a cause: the errors of HTTP libraries carry tokens
  * and bodies, and a `cause` is printed by loggers and by `util.inspect`.
  */
-export class ChatelaineError extends Error implements Fault {
+export class ChatelaineError extends Error implements ErrorDetails {
   override readonly name = 'ChatelaineError';
   readonly code: ErrorCode;
   readonly doing: string;
   readonly wrong: string;
   readonly state: string;
   readonly next: string;
-  readonly isUnsure?: boolean;
+  readonly outcomeUnknown?: boolean;
   readonly status?: number;
   readonly candidates?: readonly string[];
   readonly argument?: string;
   readonly retryAt?: number;
 
-  constructor(fault: Fault) {
+  constructor(fault: ErrorDetails) {
     super(`${fault.doing}: ${fault.wrong}`);
     this.code = fault.code;
     this.doing = fault.doing;
     this.wrong = fault.wrong;
     this.state = fault.state;
     this.next = fault.next;
-    if (fault.isUnsure === true) this.isUnsure = true;
+    if (fault.outcomeUnknown === true) this.outcomeUnknown = true;
     if (fault.status !== undefined) this.status = fault.status;
     if (fault.candidates !== undefined) this.candidates = fault.candidates;
     if (fault.argument !== undefined) this.argument = fault.argument;
@@ -128,13 +128,13 @@ export class ChatelaineError extends Error implements Fault {
 }
 
 /** Whether a caught value is ours and has one of the codes. */
-export function isFault(error: unknown, ...codes: readonly ErrorCode[]): error is ChatelaineError {
+export function isKnownError(error: unknown, ...codes: readonly ErrorCode[]): error is ChatelaineError {
   return error instanceof ChatelaineError && (codes.length === 0 || codes.includes(error.code));
 }
 
 /** A slip of the person who asks: nothing is broken. */
-export function isSlip(error: unknown): boolean {
-  return isFault(
+export function isUserError(error: unknown): boolean {
+  return isKnownError(
     error,
     'bad-argument',
     'unknown-command',
@@ -162,7 +162,7 @@ const transientCodes: readonly ErrorCode[] = [
  * A write that ended with `vault-no-answer` may have been done: check before you repeat it.
  */
 export function isTransient(error: unknown): error is ChatelaineError {
-  return isFault(error, ...transientCodes);
+  return isKnownError(error, ...transientCodes);
 }
 
 /**

@@ -226,6 +226,6 @@ export type ResultFacts = Omit<CommandResult, 'version' | 'command' | 'outcome' 
 export type ResultEntry<List extends keyof ResultFacts> =
   NonNullable<ResultFacts[List]> extends readonly (infer Entry)[] ? Entry : never;
 
-export function errorFacts({ code, isUnsure = false, candidates }: ChatelaineError): ResultFacts {
-  return { error: { code, mayHaveChanged: isUnsure || code === 'stopping', candidates } };
+export function errorFacts({ code, outcomeUnknown = false, candidates }: ChatelaineError): ResultFacts {
+  return { error: { code, mayHaveChanged: outcomeUnknown || code === 'stopping', candidates } };
 }

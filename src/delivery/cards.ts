@@ -135,7 +135,7 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
 /** ` media/jellyfin was restarted.` */
 export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'>): string {
   const done = consumers.filter(({ by, state }) => by !== 'nobody' && state === 'ready');
-  const { restarted, reconciled } = byWhatIsDone(done);
+  const { restarted, reconciled } = partitionByAction(done);
   const flux = reconciled.length === 0 ? '' : ` Flux reconciled ${nameWorkloads(reconciled)}.`;
   if (restarted.length === 0) return flux;
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
@@ -148,7 +148,7 @@ export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'read
 type Consumers = readonly ConsumerProgress[];
 
 /** Pods restart; Flux reconciles what it has filled a value into. */
-export function byWhatIsDone(consumers: Consumers): {
+export function partitionByAction(consumers: Consumers): {
   readonly restarted: Consumers;
   readonly reconciled: Consumers;
 } {
@@ -198,7 +198,7 @@ export function findProblem(
   }
   const unset = databaseUsers.find(({ state }) => state !== 'set' && state !== 'unprovable');
   if (unset !== undefined) return databaseProblem(unset, consumers, value);
-  const { restarted } = byWhatIsDone(consumers.filter(({ by }) => by !== 'nobody'));
+  const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   const down = restarted.filter(({ state }) => state === 'failed' || state === 'late');
   if (down.length > 0) {
     const names = nameOrCount(down.map(formatWorkload), 'workload');
@@ -209,7 +209,7 @@ export function findProblem(
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
   );
   if (old.length > 0) {
-    const isFlux = byWhatIsDone(old).restarted.length === 0;
+    const isFlux = partitionByAction(old).restarted.length === 0;
     const has = isFlux ? plural(old.length, 'has', 'have') : `${plural(old.length, 'runs', 'run')} with`;
     const title = `${nameWorkloads(old)} still ${has} the old ${value}`;
     return { title, why: reasons(old, formatWorkload, 'workload') };
@@ -267,7 +267,7 @@ function reasons<T extends { readonly why?: string | undefined }>(
 
 /** What a person can do; each step says what is wrong with it. */
 export function nextLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
-  const { restarted, reconciled } = byWhatIsDone(state.consumers);
+  const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some((each) => each.state === 'failed' || each.state === 'late');
   const isLeft = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
   const release = reconciled.find((each) => each.kind === 'HelmRelease' && isLeft(each));

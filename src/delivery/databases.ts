@@ -8,7 +8,7 @@ import type { StepContext } from '../engine/operation.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { DatabaseUser, PasswordsSetAtStart, ValueChange } from '../ports/databases.ts';
 import { databaseKinds } from '../ports/databases.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
 
 /** What databases have to do with these properties. */
@@ -157,7 +157,7 @@ interface Delivery {
  */
 export function assertNoneFails(
   target: string,
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   users: readonly DatabaseUser[] = [],
 ): void {
   const unset = users.find(({ problem }) => problem !== undefined);

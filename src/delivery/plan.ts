@@ -5,7 +5,7 @@ import { PropertyName } from '../core/names.ts';
 import { shortDuration } from '../core/time.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
-import type { ExternalSecret, FinalReason, SecretRead } from '../ports/secret-sync.ts';
+import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import { extractedAs } from '../ports/secret-sync.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission.ts';
 import type { PlanContext } from './context.ts';
@@ -39,7 +39,7 @@ export async function planDelivery(context: PlanContext, request: DeliveryReques
     .filter((each) => isAffected(each, request.path, request.properties));
   const consumers = secrets
     .consumersOf(readers)
-    .filter((each) => mayTake(each, request.path, request.properties));
+    .filter((each) => mayConsume(each, request.path, request.properties));
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);
   return {
     readers: readers.map((reader) => {
@@ -60,13 +60,13 @@ export async function planDelivery(context: PlanContext, request: DeliveryReques
 }
 
 /** For people. */
-export function describeFinal({ why, fix }: FinalReason): string {
+export function describeFinal({ why, fix }: UpdateBlocker): string {
   return `${why}; to change that, ${fix} in Git`;
 }
 
 /** Whether an ExternalSecret reads one of these properties. */
 export function isAffected(
-  reader: ExternalSecret,
+  reader: SyncedSecret,
   path: VaultPath,
   properties: readonly PropertyName[],
 ): boolean {
@@ -74,7 +74,7 @@ export function isAffected(
 }
 
 function readsOf(
-  { reads }: ExternalSecret,
+  { reads }: SyncedSecret,
   path: VaultPath,
   properties: readonly PropertyName[],
 ): readonly SecretRead[] {
@@ -90,7 +90,7 @@ function readsOf(
 }
 
 /** Whether one of these properties can be in the keys of the Secret that a workload takes. */
-function mayTake(
+function mayConsume(
   { workload: { keys }, reader }: Consumer,
   path: VaultPath,
   properties: readonly PropertyName[],
@@ -108,10 +108,10 @@ function mayTake(
 
 /** Why a reader never takes new values of these properties, and the fix in Git; undefined if it does. */
 export function reasonForNoUpdates(
-  reader: ExternalSecret,
+  reader: SyncedSecret,
   path: VaultPath,
   properties: readonly PropertyName[],
-): FinalReason | undefined {
+): UpdateBlocker | undefined {
   const versions = readsOf(reader, path, properties).map(({ version }) => version);
   if (reader.final !== undefined || versions.includes(undefined)) return reader.final;
   return {
@@ -122,7 +122,7 @@ export function reasonForNoUpdates(
 
 /** Readers in namespaces where the actor has no right are listed too, as skipped. */
 export function planReaders(
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   policyStatus: PolicyStatus,
   allowed: (namespace: Namespace) => boolean,
 ): ReaderProgress[] {
@@ -136,18 +136,18 @@ export function planReaders(
   );
 }
 
-function planReader({ namespace, name }: ExternalSecret, problem: string | undefined): ReaderProgress {
+function planReader({ namespace, name }: SyncedSecret, problem: string | undefined): ReaderProgress {
   return problem === undefined
     ? { namespace, name, state: 'waiting' }
     : { namespace, name, state: 'skipped', why: problem };
 }
 
-function syncProblem(reader: ExternalSecret, policyStatus: PolicyStatus): string | undefined {
+function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string | undefined {
   const problem = policyProblem(policyStatus);
   return reader.unsyncable ?? (problem === undefined ? undefined : notAsked(reader, problem));
 }
 
-function notAsked({ unsyncable, refreshInterval }: ExternalSecret, why: string): string {
+function notAsked({ unsyncable, refreshInterval }: SyncedSecret, why: string): string {
   const refresh =
     unsyncable === undefined
       ? `; External Secrets takes it by itself within ${shortDuration(refreshInterval)}`

@@ -1,14 +1,14 @@
 /** The delivery step that records the state of workloads before their Secret changes. */
 
 import { retryWhileUnavailable } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { RolloutTicket } from '../ports/workloads.ts';
+import type { RolloutBaseline } from '../ports/workloads.ts';
 import { isUnfinished, noteSeenSecrets } from './databases.ts';
 import type { DeliveryState } from './state.ts';
 import { ConsumerProgress } from './state.ts';
 
-export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): RolloutTicket['workload'] {
+export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): RolloutBaseline['workload'] {
   return { kind, namespace, name };
 }
 
@@ -25,7 +25,7 @@ export async function prepareDelivery(context: StepContext<DeliveryState>): Prom
   const isOpen = context.state.consumers.some(
     (each) => isOnlyWatched(each) && each.ticket === undefined && isUnfinished(each),
   );
-  if (isOpen) await context.save({ consumers: await takeRolloutTickets(context) });
+  if (isOpen) await context.save({ consumers: await recordRolloutBaselines(context) });
 }
 
 /** Whether others do it as soon as the Secret changes. */
@@ -37,7 +37,9 @@ function isOnlyWatched({ by }: ConsumerProgress): boolean {
  * The workloads with new tickets. What can't be watched is skipped: others restart it, and the bot must not do
  * so beside them.
  */
-export async function takeRolloutTickets(context: StepContext<DeliveryState>): Promise<ConsumerProgress[]> {
+export async function recordRolloutBaselines(
+  context: StepContext<DeliveryState>,
+): Promise<ConsumerProgress[]> {
   const call = context.within(ticketTimeoutMs);
   return Promise.all(
     context.state.consumers.map(async (consumer) => {
@@ -48,7 +50,7 @@ export async function takeRolloutTickets(context: StepContext<DeliveryState>): P
         );
         return { ...consumer, state: 'waiting' as const, why: undefined, ticket: ticketState(ticket) };
       } catch (error) {
-        if (!isFault(error) || context.call.signal.aborted) throw error;
+        if (!isKnownError(error) || context.call.signal.aborted) throw error;
         const why = `not watched: ${error.wrong}`;
         return { ...consumer, state: 'skipped' as const, why, ticket: undefined };
       }
@@ -69,7 +71,7 @@ export async function takeOverFromReloader(context: StepContext<DeliveryState>):
       const next = await retryWhileUnavailable(context.clock, call, () =>
         context.cluster.watchRollout(workloadNameOf(consumer), call),
       ).catch((error: unknown) => {
-        if (!isFault(error) || context.call.signal.aborted) throw error;
+        if (!isKnownError(error) || context.call.signal.aborted) throw error;
         return ticket;
       });
       return next.generation > ticket.generation ? consumer : { ...rest, by: 'bot' as const };
@@ -83,6 +85,6 @@ function ticketState({
   uid,
   generation,
   values,
-}: RolloutTicket): NonNullable<ConsumerProgress['ticket']> {
+}: RolloutBaseline): NonNullable<ConsumerProgress['ticket']> {
   return { workload: { ...workload }, uid, generation, values };
 }

@@ -4,7 +4,7 @@ import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { ExternalSecret, GeneratedValue } from '../ports/secret-sync.ts';
+import type { GeneratedValue, SyncedSecret } from '../ports/secret-sync.ts';
 import { describeGenerated } from '../ports/secret-sync.ts';
 import type { ReaderProgress } from './state.ts';
 
@@ -24,7 +24,7 @@ export interface RegenerationRequest {
 }
 
 interface Conflict {
-  readonly secret: ExternalSecret;
+  readonly secret: SyncedSecret;
   readonly values: readonly GeneratedValue[];
 }
 
@@ -98,7 +98,7 @@ function lossWarning(conflicts: readonly Conflict[]): string {
 }
 
 /** Throws would-regenerate: External Secrets syncs as soon as a merged pull request changes the ExternalSecret. */
-export function assertEditKeepsValues(secret: ExternalSecret | undefined, doing: string): void {
+export function assertEditKeepsValues(secret: SyncedSecret | undefined, doing: string): void {
   // The previous dynamic credentials stay valid until their lease ends, so nothing is lost.
   const values = secret?.generated?.filter(({ by }) => by !== 'dynamic-role') ?? [];
   if (secret === undefined || values.length === 0) return;

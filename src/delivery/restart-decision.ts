@@ -8,7 +8,7 @@ import type { GuardedKind } from '../ports/cluster.ts';
 import type { Workload } from '../ports/workloads.ts';
 import { isFluxKind } from '../ports/workloads.ts';
 import { isGuarded, policyProblem } from './admission.ts';
-import { leftAlone } from './restart.ts';
+import { skippedLabel } from './restart.ts';
 import type { ConsumerProgress } from './state.ts';
 
 /** needed: workloads that wouldn't get the new value otherwise. */
@@ -59,13 +59,13 @@ function reasonNotToRestart(
   workload: Workload,
   { mode, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
 ): string | undefined {
-  if (mode === 'none') return `${leftAlone(workload)}, as asked`;
+  if (mode === 'none') return `${skippedLabel(workload)}, as asked`;
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload)) return describeUse(workload);
   if (!allowed(workload.namespace))
-    return `${leftAlone(workload)}: you have no right in ${workload.namespace}`;
+    return `${skippedLabel(workload)}: you have no right in ${workload.namespace}`;
   if (!isGuarded(workload.kind)) return 'reads the new value at its next run';
   const problem = policyProblem(policyStatusOf(workload.kind));
-  return problem === undefined ? undefined : `${leftAlone(workload)}: ${problem}`;
+  return problem === undefined ? undefined : `${skippedLabel(workload)}: ${problem}`;
 }
 
 /** Environment variables and subPath mounts never change in a running pod, nor does what Flux has applied. */

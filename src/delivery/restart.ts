@@ -1,6 +1,6 @@
 import pLimit from 'p-limit';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, Namespace } from '../core/names.ts';
 import { count } from '../core/text.ts';
@@ -12,7 +12,7 @@ import { awaitDatabases, canLogIn, isUnfinished } from './databases.ts';
 import { workloadNameOf } from './prepare.ts';
 import type { DeliveryState } from './state.ts';
 import { ConsumerProgress, isUpToDate } from './state.ts';
-import { markedByOthers } from './sync.ts';
+import { retryOnConflict } from './sync.ts';
 
 const maxConcurrentRestarts = 8;
 
@@ -40,7 +40,7 @@ export async function restartConsumers(context: StepContext<DeliveryState>): Pro
         try {
           update(index, await restartOne(context, consumer));
         } catch (error) {
-          if (isFault(error, 'frozen')) update(index, consumer);
+          if (isKnownError(error, 'frozen')) update(index, consumer);
           throw error;
         }
       }),
@@ -56,11 +56,15 @@ function skipIfForbidden(
 ): ConsumerProgress {
   const { by, namespace } = consumer;
   if (!isUnfinished(consumer) || by !== 'bot' || mayRestart(permissions, actor, namespace)) return consumer;
-  return { ...consumer, state: 'skipped', why: `${leftAlone(consumer)}: you have no right in ${namespace}` };
+  return {
+    ...consumer,
+    state: 'skipped',
+    why: `${skippedLabel(consumer)}: you have no right in ${namespace}`,
+  };
 }
 
 /** What is said of a workload that nothing is done with. */
-export function leftAlone({ kind }: Pick<WorkloadName, 'kind'>): string {
+export function skippedLabel({ kind }: Pick<WorkloadName, 'kind'>): string {
   return isFluxKind(kind) ? 'not reconciled' : 'not restarted';
 }
 
@@ -79,7 +83,7 @@ function skipIfSecretIsStale(consumer: ConsumerProgress, updated: ReadonlySet<st
     return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
   }
   if (!isUnfinished(consumer)) return consumer;
-  const why = `${leftAlone(consumer)}: its Secret has not taken the new version`;
+  const why = `${skippedLabel(consumer)}: its Secret has not taken the new version`;
   return { ...consumer, state: 'skipped', why };
 }
 
@@ -89,7 +93,7 @@ function skipIfLockedOut(
   consumer: ConsumerProgress,
 ): ConsumerProgress {
   if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
-  const why = `${leftAlone(consumer)}: its database may still have the old password`;
+  const why = `${skippedLabel(consumer)}: its database may still have the old password`;
   return { ...consumer, state: 'skipped', why };
 }
 
@@ -108,13 +112,13 @@ async function restartOne(
         context.clock,
         call,
         () => context.cluster.restart(workloadNameOf(consumer), consumer.mark ?? context.id, call),
-        markedByOthers,
+        retryOnConflict,
       ));
     const outcome = await context.cluster.awaitRollout(ticket, call);
     return { ...consumer, ...describeRollout(outcome), tookMs: took() };
   } catch (error) {
     if (context.call.signal.aborted) throw context.call.signal.reason as Error;
-    if (isFault(error, 'lease-lost', 'frozen') || !isFault(error)) throw error;
+    if (isKnownError(error, 'lease-lost', 'frozen') || !isKnownError(error)) throw error;
     return { ...consumer, state: 'failed', why: `${error.wrong}. ${error.next}`, tookMs: took() };
   }
 }

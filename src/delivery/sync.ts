@@ -3,7 +3,7 @@
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { SyncOutcome } from '../ports/secret-sync.ts';
@@ -17,7 +17,7 @@ import { ReaderProgress } from './state.ts';
  * triggers may have begun before our value was there, so our mark has to follow. By then, a replica that was
  * paused has learned that another one has taken over.
  */
-export const markedByOthers = { also: ['kubernetes-conflict'] } as const;
+export const retryOnConflict = { also: ['kubernetes-conflict'] } as const;
 
 type SyncedState = Pick<DeliveryState, 'readers' | 'syncMs'>;
 
@@ -70,7 +70,7 @@ async function syncOne(
         context.clock,
         call,
         () => context.cluster.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
-        markedByOthers,
+        retryOnConflict,
       ),
     );
     update({ ...base, state: 'working' });
@@ -78,8 +78,8 @@ async function syncOne(
     update({ ...base, ...describeSync(outcome), tookMs: took() });
   } catch (error) {
     if (context.call.signal.aborted) throw context.call.signal.reason as Error;
-    if (isFault(error, 'lease-lost', 'frozen') || !isFault(error)) throw error;
-    const skipped = isFault(error, 'policy-not-enforced', 'would-regenerate');
+    if (isKnownError(error, 'lease-lost', 'frozen') || !isKnownError(error)) throw error;
+    const skipped = isKnownError(error, 'policy-not-enforced', 'would-regenerate');
     context.log.info(
       { operation: context.id, name: formatObjectName(base), code: error.code },
       'reader not synced',

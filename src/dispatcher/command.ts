@@ -8,25 +8,25 @@ import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { Freezes } from '../freeze/freeze.ts';
-import type { Right } from '../permissions/permissions.ts';
-import type { Inspector } from '../ports/doctor.ts';
-import type { KeptRequest, ReplyTarget } from '../ports/surface.ts';
-import type { GitOps } from '../proposals/proposal.ts';
+import type { Permission } from '../permissions/permissions.ts';
+import type { DoctorCheck } from '../ports/doctor.ts';
+import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
+import type { ProposalServices } from '../proposals/proposal.ts';
 import type { Recovery } from '../recovery/readiness.ts';
-import type { RotationSurvey } from '../rotation/inventory.ts';
+import type { MetadataInventory } from '../rotation/inventory.ts';
 import type { ValueRequests } from '../secrets/value-request.ts';
 import { findRenamedFlag } from './old-spellings.ts';
 
 export interface CommandContext extends RequestContext {
   /** Absent if the configuration names no Git host. */
-  readonly gitops?: GitOps;
-  readonly rotations: RotationSurvey;
+  readonly gitops?: ProposalServices;
+  readonly rotations: MetadataInventory;
   readonly freezes: Freezes;
   /** Asks a person for values on a one-time page; absent if none is configured. */
   readonly valueRequests?: ValueRequests;
   /** Who people are in Vault, by Slack user id. */
   readonly peopleInVault: Readonly<Record<string, RoleName>>;
-  readonly inspectors: readonly Inspector[];
+  readonly inspectors: readonly DoctorCheck[];
   readonly recovery: Recovery;
   /** Set in a terminal without a signing key. Every access to a stored record throws this error. */
   readonly noSigningKey?: ChatelaineError | undefined;
@@ -58,7 +58,7 @@ export interface Command {
   /** Complete commands for the help. All of them work. */
   readonly examples: readonly string[];
   /** The required right. Checked before anything is read, and again for the target. */
-  readonly may: Right;
+  readonly permission: Permission;
   /** Whether it changes something: then its card is shown in the channel, otherwise to the person alone. */
   readonly writes: boolean;
   /** It must not run again in another replica, and it has no operation that ensures this. */
@@ -86,8 +86,8 @@ export function defineCommand<Args extends z.ZodObject>(definition: CommandDefin
 }
 
 /** Whether it only answers a question. */
-export function isReadOnly({ may }: Command): boolean {
-  return may === 'read' || may === 'inspect';
+export function isReadOnly({ permission }: Command): boolean {
+  return permission === 'read' || permission === 'inspect';
 }
 
 /** Whether a request for it gets a journal when it is received. From then on no other replica runs a copy of it. */
@@ -527,14 +527,14 @@ export interface Dispatcher {
    * Saves a request that will change something, before it is acknowledged. Resolves with undefined if a
    * replica has already received it. Throws if it can't be saved: then it isn't run.
    */
-  receive(request: DispatchRequest): Promise<KeptRequest | undefined>;
+  receive(request: DispatchRequest): Promise<StoredRequest | undefined>;
   /**
    * Keeps every replica from running a request that can't be handled here. False if another one has received
    * it: that one answers. Throws what Leases throw.
    */
   refuse(request: Pick<DispatchRequest, 'actor' | 'replyTo' | 'deliveryId'>): Promise<boolean>;
   /** Runs a request that another replica had received, as `run` does. */
-  resume(request: KeptRequest, signal: AbortSignal): Promise<Answer>;
+  resume(request: StoredRequest, signal: AbortSignal): Promise<Answer>;
   /**
    * Never throws: errors become cards. Resolves with the card for the person who asked, or with an empty
    * answer if this very request ran already.

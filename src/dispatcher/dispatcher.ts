@@ -4,9 +4,9 @@ import { z } from 'zod';
 import type { Clock } from '../core/call.ts';
 import { withDeadline } from '../core/call.ts';
 import type { Action, Answer, Card, CardState } from '../core/card.ts';
-import { faultCard, internalError } from '../core/card.ts';
+import { errorCard, internalError } from '../core/card.ts';
 import type { ErrorCode } from '../core/errors.ts';
-import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
@@ -21,7 +21,7 @@ import type { Permissions } from '../permissions/permissions.ts';
 import type { Touched } from '../permissions/scope.ts';
 import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { RotationSurvey } from '../rotation/inventory.ts';
+import { MetadataInventory } from '../rotation/inventory.ts';
 import type {
   Command,
   CommandContext,
@@ -65,7 +65,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       permissions: options.permissions,
       mount: options.vault.mount,
     });
-  const rotations = new RotationSurvey(options);
+  const rotations = new MetadataInventory(options);
   const reading = { commands: options.commands, secretsFor };
   // A request can be delivered twice. Across replicas the operation's id prevents a second run.
   // With `max` the room for all of them would be taken at once.
@@ -116,7 +116,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       const { command: name, given, deliveryId } = Asked.parse(asked);
       const command = options.commands.find((each) => each.name === name);
       if (command === undefined)
-        return { card: faultCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
+        return { card: errorCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
       const request = { command, given, actor, replyTo, deliveryId, signal };
       if (fault !== undefined) return { card: refusedCard(request, fault, requestIdOf(deliveryId)) };
       return runCommand({ ...options, rotations }, secretsFor(actor), request);
@@ -137,11 +137,11 @@ function onlyIfAllowed(
 ): ParseResult {
   if (reading.kind !== 'ask') return reading;
   try {
-    permissions.require(actor, reading.command.may, {});
+    permissions.require(actor, reading.command.permission, {});
     return reading;
   } catch (error) {
-    if (!isFault(error, 'not-permitted')) throw error;
-    return { kind: 'answer', card: faultCard(error), code: error.code };
+    if (!isKnownError(error, 'not-permitted')) throw error;
+    return { kind: 'answer', card: errorCard(error), code: error.code };
   }
 }
 
@@ -155,7 +155,7 @@ const Asked = z.object({
 const defaultTimeoutMs = 15 * 60_000;
 
 async function runCommand(
-  options: DispatchOptions & { readonly rotations: RotationSurvey },
+  options: DispatchOptions & { readonly rotations: MetadataInventory },
   secrets: Secrets,
   request: DispatchRequest,
 ): Promise<Answer> {
@@ -170,7 +170,7 @@ async function runCommand(
   let ended: OperationSnapshot | undefined;
   try {
     assertPersonAsks(request);
-    options.permissions.require(actor, command.may, {});
+    options.permissions.require(actor, command.permission, {});
     assertCanSign(options, command);
     const args = argsOf(command, request);
     await assertNotFrozen(options, secrets, command, args);
@@ -206,9 +206,9 @@ async function runCommand(
     const completed = withFacts(answer, ended, secrets);
     return answer.card === undefined ? completed : { ...completed, card: { requestId, ...answer.card } };
   } catch (error) {
-    const reported = isFault(error) ? error : internalError(`running /${command.name}`);
+    const reported = isKnownError(error) ? error : internalError(`running /${command.name}`);
     reportFailure(options, { ...fields, ms: elapsedMs(clock, started) }, error);
-    const refusal = isFault(error) && error.isUnsure !== true ? error : undefined;
+    const refusal = isKnownError(error) && error.outcomeUnknown !== true ? error : undefined;
     const card = refusedCard(request, reported, requestId);
     const actions = card.actions ?? nextActions(options, request, reported);
     return { card: { ...card, actions }, refusal, facts: () => errorFacts(reported) };
@@ -253,11 +253,11 @@ function nextActions(
   const named = [...error.next.matchAll(/`\/([^`]+)`/g)].flatMap(([, line = '']) => {
     const meant = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
     const label = buttonLabels[meant?.name ?? ''];
-    const mayUse = meant !== undefined && permissions.allows(actor, meant.may, {});
+    const mayUse = meant !== undefined && permissions.allows(actor, meant.permission, {});
     return label !== undefined && mayUse ? [{ label, command: line }] : [];
   });
   const actions = [
-    ...(isTransient(error) && error.isUnsure !== true ? [again] : []),
+    ...(isTransient(error) && error.outcomeUnknown !== true ? [again] : []),
     ...named,
     ...regenerateButton({ command, given }, error),
   ];
@@ -282,11 +282,11 @@ export function refusedCard(
 ): Card {
   const target = String(given['target'] ?? '');
   const notDone = command.notDone(/^[a-z0-9.*,/-]{1,80}$/.test(target) ? target : quote(target));
-  const isUnsure = error.isUnsure === true && !isReadOnly(command);
-  const card = faultCard(
+  const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
+  const card = errorCard(
     error,
     requestId,
-    isUnsure ? `Whether /${command.name} worked is not clear` : notDone,
+    outcomeUnknown ? `Whether /${command.name} worked is not clear` : notDone,
   );
   return { ...card, actions: choicesOf(command, given, error) };
 }
@@ -301,13 +301,14 @@ function choicesOf(
 ): readonly Action[] | undefined {
   const { candidates = [] } = error;
   if (candidates.length === 0) return undefined;
-  if (isFault(error, 'no-such-secret')) {
+  if (isKnownError(error, 'no-such-secret')) {
     // A suggestion by spelling never leads to a command that changes something.
     const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Look at '];
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }
-  const noneNamed = isFault(error, 'no-such-property') && [given['properties'] ?? []].flat().length === 0;
+  const noneNamed =
+    isKnownError(error, 'no-such-property') && [given['properties'] ?? []].flat().length === 0;
   if (!noneNamed || candidates.length > maxChoices) return undefined;
   return candidates.map((each) => ({
     label: each,
@@ -331,9 +332,9 @@ function reportAnswer(
 }
 
 function reportFailure({ log, onEnd }: Reporting, fields: CommandFields, error: unknown): void {
-  const code = isFault(error) ? error.code : 'internal';
+  const code = isKnownError(error) ? error.code : 'internal';
   onEnd?.({ command: fields.command, outcome: 'failure', code });
-  log[isFault(error) ? 'info' : 'error'](
+  log[isKnownError(error) ? 'info' : 'error'](
     { ...fields, outcome: 'failure', code, reason: describeUnknown(error) },
     'command failed',
   );
@@ -399,10 +400,10 @@ function touchedBy(secrets: Secrets, command: Command, args: unknown): Touched {
   if (typeof target !== 'string') return undefined;
   const named = PropertyName.array().safeParse(properties);
   try {
-    return touchedOf(secrets.find(target, command.may, named.data ?? []));
+    return touchedOf(secrets.find(target, command.permission, named.data ?? []));
   } catch (error) {
     // The command itself reports what is wrong with its target, and changes nothing.
-    if (isFault(error, 'no-such-secret', 'ambiguous-secret', 'not-permitted', 'bad-argument')) return [];
+    if (isKnownError(error, 'no-such-secret', 'ambiguous-secret', 'not-permitted', 'bad-argument')) return [];
     throw error;
   }
 }

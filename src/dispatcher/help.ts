@@ -3,7 +3,7 @@ import { quoteWord } from '../core/text.ts';
 import { argumentName, type Command, type FormField, fieldsOf, type RawArguments } from './command.ts';
 
 export function helpFor(command: Command): Card {
-  const { name, summary, details = '', may, examples, aliases = [] } = command;
+  const { name, summary, details = '', permission, examples, aliases = [] } = command;
   const fields = fieldsOf(command);
   return {
     state: 'info',
@@ -12,7 +12,7 @@ export function helpFor(command: Command): Card {
     fields: fields.map((field) => ({ label: argumentName(field), value: describeField(field, fields) })),
     details: [
       [{ code: usageOf(command) }],
-      `Needs the right “${may}”.`,
+      `Needs the right “${permission}”.`,
       ...(aliases.length === 0 ? [] : [`Also understood: ${aliases.join(', ')}.`]),
     ],
   };

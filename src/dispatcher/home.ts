@@ -2,8 +2,8 @@ import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Inline, Link, Text } from '../core/card.ts';
-import { faultCard, mentionPeople } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { errorCard, mentionPeople } from '../core/card.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
@@ -11,13 +11,13 @@ import type { Ports } from '../engine/operation.ts';
 import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
 import type { FreezeStatus, Freezes } from '../freeze/freeze.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-incidents.ts';
-import type { Permissions, Right } from '../permissions/permissions.ts';
+import type { Permission, Permissions } from '../permissions/permissions.ts';
 import { describeWrites, describeWritesFirst } from '../permissions/scope.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { GitOps, ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
+import type { ProposalProgress, ProposalRecord, ProposalServices } from '../proposals/proposal.ts';
 import { proposalSubject, scanProposals, secretsAwaitingValues } from '../proposals/proposal.ts';
-import type { DatedVersion, OverdueRotation, RotationSurvey } from '../rotation/inventory.ts';
+import type { DatedVersion, MetadataInventory, OverdueRotation } from '../rotation/inventory.ts';
 import { readerOf } from '../rotation/inventory.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
 import type { Homes } from './command.ts';
@@ -26,8 +26,8 @@ export interface HomeOptions extends Pick<Ports, 'vault' | 'cluster'> {
   readonly records: RecordStore;
   readonly permissions: Permissions;
   readonly freezes: Freezes;
-  readonly rotations: RotationSurvey;
-  readonly gitops?: GitOps;
+  readonly rotations: MetadataInventory;
+  readonly gitops?: ProposalServices;
   readonly secretsFor: (actor: Actor) => Secrets;
   readonly clock: Clock;
 }
@@ -159,7 +159,7 @@ export class HomePages implements Homes {
   /** What anybody does here. The first ones open a form. */
   #starts(actor: Actor): readonly Action[] {
     const { permissions, gitops } = this.#options;
-    const starts: readonly (Action & { readonly may: Right })[] = [
+    const starts: readonly (Action & { readonly may: Permission })[] = [
       { label: 'Rotate…', command: 'secret rotate', may: 'rotate' },
       ...(gitops === undefined
         ? []
@@ -224,7 +224,7 @@ export class HomePages implements Homes {
       );
       return { tasks: overdue.map(overdueTask), note: unreadable > 0 ? unknown.note : undefined };
     } catch (error) {
-      if (!isFault(error)) throw error;
+      if (!isKnownError(error)) throw error;
       return unknown;
     }
   }
@@ -318,8 +318,8 @@ export function rejectedRecordsNote(amount: number): Text {
 
 /** In place of a part that can't be made now. Throws any other error. */
 function unknownCards(error: unknown): readonly Card[] {
-  if (!isFault(error)) throw error;
-  const { title, lines } = faultCard(error);
+  if (!isKnownError(error)) throw error;
+  const { title, lines } = errorCard(error);
   return [{ state: 'warning', title, lines }];
 }
 

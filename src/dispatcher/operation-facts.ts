@@ -5,11 +5,11 @@ import type { DatabaseUserProgress } from '../delivery/databases.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { RotateManyState } from '../rotation/batch.ts';
-import { SwitchLoginState } from '../rotation/dual-login.ts';
-import { RotateUserState } from '../rotation/dynamic-role.ts';
+import { BatchState } from '../rotation/batch.ts';
+import { DualLoginState } from '../rotation/dual-login.ts';
+import { DynamicRoleState } from '../rotation/dynamic-role.ts';
 import { RotateState } from '../rotation/kv.ts';
-import { RotateRoleState } from '../rotation/static-role.ts';
+import { StaticRoleState } from '../rotation/static-role.ts';
 import { SetByHandState, SetState } from '../secrets/set.ts';
 import { SyncState } from '../secrets/sync-state.ts';
 
@@ -36,10 +36,10 @@ const factsByKind: Readonly<Record<string, (state: unknown) => ResultFacts>> = {
   rotate: (state) => versionFacts(RotateState.parse(state)),
   set: (state) => versionFacts(SetState.parse(state)),
   'set-by-hand': (state) => versionFacts(SetByHandState.parse(state)),
-  'rotate-role': (state) => roleFacts(RotateRoleState.parse(state)),
-  'switch-login': (state) => switchFacts(SwitchLoginState.parse(state)),
-  'rotate-user': (state) => userFacts(RotateUserState.parse(state)),
-  'rotate-many': (state) => batchFacts(RotateManyState.parse(state)),
+  'rotate-role': (state) => roleFacts(StaticRoleState.parse(state)),
+  'switch-login': (state) => switchFacts(DualLoginState.parse(state)),
+  'rotate-user': (state) => userFacts(DynamicRoleState.parse(state)),
+  'rotate-many': (state) => batchFacts(BatchState.parse(state)),
   sync: (state) => syncFacts(SyncState.parse(state)),
   renew: (state) => renewalFacts(RenewState.parse(state)),
 };
@@ -66,13 +66,13 @@ function versionFacts(state: RotateState | SetState | SetByHandState): ResultFac
   return { ...deliveryFacts(state), paths: [written] };
 }
 
-function roleFacts(state: RotateRoleState): ResultFacts {
+function roleFacts(state: StaticRoleState): ResultFacts {
   const { role, user, rotation } = state;
   const write = writeStates[rotation.state];
   return { ...deliveryFacts(state), roles: [{ ...role, type: 'static', user, write }] };
 }
 
-function switchFacts(state: SwitchLoginState): ResultFacts {
+function switchFacts(state: DualLoginState): ResultFacts {
   const { role, user, old, rotation, turn, isUndo } = state;
   // An undo keeps both passwords. Its only write is the switch itself.
   const write = writeStates[isUndo ? turn : rotation.state];
@@ -80,7 +80,7 @@ function switchFacts(state: SwitchLoginState): ResultFacts {
   return { ...deliveryFacts(state), roles: [switched] };
 }
 
-function userFacts(state: RotateUserState): ResultFacts {
+function userFacts(state: DynamicRoleState): ResultFacts {
   return { ...deliveryFacts(state), roles: state.roles.map((role) => ({ ...role, type: 'dynamic' })) };
 }
 
@@ -100,7 +100,7 @@ const batchStates = {
   failed: 'failed',
 } as const;
 
-function batchFacts({ scope, isLeak, left, rotations, current }: RotateManyState): ResultFacts {
+function batchFacts({ scope, isLeak, left, rotations, current }: BatchState): ResultFacts {
   const interrupted = current === undefined ? undefined : rotations.find(({ state }) => state === 'waiting');
   const items = rotations.map((each) => ({
     secret: each.target,

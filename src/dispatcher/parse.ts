@@ -1,5 +1,5 @@
 import type { Card } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { type Actor, formatObjectName, lowerCase, type PropertyName } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
@@ -214,7 +214,7 @@ function lookUpTarget(
     const { name } = options.secretsFor(actor).find(target, 'read');
     return { kind: 'ready', command, given: { ...given, [field.key]: name } };
   } catch (error) {
-    if (!isFault(error, 'ambiguous-secret')) return { kind: 'ready', command, given };
+    if (!isKnownError(error, 'ambiguous-secret')) return { kind: 'ready', command, given };
     const card = usageCard(command, [error.wrong]);
     return {
       kind: 'ask',

@@ -2,11 +2,11 @@ import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry } from '../core/result.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 
 /* The facts that several read-only commands put in their results. */
 
-export function externalSecretFacts(secret: ExternalSecret): ResultEntry<'externalSecrets'> {
+export function externalSecretFacts(secret: SyncedSecret): ResultEntry<'externalSecrets'> {
   return {
     name: formatObjectName(secret),
     ready: secret.ready.status === 'True',

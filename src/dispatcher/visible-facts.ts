@@ -1,4 +1,4 @@
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
@@ -34,7 +34,7 @@ function readableNames(secrets: Pick<Secrets, 'all'>): ReadonlySet<string> {
   try {
     return new Set(secrets.all().map(formatObjectName));
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return new Set();
   }
 }

@@ -1,5 +1,5 @@
-import { isFault } from '../core/errors.ts';
-import type { Finding, Inspector } from '../ports/doctor.ts';
+import { isKnownError } from '../core/errors.ts';
+import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
 import type { Lease } from '../ports/leases.ts';
 import { journals } from './journal.ts';
@@ -40,7 +40,10 @@ const findings = findingsFor('Kubernetes');
 const maxListed = 10;
 
 /** Reports unsigned records and unreadable ones separately, because their remedies differ. */
-export function createStoredRecordInspector(records: RecordStore, checks: readonly RecordCheck[]): Inspector {
+export function createStoredRecordInspector(
+  records: RecordStore,
+  checks: readonly RecordCheck[],
+): DoctorCheck {
   function problemOf(lease: Lease): Problem | undefined {
     const known = checks.find(({ role }) => role === records.roleOf(lease));
     if (known !== undefined) return known.check(records, lease);
@@ -59,7 +62,7 @@ export function createStoredRecordInspector(records: RecordStore, checks: readon
           ...(unreadable === undefined ? [] : [unreadableFinding(unreadable)]),
         ];
       } catch (error) {
-        if (!isFault(error)) throw error;
+        if (!isKnownError(error)) throw error;
         return [findings.fromError('unknown', error)];
       }
     },

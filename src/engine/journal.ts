@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Lease, NewLease } from '../ports/leases.ts';
@@ -265,9 +265,9 @@ export class Journal {
       this.#lease = await records.leases.replace(wanted, call);
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;
-      if (isFault(error, 'kubernetes-missing')) throw this.#gone();
-      if (isFault(error, 'kubernetes-conflict')) return this.#landed(wanted, call);
-      if (isFault(error)) return false;
+      if (isKnownError(error, 'kubernetes-missing')) throw this.#gone();
+      if (isKnownError(error, 'kubernetes-conflict')) return this.#landed(wanted, call);
+      if (isKnownError(error)) return false;
       throw error;
     }
     this.#setRenewed(at);
@@ -311,7 +311,7 @@ export class Journal {
       return { current: await this.#options.records.leases.get(name, call) };
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;
-      if (isFault(error)) return undefined;
+      if (isKnownError(error)) return undefined;
       throw error;
     }
   }
@@ -370,7 +370,7 @@ async function createOrFind(
       return found ?? (await records.leases.create(lease, call));
     } catch (error) {
       // An earlier attempt may arrive late, after we looked for it.
-      const isOpen = isTransient(error) || (isRepeated && isFault(error, 'kubernetes-conflict'));
+      const isOpen = isTransient(error) || (isRepeated && isKnownError(error, 'kubernetes-conflict'));
       if (!isOpen || clock.monotonic() > until) throw error;
     }
     await clock.sleep(createPauseMs, call.signal);
@@ -428,7 +428,7 @@ export async function acquireLocks(
     for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
   } catch (error) {
     // After any other fault it is tried again: an operation that was taken over half-way must not lose its locks by that.
-    if (isFault(error, 'already-at-work'))
+    if (isKnownError(error, 'already-at-work'))
       await releaseLocks(options, id, entry, call).catch(() => undefined);
     throw error;
   }
@@ -467,7 +467,7 @@ async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: C
       await options.records.leases.create(wanted, call);
       return;
     } catch (error) {
-      if (!isFault(error, 'kubernetes-conflict')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     }
     const current = await options.records.leases.get(wanted.name, call);
     if (current === undefined) continue;
@@ -480,7 +480,7 @@ async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: C
       );
       return;
     } catch (error) {
-      if (!isFault(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
     }
   }
   throw atWork(lock);
@@ -557,7 +557,7 @@ export async function releaseLocks(
     const current = await leases.get(lockName(lock.key), call);
     if (current?.holder !== id) continue;
     await leases.remove(current, call).catch((error: unknown) => {
-      if (!isFault(error, 'kubernetes-conflict')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     });
   }
 }

@@ -1,6 +1,6 @@
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
-import { describeUnknown, isFault } from '../core/errors.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';
@@ -83,7 +83,7 @@ export class Leadership {
       if (this.#failedAt <= this.#answeredAt)
         this.#options.log.warn({ reason: describeUnknown(error) }, 'no leader can be elected');
       this.#failedAt = this.#options.clock.monotonic();
-      this.#failure = isFault(error) ? error.wrong : describeUnknown(error);
+      this.#failure = isKnownError(error) ? error.wrong : describeUnknown(error);
       return false;
     }
   }
@@ -104,11 +104,11 @@ export class Leadership {
       if (this.#lease !== undefined) await this.#write(this.#lease, this.#lease.transitions, call);
       else await this.#takeOrFollow(call);
     } catch (error) {
-      if (!isFault(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
       // Somebody else wrote it, or we did, and the answer was lost.
       this.#lease = undefined;
       await this.#takeOrFollow(call).catch((again: unknown) => {
-        if (!isFault(again, 'kubernetes-conflict', 'kubernetes-missing')) throw again;
+        if (!isKnownError(again, 'kubernetes-conflict', 'kubernetes-missing')) throw again;
         this.#wasLastLeader = false;
       });
     }
@@ -212,7 +212,7 @@ export function everyWhileLeading(
       isFailing = false;
     } catch (error) {
       if (signal.aborted) return;
-      if (!isFault(error)) throw error;
+      if (!isKnownError(error)) throw error;
       if (!isFailing)
         log.warn({ name, code: error.code, reason: error.wrong }, 'a task of the leader failed');
       isFailing = true;

@@ -10,7 +10,7 @@ import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost } from '../ports/git-host.ts';
-import type { KeptRequest, MessageRef, ReplyTarget } from '../ports/surface.ts';
+import type { MessageRef, ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import type { JournalEntry, JournalState } from './journal.ts';
 import { safeParseStored } from './unknown-fields.ts';
@@ -192,8 +192,8 @@ export interface Operations {
    * starts.
    */
   receive(
-    request: Pick<StartRequest, 'id' | 'actor' | 'requestId' | 'replyTo'> & Pick<KeptRequest, 'asked'>,
-  ): Promise<KeptRequest | undefined>;
+    request: Pick<StartRequest, 'id' | 'actor' | 'requestId' | 'replyTo'> & Pick<StoredRequest, 'asked'>,
+  ): Promise<StoredRequest | undefined>;
   /**
    * Runs an operation to its end, and shows its card at `replyTo`. Resolves with the last card, or with
    * undefined if another replica already has this very request. Throws already-at-work (with who and since

@@ -2,10 +2,10 @@ import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Lease } from '../ports/leases.ts';
-import type { KeptRequest } from '../ports/surface.ts';
+import type { StoredRequest } from '../ports/surface.ts';
 import type { JournalEntry, JournalOptions } from './journal.ts';
 import {
   acquireLocks,
@@ -30,7 +30,7 @@ export interface OperationsOptions extends RunOptions {
   /** Whether this process takes over the operations of dead replicas. The command line doesn't. */
   readonly takesOver: boolean;
   /** Answers a request whose replica is gone. */
-  readonly answer?: (request: KeptRequest) => Promise<void>;
+  readonly answer?: (request: StoredRequest) => Promise<void>;
 }
 
 export interface RunningOperations extends Operations {
@@ -88,7 +88,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     try {
       await acquireLocks(options, journal.id, journal.entry, call);
     } catch (error) {
-      if (!isFault(error, 'already-at-work')) throw error;
+      if (!isKnownError(error, 'already-at-work')) throw error;
       const { code, doing, wrong, next } = error;
       const state = 'This replica did nothing; what was done before it went on is on the card.';
       await journal.save({ phase: 'ended', fault: { code, doing, wrong, state, next } }, call);
@@ -110,7 +110,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   async function receive({
     asked,
     ...request
-  }: Parameters<Operations['receive']>[0]): Promise<KeptRequest | undefined> {
+  }: Parameters<Operations['receive']>[0]): Promise<StoredRequest | undefined> {
     const { actor, requestId } = request;
     const start = { ...request, kind: requestKind, state: { asked }, locks: [] };
     const entry = createEntry(start, new Date(options.clock.now()).toISOString());
@@ -121,9 +121,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     return journal === undefined ? undefined : keepRequest(journal);
   }
 
-  function keepRequest(journal: Journal): KeptRequest {
+  function keepRequest(journal: Journal): StoredRequest {
     const { requestId, actor, replyTo, state, fault } = journal.entry;
-    const { asked, answer: card } = state as Pick<KeptRequest, 'asked' | 'answer'>;
+    const { asked, answer: card } = state as Pick<StoredRequest, 'asked' | 'answer'>;
     const call: Call = { signal: stop.signal, requestId, actor };
     const isOpen = (): boolean => received.get(journal.id) === journal;
     received.set(journal.id, journal);
@@ -182,7 +182,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     try {
       return await Journal.begin(creating, request.id, entry, call);
     } catch (error) {
-      if (!isFault(error)) throw error;
+      if (!isKnownError(error)) throw error;
       if (await isKnown(error, request.id, call)) return undefined;
       throw journalNotWritten(error);
     }
@@ -208,7 +208,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
    * up, it does: a refusal would say that nothing changes, while another replica is at work.
    */
   async function isKnown(reason: unknown, id: string, call: Call): Promise<boolean> {
-    if (!isFault(reason, 'kubernetes-conflict')) return false;
+    if (!isKnownError(reason, 'kubernetes-conflict')) return false;
     return options.records.leases.get(journalName(id), call).then(
       (found) => found !== undefined,
       () => true,
@@ -231,7 +231,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
         () => true,
         () => false,
       );
-      throw isFault(error) && !removed ? journalNotRemoved(error) : error;
+      throw isKnownError(error) && !removed ? journalNotRemoved(error) : error;
     }
   }
 
@@ -256,7 +256,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       if (journal !== undefined) await lock(journal, entry, call);
       return journal;
     } catch (error) {
-      if (isFault(error, 'lease-lost')) return undefined;
+      if (isKnownError(error, 'lease-lost')) return undefined;
       throw error;
     }
   }
@@ -275,7 +275,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       if (shown) return card;
       throw cardRefused(card);
     } catch (error) {
-      if (isFault(error, 'lease-lost')) return undefined;
+      if (isKnownError(error, 'lease-lost')) return undefined;
       throw error;
     } finally {
       if (stop.signal.aborted) await journal.release(withShortTimeout(call));
@@ -331,7 +331,7 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
     code,
     doing: 'saving this request',
     wrong,
-    isUnsure: isTransient(error),
+    outcomeUnknown: isTransient(error),
     state: isTransient(error)
       ? 'The request may have been saved all the same: then it starts by itself, and shows its card.'
       : 'Nothing was changed.',
@@ -348,7 +348,7 @@ function journalNotRemoved({ code, doing, wrong, next }: ChatelaineError): Chate
     state:
       'Nothing was changed so far, but the request could not be withdrawn: it may still start, and then shows its card.',
     next,
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 
@@ -377,7 +377,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
     wrong: 'Slack refused the card that says how it ended',
     state: `It says: ${plainText(title)}.`,
     next: `\`/secret status\` shows where things stand. The log has the rest, by the request id ${requestId ?? ''}.`,
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 
@@ -388,7 +388,7 @@ function stoppingError(): ChatelaineError {
     wrong: 'this replica is shutting down',
     state: 'What it began is saved.',
     next: 'Another replica carries on, or this one when it is back.',
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 
@@ -451,8 +451,8 @@ export class Resumer {
       try {
         await this.#takeOverIfLeft(lease, observed, call);
       } catch (error) {
-        if (isFault(error, 'kubernetes-conflict', 'kubernetes-missing') || observed.isLogged) continue;
-        if (isFault(error, 'record-rejected')) observed.isLogged = true;
+        if (isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing') || observed.isLogged) continue;
+        if (isKnownError(error, 'record-rejected')) observed.isLogged = true;
         this.#options.log.warn(
           { operation: lease.name, reason: describeUnknown(error) },
           'operation not taken over',

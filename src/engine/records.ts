@@ -1,7 +1,7 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';
@@ -203,7 +203,7 @@ export class RecordStore {
         .replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call)
         .catch((error: unknown) => {
           // Somebody else has saved it, and thereby signed it.
-          if (!isFault(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+          if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
         });
     }
   }
@@ -378,7 +378,7 @@ export class Records<T> {
       // Its uid is known now: see `signedText`.
       return await this.change({ record, lease: created }, record, call);
     } catch (error) {
-      if (isFault(error, 'kubernetes-conflict')) return undefined;
+      if (isKnownError(error, 'kubernetes-conflict')) return undefined;
       throw error;
     }
   }
@@ -422,7 +422,7 @@ export class Records<T> {
       const changed = await this.#store.leases.replace(wanted, call);
       return { record, lease: changed };
     } catch (error) {
-      if (isFault(error, 'kubernetes-conflict', 'kubernetes-missing')) return undefined;
+      if (isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) return undefined;
       throw error;
     }
   }
@@ -440,7 +440,7 @@ export class Records<T> {
   async forget(stored: StoredRecord<unknown>, call: Call): Promise<void> {
     this.#assertReplaceable(stored);
     await this.#store.leases.remove(stored.lease, call).catch((error: unknown) => {
-      if (!isFault(error, 'kubernetes-conflict')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     });
   }
 

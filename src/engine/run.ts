@@ -3,7 +3,7 @@ import type { Call, Clock } from '../core/call.ts';
 import { retryWhileUnavailable, withDeadline, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { internalError } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
@@ -161,7 +161,7 @@ class OperationRun {
         this.#operation.check(this.#stepContext());
         return;
       } catch (error) {
-        if (!isFault(error, 'cache-not-ready') || clock.monotonic() > deadline) throw error;
+        if (!isKnownError(error, 'cache-not-ready') || clock.monotonic() > deadline) throw error;
         await clock.sleep(cachePauseMs, this.#call.signal);
       }
     }
@@ -188,7 +188,7 @@ class OperationRun {
   /** Somebody removed the journal, so no replica can continue: this one reports the state of things. */
   async endWithoutJournal(error: unknown): Promise<OperationResult> {
     const doing = `working on ${this.#operation.kind} ${this.#id}`;
-    const { wrong } = isFault(error) ? error : internalError(doing);
+    const { wrong } = isKnownError(error) ? error : internalError(doing);
     const fault = {
       code: 'lease-lost',
       doing,
@@ -327,7 +327,7 @@ class OperationRun {
       await acquireLocks(this.#options, this.#id, this.#journal.entry, this.#call);
       this.#heldLocks = sorted;
     } catch (error) {
-      if (isFault(error, 'already-at-work')) await this.#journal.save({ locks: [] }, this.#call);
+      if (isKnownError(error, 'already-at-work')) await this.#journal.save({ locks: [] }, this.#call);
       throw error;
     }
   }
@@ -406,9 +406,9 @@ class OperationRun {
   #toFaultOrRethrow(error: unknown): JournalEntry['fault'] {
     const signal = this.#call.signal;
     if (signal.aborted) throw signal.reason as Error;
-    if (isFault(error, 'lease-lost')) throw error;
-    const reported = isFault(error) ? error : internalError(`${this.#operation.kind} ${this.#id}`);
-    if (!isFault(error))
+    if (isKnownError(error, 'lease-lost')) throw error;
+    const reported = isKnownError(error) ? error : internalError(`${this.#operation.kind} ${this.#id}`);
+    if (!isKnownError(error))
       this.#options.log.error({ ...this.#fields(), reason: describeUnknown(error) }, 'step failed');
     return {
       code: reported.code,
@@ -499,7 +499,7 @@ async function tryToRemove(
   } catch (error) {
     log.warn({ ...fields, reason: describeUnknown(error) }, 'card not removed');
     // Retrying won't help with these.
-    return isFault(error, 'slack-refused', 'record-rejected');
+    return isKnownError(error, 'slack-refused', 'record-rejected');
   }
 }
 
@@ -530,7 +530,7 @@ export async function showLastCard(
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;
       log.warn({ ...fields, reason: describeUnknown(error) }, 'last card not shown');
-      const down = isFault(error, 'slack-unreachable');
+      const down = isKnownError(error, 'slack-unreachable');
       if (!down && messageRef === undefined) return false;
       if (down) await clock.sleep(pause, call.signal);
       else messageRef = undefined;

@@ -3,7 +3,7 @@ import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Card, Text } from '../core/card.ts';
 import { formatWords } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { StoredActor } from '../core/names.ts';
@@ -122,7 +122,7 @@ export class Freezes {
       return this.#known;
     } catch (error) {
       this.#known = undefined;
-      throw isFault(error) ? readError(error) : error;
+      throw isKnownError(error) ? readError(error) : error;
     }
   }
 
@@ -267,7 +267,7 @@ export async function freezeLines(freezes: Freezes, now: number): Promise<readon
       ];
     return frozen.freezes.map((freeze) => freezeLine(freeze, now));
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return [`Whether writes are frozen is not known: ${error.wrong}. Until it is, nothing is written.`];
   }
 }
@@ -359,7 +359,8 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
           assertHeld();
           return;
         } catch (error) {
-          if (!isFault(error) || isFault(error, 'frozen', 'lease-lost') || call.signal.aborted) throw error;
+          if (!isKnownError(error) || isKnownError(error, 'frozen', 'lease-lost') || call.signal.aborted)
+            throw error;
           await clock.sleep(retryPauseMs, call.signal).catch(() => {
             throw error;
           });
@@ -575,5 +576,5 @@ export function thawedCard(thawed: Thawed | undefined): Card {
 
 /** A deleted message can't be edited, and must not keep the others from being announced. */
 function ignoreRefusal(error: unknown): void {
-  if (!isFault(error, 'slack-refused')) throw error;
+  if (!isKnownError(error, 'slack-refused')) throw error;
 }

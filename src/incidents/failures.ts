@@ -3,7 +3,7 @@ import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -161,7 +161,7 @@ export class FailureWatch {
     if (!cluster.health().ready) return;
     const failures = await this.#findFailures(call).catch((error: unknown) => {
       this.#failing = undefined;
-      if (isFault(error)) this.#problem = `it is not known which ExternalSecrets fail: ${error.wrong}`;
+      if (isKnownError(error)) this.#problem = `it is not known which ExternalSecrets fail: ${error.wrong}`;
       throw error;
     });
     this.#problem = undefined;
@@ -187,7 +187,7 @@ export class FailureWatch {
         if (known) found.set(name, known);
       } catch (error) {
         // The alert matters more than its button.
-        if (call.signal.aborted || !isFault(error)) throw error;
+        if (call.signal.aborted || !isKnownError(error)) throw error;
       }
     }
     return found;

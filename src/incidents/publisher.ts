@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Call, type Clock, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
@@ -169,7 +169,7 @@ export class IncidentStore<S extends Incidents> {
         pause = minRetryMs;
         await this.waitForChange(seen, this.#options.pollMs * 4, signal);
       } catch (error) {
-        if (signal.aborted || !isFault(error)) throw error;
+        if (signal.aborted || !isKnownError(error)) throw error;
         if (this.#publishProblem === undefined)
           log.warn({ code: error.code, reason: error.wrong }, 'an alert could not be posted yet');
         this.#publishProblem = `an alert waits to be sent: ${error.wrong}`;
@@ -187,7 +187,7 @@ export class IncidentStore<S extends Incidents> {
         await this.#syncOnce(signal);
         await this.waitForChange(seen, pollMs, signal);
       } catch (error) {
-        if (!signal.aborted && !isFault(error)) throw error;
+        if (!signal.aborted && !isKnownError(error)) throw error;
         await clock.sleep(Math.min(minRetryMs, pollMs), signal).catch(() => undefined);
       }
     }
@@ -358,7 +358,7 @@ export class IncidentPublisher<S extends Incidents> {
     const { surface } = this.#options;
     await this.#withTimeout(signal, (call) => surface.reply(messageRef, card, call, name)).catch(
       (error: unknown) => {
-        if (!isFault(error, 'slack-refused')) throw error;
+        if (!isKnownError(error, 'slack-refused')) throw error;
       },
     );
   }
@@ -376,7 +376,7 @@ export class IncidentPublisher<S extends Incidents> {
       { final, isStillWanted: () => this.#isStillActive(number) },
       signal,
     ).catch((error: unknown) => {
-      if (!isFault(error, 'slack-refused')) throw error;
+      if (!isKnownError(error, 'slack-refused')) throw error;
     });
     this.#lastCards.set(number, text);
   }

@@ -3,7 +3,7 @@ import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import { describeDuration, parseDuration } from '../core/time.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Replica } from '../ports/vault.ts';
 import { podTarget, unsealCommand } from '../ports/vault.ts';
 import type { Entry } from './incident.ts';
@@ -272,7 +272,7 @@ function syncActions({ failed }: Healing): readonly Action[] {
 const hourMs = 3_600_000;
 
 /** Calculated from each ExternalSecret's last refresh and its interval. */
-export function nextRefreshes(secrets: readonly ExternalSecret[], now: number): SecretsDue {
+export function nextRefreshes(secrets: readonly SyncedSecret[], now: number): SecretsDue {
   const all = secrets
     .flatMap((secret) => {
       const at = nextRefreshAt(secret);
@@ -288,7 +288,7 @@ export function nextRefreshes(secrets: readonly ExternalSecret[], now: number): 
 /** The latest time that `Date` supports. */
 const maxDateMs = 8.64e15;
 
-function nextRefreshAt({ refreshPolicy, refreshInterval, refreshTime }: ExternalSecret): number | undefined {
+function nextRefreshAt({ refreshPolicy, refreshInterval, refreshTime }: SyncedSecret): number | undefined {
   const interval = parseDuration(refreshInterval);
   const at = Date.parse(refreshTime ?? '') + interval;
   return refreshPolicy === 'Periodic' && interval > 0 && at <= maxDateMs ? at : undefined;

@@ -1,7 +1,7 @@
 import pLimit from 'p-limit';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -9,7 +9,7 @@ import { describeDuration } from '../core/time.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { ExternalSecret, Store } from '../ports/secret-sync.ts';
+import type { Store, SyncedSecret } from '../ports/secret-sync.ts';
 import { describeGenerated, notLiveReason } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
@@ -366,7 +366,7 @@ export class HealingRun {
     }
   }
 
-  #isFinished(open: readonly ExternalSecret[], round: number): boolean {
+  #isFinished(open: readonly SyncedSecret[], round: number): boolean {
     const passed = this.#options.clock.monotonic() - this.#started;
     const stores = this.#failedStores();
     if (open.length === 0 && stores.length === 0) return passed >= this.#timings.settleMs;
@@ -382,7 +382,7 @@ export class HealingRun {
   }
 
   /** ExternalSecrets that have failed since the incident began, and aren't proven yet. */
-  #failedSecrets(): readonly ExternalSecret[] {
+  #failedSecrets(): readonly SyncedSecret[] {
     return this.#options.cluster
       .externalSecrets()
       .filter(
@@ -415,13 +415,13 @@ export class HealingRun {
     )
       .then(() => this.#storeErrors.delete(storeName(store)))
       .catch((error: unknown) => {
-        if (signal.aborted || !isFault(error)) throw error;
+        if (signal.aborted || !isKnownError(error)) throw error;
         this.#storeErrors.set(storeName(store), error.wrong);
       });
   }
 
   async #syncAll(
-    failing: readonly ExternalSecret[],
+    failing: readonly SyncedSecret[],
     stores: readonly Store[],
     { round, signal }: { readonly round: number; readonly signal: AbortSignal },
   ): Promise<void> {
@@ -438,7 +438,7 @@ export class HealingRun {
     await showing;
   }
 
-  async #syncSecret({ namespace, name }: ExternalSecret, round: number, signal: AbortSignal): Promise<void> {
+  async #syncSecret({ namespace, name }: SyncedSecret, round: number, signal: AbortSignal): Promise<void> {
     const { cluster, log } = this.#options;
     const fullName = formatObjectName({ namespace, name });
     try {
@@ -449,7 +449,7 @@ export class HealingRun {
       if (outcome.state === 'failed' || outcome.state === 'late') this.#reasons.set(fullName, why ?? '');
       else this.#proven.add(fullName);
     } catch (error) {
-      if (signal.aborted || !isFault(error)) throw error;
+      if (signal.aborted || !isKnownError(error)) throw error;
       log.info({ name: fullName, code: error.code }, 'not healed yet');
       this.#reasons.set(fullName, `${error.wrong}. ${error.next}`);
     }
@@ -462,7 +462,7 @@ export class HealingRun {
     }
   }
 
-  #show(open: readonly ExternalSecret[], endedAt?: string): void {
+  #show(open: readonly SyncedSecret[], endedAt?: string): void {
     const failing = open.map(formatObjectName);
     const failed = failing.flatMap((name): Unhealed[] => {
       const why = this.#reasons.get(name);
@@ -487,7 +487,7 @@ export class HealingRun {
     return names.filter((name) => !existing.has(name));
   }
 
-  #end(open: readonly ExternalSecret[]): void {
+  #end(open: readonly SyncedSecret[]): void {
     this.#show(open, isoTime(this.#options.clock.now()));
     const { total, live } = this.#healing;
     const ms = Math.round(this.#options.clock.monotonic() - this.#started);
@@ -518,7 +518,7 @@ function storeName({ kind, namespace, name }: Store): string {
 }
 
 function reasonNotToSync(
-  { store, namespace, unsyncable, generated }: ExternalSecret,
+  { store, namespace, unsyncable, generated }: SyncedSecret,
   failedStores: readonly Store[],
 ): string | undefined {
   if (unsyncable !== undefined) return unsyncable;

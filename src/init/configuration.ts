@@ -5,7 +5,7 @@ import { Configuration } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
-import { rights } from '../permissions/permissions.ts';
+import { permissionNames } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/doctor.ts';
 import type { AppLayout } from './layout.ts';
 import { mostCommon } from './layout.ts';
@@ -66,7 +66,7 @@ export function buildConfiguration(facts: Facts): Readonly<Record<string, unknow
     vault: vaultSection(facts),
     groups: hasPeople ? { [adminGroup]: administrators.map(({ id }) => id) } : undefined,
     // A grant without `paths` covers every path, including those of future namespaces.
-    grants: hasPeople ? [{ to: [adminGroup], may: [...rights], namespaces: ['*'] }] : undefined,
+    grants: hasPeople ? [{ to: [adminGroup], may: [...permissionNames], namespaces: ['*'] }] : undefined,
     git: gitSection(facts),
     gitops: gitopsSection(facts),
     alerts:

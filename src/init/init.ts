@@ -2,7 +2,7 @@
 
 import type { Configuration } from '../config/schema.ts';
 import type { Call } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { count, trimEndSlashes } from '../core/text.ts';
@@ -137,7 +137,7 @@ async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<Clus
     }
     return survey;
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     prompt.say(`  ✗ the cluster can’t be seen: ${error.wrong}. ${error.next}`);
     prompt.say('    It goes on without; what the cluster would have said is asked.');
     return emptySurvey;
@@ -270,7 +270,7 @@ function findTokensFile(
   try {
     return chooseTokensFile(ports.encrypter, checkout, { folder: location.folder, rules });
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     return refuse(error.wrong, error.next);
   }
 }

@@ -1,7 +1,7 @@
 /** Creates the SOPS-encrypted Secret that holds the bot's tokens. */
 
 import { basename, dirname, join } from 'node:path/posix';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
 import { Namespace } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
@@ -41,7 +41,7 @@ export function chooseTokensFile(
     try {
       return { path: join(folder, name), rule: encrypter.ruleFor(rules, join(folder, name)) };
     } catch (error) {
-      if (!isFault(error)) throw error;
+      if (!isKnownError(error)) throw error;
       first ??= error;
       if (error.code !== 'sops-no-rule') break;
     }

@@ -1,7 +1,7 @@
 /** Runs `chatelaine init vault`, which configures Vault for the bot. */
 
 import type { Call } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
 import { textOf } from '../proposals/manifests/yaml.ts';
 import type { Prompt } from './prompt.ts';
@@ -221,7 +221,7 @@ async function reportDifferences(
   for (const setting of all) {
     const found = await settings.read(setting.path, call).catch((error: unknown) => {
       // Treat an unreadable setting as missing: the user may still have permission to write it.
-      if (isFault(error, 'vault-denied')) return undefined;
+      if (isKnownError(error, 'vault-denied')) return undefined;
       throw error;
     });
     const differences = found === undefined ? [] : setting.differences(found);

@@ -5,7 +5,7 @@ import { listOf } from '../clients/kubernetes/fields.ts';
 import type { Where } from '../clients/kubernetes/resources.ts';
 import { whereOfStore } from '../clients/kubernetes/resources.ts';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { ClusterCache } from './cluster-cache.ts';
@@ -77,17 +77,17 @@ export class PolicyGuard {
 
   async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
     const probes = await this.#probes(kind, call).catch((error: unknown) => {
-      if (isFault(error) && !call.signal.aborted) return error;
+      if (isKnownError(error) && !call.signal.aborted) return error;
       throw error;
     });
-    if (isFault(probes)) return this.#evaluate(kind, probes);
+    if (isKnownError(probes)) return this.#evaluate(kind, probes);
     for (const { where, body } of probes) {
       try {
         await this.#options.api.tryPatch(where, body, `testing the admission policy on ${kind}`, call);
         const why = `the admission policy ${this.#options.policy} is not in force for ${kind}: a change that it forbids would have gone through`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
       }
     }

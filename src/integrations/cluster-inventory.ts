@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { listAll } from '../clients/kubernetes/api.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { Call } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -55,16 +55,16 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
         const secretNamespaces = cache.secrets.all().map(({ namespace }) => namespace);
         return [...new Set([...items, ...secretNamespaces])].toSorted();
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return undefined;
       }
     },
     async vaultReads(awaitingValues, call) {
       await waitForCaches(call);
       const secrets = cache.hasSecrets() ? cache.secrets.all() : [];
-      const references = secrets.flatMap(({ reads, turns }) => [
+      const references = secrets.flatMap(({ reads, dualLogin }) => [
         ...reads.filter(({ how }) => how !== 'find'),
-        ...(turns === undefined ? [] : [turns]),
+        ...(dualLogin === undefined ? [] : [dualLogin]),
       ]);
       const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
       return {

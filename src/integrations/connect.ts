@@ -12,7 +12,7 @@ import { headerSafe } from '../core/text.ts';
 import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster, FetchSchema } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';
-import type { Inspector } from '../ports/doctor.ts';
+import type { DoctorCheck } from '../ports/doctor.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { Leases } from '../ports/leases.ts';
 import { PolicyGuard } from './admission-guard.ts';
@@ -88,7 +88,7 @@ export interface KubernetesAdapter {
   schemaOf(kind: Parameters<FetchSchema>[0], call: Call): ReturnType<FetchSchema>;
   /** What the cluster holds, for the inspectors of other parts of the installation. */
   readonly inventory: ClusterInventory;
-  inspectors(options: InspectionOptions): readonly Inspector[];
+  inspectors(options: InspectionOptions): readonly DoctorCheck[];
   /** Closes watches and connections. Safe to repeat. */
   close(): Promise<void>;
 }

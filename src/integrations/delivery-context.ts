@@ -2,7 +2,7 @@
 
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Clock } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { PolicyGuard } from './admission-guard.ts';
 import type { ClusterCache } from './cluster-cache.ts';
 
@@ -19,7 +19,7 @@ export interface DeliveryContext {
 
 /** A brief outage of the API server doesn't end the wait. */
 export function ignoreUnreachable(error: unknown): 'gone' | undefined {
-  if (isFault(error, 'kubernetes-missing')) return 'gone';
-  if (isFault(error)) return undefined;
+  if (isKnownError(error, 'kubernetes-missing')) return 'gone';
+  if (isKnownError(error)) return undefined;
   throw error;
 }

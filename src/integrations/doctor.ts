@@ -2,12 +2,12 @@ import { z } from 'zod';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Call, Clock } from '../core/call.ts';
 import type { Text } from '../core/card.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import { resumeCommand } from '../ports/cluster.ts';
-import type { Finding, Inspector } from '../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { checkClock } from '../ports/doctor.ts';
 import type { GuardOptions, ProtectedKind } from './admission-guard.ts';
 import { PolicyGuard } from './admission-guard.ts';
@@ -25,7 +25,7 @@ export interface ClusterInspection extends GuardOptions {
 }
 
 /** Inspects the cluster with the bot's own account: who it is, what it may do, and what restricts it. */
-export function createClusterInspector(inspection: ClusterInspection): Inspector {
+export function createClusterInspector(inspection: ClusterInspection): DoctorCheck {
   const { api, namespace } = inspection;
   return {
     area: 'Kubernetes',
@@ -35,7 +35,7 @@ export function createClusterInspector(inspection: ClusterInspection): Inspector
         const reached = findings.ok('the API server answers', version);
         return [reached, ...(await inspectAccount(inspection, call))];
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return [
           findings.fromError('error', error),
           findings.unknown(
@@ -137,7 +137,7 @@ async function inspectSnapshots(
   try {
     return await checkSnapshots(context, fix, call);
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return [findings.fromError('unknown', error)];
   }
 }
@@ -214,7 +214,7 @@ async function inspectLeases(
       otherLeaseWriters(namespace),
     ];
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return [
       findings.error(
         `no Lease can be written in ${namespace}: no work can be begun`,

@@ -8,7 +8,7 @@ import type { Send } from '../clients/kubernetes/request.ts';
 import { createSend } from '../clients/kubernetes/request.ts';
 import { fetchReplicas } from '../clients/vault/replicas.ts';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
@@ -69,7 +69,7 @@ async function survey({ api, send, server }: Asking, call: Call): Promise<Cluste
     try {
       return await look;
     } catch (error) {
-      if (!isFault(error) || call.signal.aborted) throw error;
+      if (!isKnownError(error) || call.signal.aborted) throw error;
       const why = error.status === 403 ? 'this kubeconfig may not list them' : error.wrong;
       unseen.push(`${what} could not be seen: ${why}`);
       return otherwise;
@@ -124,7 +124,7 @@ async function assertLoggedIn(api: KubernetesApi, call: Call): Promise<void> {
   try {
     await api.review('SelfSubjectReview', {}, 'asking Kubernetes who you are', call);
   } catch (error) {
-    if (!isFault(error, 'kubernetes-denied')) throw error;
+    if (!isKnownError(error, 'kubernetes-denied')) throw error;
     throw new ChatelaineError({
       code: 'kubernetes-denied',
       doing: 'looking at the cluster',
@@ -223,7 +223,7 @@ async function isRunning(api: KubernetesApi, deployment: ObjectName, call: Call)
     const found = await api.get({ kind: 'Deployment', ...deployment }, doing, call);
     return Available.safeParse(found).success;
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return false;
   }
 }
@@ -277,7 +277,7 @@ async function listPods(
     const { items } = z.object({ items: z.array(z.unknown()).catch([]) }).parse(answer);
     return items.flatMap((item) => Pod.safeParse(item).data ?? []);
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return [];
   }
 }

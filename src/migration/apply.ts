@@ -1,5 +1,5 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { journalName } from '../engine/journal.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Freeze, FreezeState } from '../freeze/freeze.ts';
@@ -59,7 +59,7 @@ async function removeOld({ leases }: RecordStore, { old, skipped }: Decision, ca
   for (const lock of old.locks) {
     await leases.remove(lock, call).catch((error: unknown) => {
       // A new operation has taken over the lock.
-      if (!isFault(error, 'kubernetes-conflict')) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
     });
   }
   await leases.remove(old.lease, call);

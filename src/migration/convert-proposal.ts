@@ -1,10 +1,10 @@
 import type { Call, Clock } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import { findApprovers, firstApproval } from '../proposals/approval.ts';
-import type { GitOps, ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
+import type { ProposalProgress, ProposalRecord, ProposalServices } from '../proposals/proposal.ts';
 import { plannedWrite } from '../proposals/values.ts';
 import { propertyNames } from '../secrets/sources.ts';
 import type { OldProposal } from './old-formats.ts';
@@ -21,7 +21,7 @@ export interface ProposalSources {
   /** Absent if no Git host is configured. */
   readonly git?: {
     readonly host: Pick<GitHost, 'base' | 'info' | 'proposal'>;
-    readonly settings: Pick<GitOps, 'approval' | 'people' | 'groups' | 'expiryDays'>;
+    readonly settings: Pick<ProposalServices, 'approval' | 'people' | 'groups' | 'expiryDays'>;
   };
   readonly mount: string;
   readonly clock: Pick<Clock, 'now'>;
@@ -61,14 +61,14 @@ export async function convertProposal(
     };
     return { converted, state: pull?.state };
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return { problem: `it can't be checked: ${error.wrong}` };
   }
 }
 
 function pullRequestFields(
   pull: Proposal | undefined,
-  settings: Pick<GitOps, 'approval'>,
+  settings: Pick<ProposalServices, 'approval'>,
 ): Pick<ProposalProgress, 'proposal' | 'approval'> {
   if (pull === undefined) return {};
   return { proposal: { number: pull.number, url: pull.url }, approval: firstApproval(settings) };

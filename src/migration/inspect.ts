@@ -1,9 +1,9 @@
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { Namespace } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Permissions, Scope } from '../permissions/permissions.ts';
-import { type Finding, findingsFor, type Inspector } from '../ports/doctor.ts';
+import { type DoctorCheck, type Finding, findingsFor } from '../ports/doctor.ts';
 import { summarise, targetOf } from './describe.ts';
 import { findOldLeases, type OldContent, type OldLease } from './old-leases.ts';
 
@@ -17,7 +17,7 @@ const findings = findingsFor('Kubernetes');
 export function createOldRecordInspector(
   store: RecordStore,
   permissions: Pick<Permissions, 'allows'>,
-): Inspector {
+): DoctorCheck {
   return {
     area: 'Kubernetes',
     async inspect(call) {
@@ -28,7 +28,7 @@ export function createOldRecordInspector(
       try {
         return report(await findOldLeases(store, call), maySee);
       } catch (error) {
-        if (!isFault(error)) throw error;
+        if (!isKnownError(error)) throw error;
         return [findings.fromError('unknown', error)];
       }
     },

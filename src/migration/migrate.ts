@@ -1,6 +1,6 @@
 import { createInterface } from 'node:readline';
 import { type Call, untilAborted } from '../core/call.ts';
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import { listSome } from '../ports/doctor.ts';
@@ -144,7 +144,7 @@ async function applyAndReport(decision: Decision, options: MigrateOptions, call:
   try {
     await applyDecision(options.store, decision, call);
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     report(`✗ ${name}: ${error.wrong}. ${error.next}`);
     return false;
   }

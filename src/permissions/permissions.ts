@@ -12,24 +12,24 @@ export interface Grant {
   readonly to: readonly string[];
   /** User ids; `*` is every full member of the workspace, `terminal` the command line, `agent` a coding agent. */
   readonly actors: ReadonlySet<string>;
-  readonly may: ReadonlySet<Right>;
+  readonly may: ReadonlySet<Permission>;
   readonly namespaces: readonly string[];
   /** Absent: all if its namespaces are `*`, otherwise the paths that belong to its namespaces alone. */
   readonly paths?: readonly string[] | undefined;
 }
 
-export type Right = (typeof rights)[number];
+export type Permission = (typeof permissionNames)[number];
 
 /** Who may do what, from the configuration. Without a grant the answer is no. */
 export interface Permissions {
   /** Whether a grant gives the right in this scope. A missing namespace or path is not checked. */
-  allows(actor: Actor, right: Right, scope: Scope): boolean;
+  allows(actor: Actor, right: Permission, scope: Scope): boolean;
   /** Throws not-permitted, with whom to ask. */
-  require(actor: Actor, right: Right, scope: Scope): void;
+  require(actor: Actor, right: Permission, scope: Scope): void;
   /** Throws not-permitted unless one grant gives the right over everything that this freeze would stop. */
-  requireForFreeze(actor: Actor, right: Right, scope: FreezeScope): void;
+  requireForFreeze(actor: Actor, right: Permission, scope: FreezeScope): void;
   /** Who has the right over all of it, as text; empty if nobody has. */
-  whoMay(right: Right, scope: FreezeScope): string;
+  whoMay(right: Permission, scope: FreezeScope): string;
 }
 
 /** What a command works on: the path of a secret, and the namespace of the ExternalSecret that names it. */
@@ -53,13 +53,13 @@ export interface PathReaders {
 export function permissionsFrom(grants: readonly Grant[], cluster: PathReaders): Permissions {
   // Compiled once: a list checks thousands of secrets.
   const rules = grants.map(compileGrant);
-  const gives = (rule: Rule, right: Right, { namespace }: Scope): boolean =>
+  const gives = (rule: Rule, right: Permission, { namespace }: Scope): boolean =>
     rule.grant.may.has(right) && inScope(rule.namespaces, namespace);
-  const covers = (rule: Rule, right: Right, scope: Scope): boolean =>
+  const covers = (rule: Rule, right: Permission, scope: Scope): boolean =>
     gives(rule, right, scope) && whyOutOfReach(rule, right, scope, cluster) === undefined;
   const allows: Permissions['allows'] = (actor, right, scope) =>
     rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, right, scope));
-  const grantsOver = (right: Right, scope: FreezeScope): readonly Grant[] =>
+  const grantsOver = (right: Permission, scope: FreezeScope): readonly Grant[] =>
     grants.filter(
       (grant) => grant.may.has(right) && grantCovers({ ...grant, paths: namedPaths(grant) }, scope),
     );
@@ -111,7 +111,12 @@ export function reachesEveryPath({ namespaces, paths }: Pick<Grant, 'namespaces'
 }
 
 /** Undefined if the grant reaches the path, or the role. */
-function whyOutOfReach(rule: Rule, right: Right, scope: Scope, cluster: PathReaders): string | undefined {
+function whyOutOfReach(
+  rule: Rule,
+  right: Permission,
+  scope: Scope,
+  cluster: PathReaders,
+): string | undefined {
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
   if (rule.paths !== undefined)
@@ -136,7 +141,7 @@ function isNamed({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
  * Rights to change a value or its metadata directly. The others only look, have External Secrets read again,
  * or propose changes that people approve in Git: for those the right in the namespace is enough.
  */
-const writingRights: ReadonlySet<Right> = new Set(['rotate', 'set', 'policy']);
+const writingRights: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
 
 /**
  * Undefined if a path belongs to these namespaces alone: no other namespace reads it, and Flux applies its
@@ -172,7 +177,7 @@ function appliesTo(grant: Grant, actor: Actor): boolean {
   return grant.actors.has(actor.id) || (actor.surface === 'slack' && grant.actors.has('*'));
 }
 
-const verbs: Record<Right, string> = {
+const verbs: Record<Permission, string> = {
   read: 'look at secrets',
   rotate: 'rotate',
   set: 'enter values',
@@ -189,7 +194,7 @@ const verbs: Record<Right, string> = {
 };
 
 function refusal(
-  right: Right,
+  right: Permission,
   where: string,
   grants: readonly Grant[],
   remedy = `Nobody may: no grant in the configuration has the right \`${right}\` here. Whoever maintains it can add one.`,
@@ -239,7 +244,7 @@ function describeScope({ namespace, path, role }: Scope): string {
 }
 
 /** Every right, as named in the configuration. */
-export const rights = [
+export const permissionNames = [
   'read',
   'rotate',
   'set',
@@ -256,4 +261,6 @@ export const rights = [
 ] as const;
 
 /** Names from earlier releases that a configuration may still use. */
-export const renamedRights = { attest: 'confirm' } as const satisfies Readonly<Record<string, Right>>;
+export const renamedPermissions = { attest: 'confirm' } as const satisfies Readonly<
+  Record<string, Permission>
+>;

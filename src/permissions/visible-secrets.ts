@@ -1,15 +1,15 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { Certificate, Certificates } from '../ports/certificates.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
 import type { Workload } from '../ports/workloads.ts';
-import type { Permissions, Right } from './permissions.ts';
+import type { Permission, Permissions } from './permissions.ts';
 
 export interface SecretsOptions {
   readonly actor: Actor;
@@ -26,18 +26,18 @@ export interface Secrets {
    * decide between several paths of one ExternalSecret; if they can't, `paths` has all of them.
    * Throws no-such-secret, ambiguous-secret (with candidates), not-permitted.
    */
-  find(target: string, right: Right, properties?: readonly PropertyName[]): Secret;
+  find(target: string, right: Permission, properties?: readonly PropertyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
-  all(namespace?: Namespace): readonly ExternalSecret[];
+  all(namespace?: Namespace): readonly SyncedSecret[];
   /** Workloads that use the Secrets of these readers. */
-  consumersOf(readers: readonly ExternalSecret[]): readonly Consumer[];
+  consumersOf(readers: readonly SyncedSecret[]): readonly Consumer[];
 }
 
 /** What people mean by a secret: what one ExternalSecret reads from Vault. */
 export interface Secret {
   /** Always with its namespace: `media/jellyfin`. */
   readonly name: string;
-  readonly target: ExternalSecret;
+  readonly target: SyncedSecret;
   /** The paths that it names; usually one. */
   readonly paths: readonly VaultPath[];
   /** Whose passwords it reads, that Vault itself sets in a database. */
@@ -47,18 +47,18 @@ export interface Secret {
   /** `kv/media/jellyfin`, for people. */
   readonly where: string;
   /** Every ExternalSecret in this cluster that reads these paths, including the target. */
-  readonly readers: readonly ExternalSecret[];
+  readonly readers: readonly SyncedSecret[];
 }
 
 /** A workload, and the ExternalSecret whose Secret it uses. */
 export interface Consumer {
   readonly workload: Workload;
-  readonly reader: ExternalSecret;
+  readonly reader: SyncedSecret;
 }
 
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, cluster, permissions } = options;
-  const visible = (): readonly ExternalSecret[] => findVisible(options);
+  const visible = (): readonly SyncedSecret[] => findVisible(options);
   return {
     all: (namespace) =>
       namespace === undefined ? visible() : visible().filter((each) => each.namespace === namespace),
@@ -78,18 +78,18 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
 
 interface VisibleByActor {
   /** The cached list that they were chosen from. */
-  readonly all: readonly ExternalSecret[];
-  readonly byActor: Map<string, readonly ExternalSecret[]>;
+  readonly all: readonly SyncedSecret[];
+  readonly byActor: Map<string, readonly SyncedSecret[]>;
 }
 
 /** The last results: a list, or a menu of names while typing, would check ten thousand secrets each time. */
 const lastVisible = new WeakMap<Permissions, VisibleByActor>();
 
 /** All that the actor may read, sorted. This can be cached: it depends only on the grants and the secrets. */
-function findVisible({ actor, cluster, permissions }: SecretsOptions): readonly ExternalSecret[] {
+function findVisible({ actor, cluster, permissions }: SecretsOptions): readonly SyncedSecret[] {
   const all = cluster.externalSecrets();
   const last = lastVisible.get(permissions);
-  const { byActor } = last?.all === all ? last : { byActor: new Map<string, readonly ExternalSecret[]>() };
+  const { byActor } = last?.all === all ? last : { byActor: new Map<string, readonly SyncedSecret[]>() };
   lastVisible.set(permissions, { all, byActor });
   const key = `${actor.surface}/${actor.id}`;
   const visible = byActor.get(key) ?? all.filter((each) => maySee(permissions, actor, each)).toSorted(byName);
@@ -98,7 +98,7 @@ function findVisible({ actor, cluster, permissions }: SecretsOptions): readonly 
 }
 
 /** One grant has to cover both: the namespace of one and the paths of another don't add up to a right. */
-function maySee(permissions: Permissions, actor: Actor, secret: ExternalSecret): boolean {
+function maySee(permissions: Permissions, actor: Actor, secret: SyncedSecret): boolean {
   const { namespace } = secret;
   const paths = pathsOf(secret);
   if (paths.length === 0) return permissions.allows(actor, 'read', { namespace });
@@ -106,7 +106,7 @@ function maySee(permissions: Permissions, actor: Actor, secret: ExternalSecret):
 }
 
 /** Every path that an ExternalSecret names. A `find` names only a prefix, so it doesn't count. */
-export function pathsOf(secret: ExternalSecret): readonly VaultPath[] {
+export function pathsOf(secret: SyncedSecret): readonly VaultPath[] {
   // A list calls this for ten thousand secrets, nearly all with one path: a Set for each would be slow.
   const paths: VaultPath[] = [];
   for (const read of secret.reads) {
@@ -115,7 +115,7 @@ export function pathsOf(secret: ExternalSecret): readonly VaultPath[] {
   return paths;
 }
 
-function byName(a: ExternalSecret, b: ExternalSecret): number {
+function byName(a: SyncedSecret, b: SyncedSecret): number {
   return compare(a.namespace, b.namespace) || compare(a.name, b.name);
 }
 
@@ -128,9 +128,9 @@ function compare(a: string, b: string): number {
 function findByName(
   options: SecretsOptions,
   target: string,
-  right: Right,
-  visible: readonly ExternalSecret[],
-): ExternalSecret {
+  right: Permission,
+  visible: readonly SyncedSecret[],
+): SyncedSecret {
   const prefix = `${options.mount}/`;
   if (!target.includes('/')) return findByShortName(target, visible);
   if (!target.startsWith(prefix) || visible.some((each) => formatObjectName(each) === target))
@@ -143,7 +143,7 @@ function findByName(
 }
 
 /** Undefined if there is none. Throws ambiguous-secret. */
-function onlyOne(target: string, found: readonly ExternalSecret[]): ExternalSecret | undefined {
+function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret | undefined {
   if (found.length < 2) return found[0];
   const candidates = found.map(formatObjectName);
   throw new ChatelaineError({
@@ -159,9 +159,9 @@ function onlyOne(target: string, found: readonly ExternalSecret[]): ExternalSecr
 function findByFullName(
   { actor, cluster, permissions }: SecretsOptions,
   target: string,
-  right: Right,
-  visible: readonly ExternalSecret[],
-): ExternalSecret {
+  right: Permission,
+  visible: readonly SyncedSecret[],
+): SyncedSecret {
   const [first = '', second = '', ...more] = target.split('/');
   const namespace = Namespace.safeParse(first);
   const name = ResourceName.safeParse(second);
@@ -169,7 +169,7 @@ function findByFullName(
   // The right is checked first: without it nobody learns what is in the namespace.
   permissions.require(actor, right, { namespace: namespace.data });
   const objectName = { namespace: namespace.data, name: name.data };
-  const makes = (each: ExternalSecret): boolean =>
+  const makes = (each: SyncedSecret): boolean =>
     each.namespace === objectName.namespace && each.targetSecret === objectName.name;
   const found = cluster.externalSecret(objectName) ?? visible.find(makes);
   if (found === undefined) throw noSuchSecret(target, similarNames(cluster, permissions, actor, objectName));
@@ -215,7 +215,7 @@ function closestMatches(typed: string, names: readonly string[]): readonly strin
   return likely === undefined ? [] : [likely];
 }
 
-function findByShortName(target: string, visible: readonly ExternalSecret[]): ExternalSecret {
+function findByShortName(target: string, visible: readonly SyncedSecret[]): SyncedSecret {
   if (!ResourceName.safeParse(target).success) throw invalidTarget(target);
   const named = visible.filter((each) => each.name === target);
   const found = onlyOne(
@@ -236,7 +236,7 @@ function findByShortName(target: string, visible: readonly ExternalSecret[]): Ex
 
 /** Returns the paths that may have all these properties. Without properties, or if none has, all paths. */
 function choosePaths(
-  secret: ExternalSecret,
+  secret: SyncedSecret,
   properties: readonly PropertyName[],
   mount: string,
 ): readonly VaultPath[] {
@@ -255,7 +255,7 @@ function choosePaths(
   return holding.length === 0 ? paths : holding;
 }
 
-function mayHold(secret: ExternalSecret, path: VaultPath, property: PropertyName): boolean {
+function mayHold(secret: SyncedSecret, path: VaultPath, property: PropertyName): boolean {
   return secret.reads.some(
     (read) =>
       read.path === path &&
@@ -268,10 +268,10 @@ function mayHold(secret: ExternalSecret, path: VaultPath, property: PropertyName
 
 function secretOf(
   { cluster, mount }: SecretsOptions,
-  target: ExternalSecret,
+  target: SyncedSecret,
   paths: readonly VaultPath[],
 ): Secret {
-  const readers = new Map<string, ExternalSecret>();
+  const readers = new Map<string, SyncedSecret>();
   for (const path of paths) {
     for (const reader of cluster.readersOf(path)) readers.set(formatObjectName(reader), reader);
   }
@@ -296,7 +296,7 @@ function secretOf(
   };
 }
 
-function consumersOf(cluster: Cluster, reader: ExternalSecret): readonly Consumer[] {
+function consumersOf(cluster: Cluster, reader: SyncedSecret): readonly Consumer[] {
   return cluster
     .workloadsUsing(reader.namespace, reader.targetSecret)
     .map((workload) => ({ workload, reader }));
@@ -345,14 +345,14 @@ export interface CertificateSearch {
 export async function findSecretOrCertificate(
   search: CertificateSearch,
   target: string,
-  right: Right,
+  right: Permission,
   findSecret: () => Secret,
 ): Promise<{ readonly secret: Secret } | { readonly certificate: Certificate }> {
   try {
     return { secret: findSecret() };
   } catch (error) {
     // Threat: a different error would reveal namespaces to people who may see nothing in them.
-    if (!isFault(error, 'no-such-secret')) throw error;
+    if (!isKnownError(error, 'no-such-secret')) throw error;
     const certificate = await findCertificate(search, target);
     if (certificate === undefined) throw error;
     search.permissions.require(search.actor, right, { namespace: certificate.namespace });
@@ -366,7 +366,7 @@ async function findCertificate(
 ): Promise<Certificate | undefined> {
   const result = await certificates.list(call).catch((error: unknown) => {
     // Somebody who asked for a secret needs no error about certificates.
-    if (isFault(error) && !call.signal.aborted) return undefined;
+    if (isKnownError(error) && !call.signal.aborted) return undefined;
     throw error;
   });
   if (result?.state !== 'installed') return undefined;

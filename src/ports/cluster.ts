@@ -3,10 +3,10 @@ import type { Namespace, ObjectName, ResourceName, VaultPath } from '../core/nam
 import type { PolicyStatus } from './admission.ts';
 import type { Databases } from './databases.ts';
 import type {
-  ExternalSecret,
   SecretOwner,
   Store,
   StoreName,
+  SyncedSecret,
   SyncFailure,
   SyncOutcome,
   SyncTarget,
@@ -14,7 +14,7 @@ import type {
 } from './secret-sync.ts';
 import type { Snapshots } from './snapshots.ts';
 import type { StaticRole } from './vault.ts';
-import type { RolloutOutcome, RolloutTicket, Workload, WorkloadKind, WorkloadName } from './workloads.ts';
+import type { RolloutBaseline, RolloutOutcome, Workload, WorkloadKind, WorkloadName } from './workloads.ts';
 
 /** What the bot may read and change: ExternalSecrets and workloads that use their Secrets, but no Secret. */
 export interface Cluster extends Databases {
@@ -22,17 +22,17 @@ export interface Cluster extends Databases {
   health(): ClusterHealth;
 
   /** Every ExternalSecret that reads the bot's mount, from the cache: the same array until one changes. */
-  externalSecrets(): readonly ExternalSecret[];
+  externalSecrets(): readonly SyncedSecret[];
   /** One of them, from the cache. */
-  externalSecret(name: ObjectName): ExternalSecret | undefined;
+  externalSecret(name: ObjectName): SyncedSecret | undefined;
   /** Every ExternalSecret of a namespace with the Secret that it makes, for any store; from the cache. */
   secretOwners(namespace: Namespace): readonly SecretOwner[];
   /** Every namespace; undefined if they can't be read. Throws only if the call was aborted. */
   namespaces(call: Call): Promise<readonly string[] | undefined>;
   /** Who reads a path here through External Secrets (data, dataFrom.extract, dataFrom.find), sorted. */
-  readersOf(path: VaultPath): readonly ExternalSecret[];
+  readersOf(path: VaultPath): readonly SyncedSecret[];
   /** Who reads the password of a role of Vault's database engine. */
-  readersOfRole(role: StaticRole): readonly ExternalSecret[];
+  readersOfRole(role: StaticRole): readonly SyncedSecret[];
   /**
    * Proof that people have approved what an ExternalSecret reads: the namespaces of the GitRepositories
    * through which Flux applies it from the configured repository. Empty if Flux doesn't, or if somebody has
@@ -85,11 +85,11 @@ export interface Cluster extends Databases {
    * Starts a rolling restart by a pod-template annotation of the bot's own, or has Flux reconcile a
    * Kustomization. Safe to repeat with the same mark: no second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
-  restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutTicket>;
+  restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
   /** Returns a ticket for a rollout that Reloader or Flux starts. Take it before the Secret changes. */
-  watchRollout(workload: WorkloadName, call: Call): Promise<RolloutTicket>;
+  watchRollout(workload: WorkloadName, call: Call): Promise<RolloutBaseline>;
   /** Waits until the rollout is complete, or until the signal ends the wait (state 'late'). */
-  awaitRollout(ticket: RolloutTicket, call: Call): Promise<RolloutOutcome>;
+  awaitRollout(ticket: RolloutBaseline, call: Call): Promise<RolloutOutcome>;
 
   /** The CronJob that takes Raft snapshots, if the configuration names one. */
   readonly snapshots?: Snapshots;

@@ -2,7 +2,7 @@
 
 import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
-import type { ExternalSecret, FinalReason } from './secret-sync.ts';
+import type { SyncedSecret, UpdateBlocker } from './secret-sync.ts';
 
 /**
  * Databases whose operator sets a user's password from a Kubernetes Secret, whenever that changes. So a new value
@@ -38,7 +38,7 @@ export interface PasswordsSetAtStart {
 }
 
 export interface ValueChange {
-  readonly readers: readonly ExternalSecret[];
+  readonly readers: readonly SyncedSecret[];
   readonly path: VaultPath;
   /** Absent: any of the path. */
   readonly properties?: readonly PropertyName[];
@@ -81,7 +81,7 @@ export interface DatabaseUser extends DatabaseUserName {
    * Why the operator wouldn't set a new password, and what to change in Git; absent if it does. isAdoptable: `/secret adopt`
    * proposes it.
    */
-  readonly final?: FinalReason & { readonly isAdoptable: boolean };
+  readonly final?: UpdateBlocker & { readonly isAdoptable: boolean };
   /** Why the operator can't set one just now. */
   readonly problem?: string | undefined;
 }

@@ -2,14 +2,14 @@ import type { Call } from '../core/call.ts';
 import { untilAborted, within } from '../core/call.ts';
 import type { Text } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
-import { describeUnknown, isFault } from '../core/errors.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Namespace, ObjectName, VaultPath } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { FluxStatus } from './flux.ts';
 import type { Replica } from './vault.ts';
 
 /** Checks one part of the installation. */
-export interface Inspector {
+export interface DoctorCheck {
   readonly area: Area;
   /** Changes nothing, and is safe to repeat. What can't be checked is a finding, not an exception. */
   inspect(call: Call): Promise<readonly Finding[]>;
@@ -87,8 +87,8 @@ const defaultTimeoutMs = 30_000;
  * Runs all inspectors in parallel, and sorts their findings by area. One that fails or takes too long becomes
  * a finding itself. Throws only the call's abort reason.
  */
-export async function inspectAll(
-  inspectors: readonly Inspector[],
+export async function runChecks(
+  inspectors: readonly DoctorCheck[],
   call: Call,
   deadline = defaultTimeoutMs,
 ): Promise<readonly Finding[]> {
@@ -97,14 +97,18 @@ export async function inspectAll(
   return found.flat().toSorted((a, b) => areas.indexOf(a.area) - areas.indexOf(b.area));
 }
 
-async function inspectOne(inspector: Inspector, call: Call, timeoutMs: number): Promise<readonly Finding[]> {
+async function inspectOne(
+  inspector: DoctorCheck,
+  call: Call,
+  timeoutMs: number,
+): Promise<readonly Finding[]> {
   const { area } = inspector;
   try {
     return await within(call, timeoutMs, `inspecting ${area}`, (limited) =>
       untilAborted(inspector.inspect(limited), limited.signal),
     );
   } catch (error) {
-    const why = isFault(error) ? error.message : describeUnknown(error);
+    const why = isKnownError(error) ? error.message : describeUnknown(error);
     return [findingsFor(area).unknown('could not be looked at to the end', why)];
   }
 }

@@ -3,7 +3,7 @@
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
 import type { DynamicRole, StaticRole } from './vault.ts';
 
-export interface ExternalSecret extends ObjectName {
+export interface SyncedSecret extends ObjectName {
   readonly uid: string;
   readonly store: { readonly kind: 'SecretStore' | 'ClusterSecretStore'; readonly name: string };
   /** What it reads from the bot's mount. */
@@ -21,7 +21,7 @@ export interface ExternalSecret extends ObjectName {
   /** It applies a decoding strategy to the password of a static role. */
   readonly decodesPassword?: true;
   /** Absent if it has no two logins that take turns. */
-  readonly turns?: LoginsInTurn;
+  readonly dualLogin?: DualLogin;
   readonly targetSecret: ResourceName;
   /**
    * Its template, if that selects what goes into the Secret; without one, everything that is read may.
@@ -41,7 +41,7 @@ export interface ExternalSecret extends ObjectName {
   /** Why it can't be synced on request (CreatedOnce, Periodic with interval 0, owned); absent if it can. */
   readonly unsyncable?: string;
   /** Why its Secret never gets a new value, and what to change in Git; absent if it does. */
-  readonly final?: FinalReason;
+  readonly final?: UpdateBlocker;
   /** Why Ready=True does not prove that the new value is in the Secret; empty if it does. */
   readonly unprovable: readonly string[];
 }
@@ -76,14 +76,14 @@ export type Decoding = 'Auto' | 'Base64' | 'Base64URL' | 'unknown';
 export const activeLogin = 'active';
 
 /** Two users of one database, of which the Secret has one at a time: the other can get a new password before it is needed. */
-export interface LoginsInTurn {
+export interface DualLogin {
   /** Whose custom_metadata says in `active` which one is in use. */
   readonly path: VaultPath;
   /** None if the template doesn't choose between the two as it should. */
-  readonly logins: readonly [] | readonly [LoginInTurn, LoginInTurn];
+  readonly logins: readonly [] | readonly [DualLoginSide, DualLoginSide];
 }
 
-export interface LoginInTurn {
+export interface DualLoginSide {
   /** What `active` says while it is in use. */
   readonly key: string;
   readonly role: StaticRole;
@@ -96,7 +96,7 @@ export interface SecretOwner extends ObjectName {
   readonly secret?: ResourceName;
 }
 
-export interface FinalReason {
+export interface UpdateBlocker {
   /** `its refreshPolicy is CreatedOnce` */
   readonly why: string;
   /** `set spec.refreshPolicy to Periodic` */

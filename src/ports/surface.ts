@@ -59,7 +59,7 @@ export interface ThreadedSurface extends Surface {
 }
 
 /** A request that we have acknowledged. If this replica dies before it is answered, another answers it. */
-export interface KeptRequest {
+export interface StoredRequest {
   readonly actor: Actor;
   readonly requestId: string;
   readonly replyTo: ReplyTarget;

@@ -58,7 +58,7 @@ export const secretUses = ['env', 'volume', 'subPath', 'image pull', 'substitute
 
 export type SecretUse = (typeof secretUses)[number];
 
-export interface RolloutTicket {
+export interface RolloutBaseline {
   readonly workload: WorkloadName;
   readonly uid: string;
   /** The rollout has at least this generation. */

@@ -2,7 +2,7 @@ import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, replyFor, sentence } from '../core/card.ts';
-import { isFault, isTransient } from '../core/errors.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
 import type { CommitId, VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Random } from '../core/secret-value.ts';
@@ -12,7 +12,7 @@ import type { Operation, OperationStatus, StepContext } from '../engine/operatio
 import { defineOperation } from '../engine/operation.ts';
 import type { ApplyOutcome } from '../ports/flux.ts';
 import { findApplyingKustomization, findCoverage } from '../ports/flux.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { generatedSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { isWriteFinished, recordProven } from '../secrets/write.ts';
 import { approvalOfFirstValues } from './approval.ts';
@@ -25,13 +25,19 @@ import {
   setValuesAction,
 } from './card.ts';
 import { valueMissing } from './plan-addition.ts';
-import type { GitOps, ProposalContext, ProposalProgress, ProposeState, StepProgress } from './proposal.ts';
+import type {
+  ProposalContext,
+  ProposalProgress,
+  ProposalServices,
+  ProposeState,
+  StepProgress,
+} from './proposal.ts';
 import {
   ApplyState,
   checkProposer,
   defaultApplyTimeoutMs,
   requireGitHost,
-  requireGitOps,
+  requireProposalServices,
   touchedByProposal,
 } from './proposal.ts';
 import { softDelete } from './removal.ts';
@@ -39,7 +45,7 @@ import { recordApproved, writeApproved } from './values.ts';
 
 export interface ApplyOptions {
   readonly random: Random;
-  readonly gitops: GitOps | undefined;
+  readonly gitops: ProposalServices | undefined;
 }
 
 /**
@@ -241,7 +247,7 @@ async function applyWithFlux(context: StepContext<ApplyState>): Promise<void> {
     const call = context.within(applyMs);
     await report(await applyCommit(context, { object, commit, mark: context.id }, call));
   } catch (error) {
-    if (context.call.signal.aborted || isFault(error, 'lease-lost') || !isFault(error)) throw error;
+    if (context.call.signal.aborted || isKnownError(error, 'lease-lost') || !isKnownError(error)) throw error;
     await report({ state: 'failed', words: `Flux could not be asked to apply ${short}: ${error.wrong}` });
   }
 }
@@ -298,11 +304,14 @@ function describeOutcome(outcome: ApplyOutcome, name: string): StepProgress {
 }
 
 /** What is left to do in Vault once the change is live. */
-async function finishInVault(context: StepContext<ApplyState>, gitops: GitOps | undefined): Promise<void> {
+async function finishInVault(
+  context: StepContext<ApplyState>,
+  gitops: ProposalServices | undefined,
+): Promise<void> {
   const { progress, path } = context.state;
   if (path === undefined || progress.live?.state !== 'done') return;
   if (progress.change === 'remove') {
-    const deleted = await softDelete(context, requireGitOps(gitops), path);
+    const deleted = await softDelete(context, requireProposalServices(gitops), path);
     await context.save({ progress: { ...context.state.progress, deleted } });
   } else if (progress.version !== undefined && isProven(context, path)) {
     await recordProven(context, path, progress.version);
@@ -395,7 +404,7 @@ type CheckResult = StepProgress | 'not-yet';
 const pollMs = 500;
 
 /** While Flux applies an object. */
-const passWithTime = ['kubernetes-missing', 'kubernetes-conflict'] as const;
+const retryableCodes = ['kubernetes-missing', 'kubernetes-conflict'] as const;
 
 async function pollUntilSeen(
   context: StepContext<ApplyState>,
@@ -404,9 +413,10 @@ async function pollUntilSeen(
 ): Promise<StepProgress | undefined> {
   for (;;) {
     const result = await check().catch((error: unknown): CheckResult => {
-      if (context.call.signal.aborted || isFault(error, 'lease-lost') || !isFault(error)) throw error;
+      if (context.call.signal.aborted || isKnownError(error, 'lease-lost') || !isKnownError(error))
+        throw error;
       const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
-      const mayPass = isTransient(error) || isFault(error, ...passWithTime) || call.signal.aborted;
+      const mayPass = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
       return mayPass ? 'not-yet' : { state: 'failed', words };
     });
     if (result !== 'not-yet') return result;
@@ -459,7 +469,7 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
  * Some properties were removed: either they are no longer read by name, or the template leaves them out of a path that
  * is read as a whole.
  */
-function checkPropertiesGone(secret: ExternalSecret, { progress, object }: ApplyState): CheckResult {
+function checkPropertiesGone(secret: SyncedSecret, { progress, object }: ApplyState): CheckResult {
   const { reads, template, unprovable, unsyncable } = secret;
   const wasRemoved = (name: string | undefined): boolean => progress.properties.includes(name ?? '');
   if (reads.some(({ how, property }) => how === 'data' && wasRemoved(property))) return 'not-yet';
@@ -515,8 +525,8 @@ async function checkDatabase({ cluster, state }: StepContext<ApplyState>, call: 
  * An existing ExternalSecret reads new properties as soon as Flux has applied the change. One that reads a whole path
  * shows no difference.
  */
-function readsNewProperties({ reads, turns }: ExternalSecret, { progress, path }: ApplyState): boolean {
-  if (progress.change === 'overlap') return turns !== undefined;
+function readsNewProperties({ reads, dualLogin }: SyncedSecret, { progress, path }: ApplyState): boolean {
+  if (progress.change === 'overlap') return dualLogin !== undefined;
   if (progress.change !== 'add') return true;
   const ofPath = reads.filter((read) => read.path === path);
   if (ofPath.some(({ how, property }) => how !== 'data' || property === undefined)) return true;

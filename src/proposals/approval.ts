@@ -1,5 +1,5 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import {
   type Actor,
   type CommitId,
@@ -17,14 +17,14 @@ import {
   type Proposal,
   type Review,
 } from '../ports/git-host.ts';
-import type { GitOps, ProposalProgress, StepProgress } from './proposal.ts';
+import type { ProposalProgress, ProposalServices, StepProgress } from './proposal.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
 
 /** What is said of a proposal that nobody has reviewed yet. */
 export const notReviewed = 'waits for the approval of somebody other than who asked';
 
 /** The approval of a proposal that nobody has looked at yet: there is none to wait for where the merge is the approval. */
-export function firstApproval({ approval }: Pick<GitOps, 'approval'>): StepProgress {
+export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
   return approval === 'anybody'
     ? { state: 'skipped', words: 'the merge is the approval' }
     : { state: 'working', words: notReviewed };
@@ -38,7 +38,7 @@ const maxMentioned = 3;
  * where nobody has to, or where they are more and no group has them.
  */
 export function findApprovers(
-  { approval, people, groups = {} }: Pick<GitOps, 'approval' | 'people' | 'groups'>,
+  { approval, people, groups = {} }: Pick<ProposalServices, 'approval' | 'people' | 'groups'>,
   requester: Pick<Actor, 'id'>,
 ): ProposalProgress['approvers'] {
   if (approval === 'anybody') return undefined;
@@ -59,7 +59,7 @@ const maxGroupName = 100;
 
 /** The accounts on the Git host of the people whom a card names as approvers. */
 export function findReviewers(
-  { people }: Pick<GitOps, 'people'>,
+  { people }: Pick<ProposalServices, 'people'>,
   { approvers }: Pick<ProposalProgress, 'approvers'>,
 ): readonly string[] {
   return Array.isArray(approvers) ? approvers.flatMap((id) => people.get(id)?.slice(0, 1) ?? []) : [];
@@ -148,7 +148,7 @@ export async function showApproval(
   call: Call,
 ): Promise<void> {
   await host.setStatus(head, approval, call).catch((error: unknown) => {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
   });
 }
 
@@ -251,7 +251,7 @@ function pendingReason(
  * entered value could not be compared with what that proposal made public.
  */
 export function approvalOfFirstValues(
-  gitops: Pick<GitOps, 'proposals' | 'approval'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
 ): (path: VaultPath, names: readonly PropertyName[], call: Call) => Promise<void> {
   return async (path, names, call) => {
     if (gitops === undefined) return;

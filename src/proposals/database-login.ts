@@ -1,14 +1,14 @@
 import { z } from 'zod';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { Database } from '../ports/databases.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { propertyTemplate } from './manifests/build-external-secret.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import type { ProposalContext } from './proposal.ts';
-import { requireGitOps } from './proposal.ts';
+import { requireProposalServices } from './proposal.ts';
 import { assertNameIsFree, assertSecretIsFree, withPlanned } from './repository.ts';
 
 /* How a password in Vault becomes that of a database's user: its operator takes it from a Secret. */
@@ -49,7 +49,7 @@ export async function planLogin(
   login: Login,
   first?: Plan,
 ): Promise<Plan> {
-  const { manifests } = requireGitOps(context.gitops);
+  const { manifests } = requireProposalServices(context.gitops);
   const { database, path, property, existing, user, isDeclared } = login;
   const { namespace, name, label } = database;
   context.permissions.require(context.actor, 'propose', { namespace, path });
@@ -69,7 +69,7 @@ export async function planLogin(
       file,
     })
     .catch((error: unknown) => {
-      if (!isFault(error, 'manifest-missing', 'manifest-not-editable')) throw error;
+      if (!isKnownError(error, 'manifest-missing', 'manifest-not-editable')) throw error;
       throw byHand(error, login, reader, context.cluster.externalSecret(target));
     });
   if (adopted.files.some((each) => each.path === adopted.object.path))
@@ -101,7 +101,7 @@ async function planReader(
   const own = { namespace, name: ResourceName.parse(`${name}-${target.name}`) };
   const request = { target: own, category: 'infrastructure' as const, path, properties: [{ property }] };
   await assertNameIsFree(context, snapshot, { kind: 'ExternalSecret', target: own });
-  const { manifests } = requireGitOps(context.gitops);
+  const { manifests } = requireProposalServices(context.gitops);
   const made = await manifests.newExternalSecret(withPlanned(snapshot, files), request);
   await assertSecretIsFree(context, snapshot, made.object);
   return { target: own, made, files: [...files, ...made.files], notes: [...notes, ...made.notes] };
@@ -126,7 +126,7 @@ function byHand(
   { code, doing, wrong, state }: ChatelaineError,
   { database, user, path, property, isDeclared }: Login,
   { target, made }: Reader,
-  known: ExternalSecret | undefined,
+  known: SyncedSecret | undefined,
 ): ChatelaineError {
   const key = known?.reads.find((read) => read.path === path && read.property === property)?.secretKey;
   const password = propertyTemplate(key ?? property);

@@ -1,6 +1,6 @@
 /** Adapts the values of a proposal to the decoding strategies of the ExternalSecrets that will read them. */
 import type { VaultPath } from '../core/names.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { assertKeyPairArrives, decodingsOf, recipeThatArrives } from '../secrets/decoding.ts';
 import { createRecipe } from '../secrets/generate.ts';
 import type { ValueSource } from '../secrets/sources.ts';
@@ -13,7 +13,7 @@ export function sourcesThatArrive(
     readers,
     path,
     doing,
-  }: { readonly readers: readonly ExternalSecret[]; readonly path: VaultPath; readonly doing: string },
+  }: { readonly readers: readonly SyncedSecret[]; readonly path: VaultPath; readonly doing: string },
 ): readonly ValueSource[] {
   return sources.map((source) => {
     const decodings = propertyNames([source]).flatMap((key) => decodingsOf(readers, path, key));

@@ -1,7 +1,7 @@
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { type CommitId, type PropertyName, RepoPath } from '../core/names.ts';
 import { approvalContext, type GitHost, type Proposal } from '../ports/git-host.ts';
 import { showApproval } from './approval.ts';
@@ -10,12 +10,12 @@ import type { PlannedObject, RepositorySnapshot } from './manifests/manifests.ts
 import { stateForChange } from './plan-addition.ts';
 import { parseTarget } from './plan-new.ts';
 import {
-  type GitOps,
   type ProposalContext,
   type ProposalRecord,
+  type ProposalServices,
   type ProposeState,
   requireGitHost,
-  requireGitOps,
+  requireProposalServices,
   type StoredProposal,
 } from './proposal.ts';
 import { readBase } from './repository.ts';
@@ -37,7 +37,7 @@ export async function planEdit(
   context: ProposalContext,
   { target: name, properties, reason }: EditRequest,
 ): Promise<ProposeState | undefined> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const host = requireGitHost(context);
   const target = parseTarget(name);
   context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
@@ -65,7 +65,7 @@ export async function planEdit(
 
 /** A file that is only partly encrypted wasn't made with SOPS, or not only: leave it to its author. */
 async function assertEncrypted(
-  { manifests }: Pick<GitOps, 'manifests'>,
+  { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   object: PlannedObject,
 ): Promise<void> {
@@ -83,7 +83,7 @@ async function assertEncrypted(
 
 export interface EditWatchOptions {
   readonly gitHost: GitHost;
-  readonly gitops: Pick<GitOps, 'manifests' | 'proposals'>;
+  readonly gitops: Pick<ProposalServices, 'manifests' | 'proposals'>;
   readonly clock: Pick<Clock, 'now'>;
   /** With `last`, throws if the surface didn't accept the card. */
   readonly show: (record: ProposalRecord, card: Card, call: Call, last?: boolean) => Promise<void>;
@@ -197,7 +197,7 @@ export async function problemOfPushedFile(
     if (problem === undefined) return undefined;
     return `${path} on the branch is not as it should be: ${problem}. If a value stood there in clear, it is exposed: give it a new one, encrypt the file with sops, and push again.`;
   } catch (error) {
-    if (!isFault(error, 'forge-unexpected')) throw error;
+    if (!isKnownError(error, 'forge-unexpected')) throw error;
     return `${path} on the branch can’t be looked at: ${error.wrong}.`;
   }
 }

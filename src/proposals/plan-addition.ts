@@ -5,7 +5,7 @@ import { plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
-import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import { assertNoneHidesNested } from '../secrets/nested-keys.ts';
 import { assertCanAdd } from '../secrets/plan-write.ts';
 import type { ApprovedProperties } from '../secrets/set.ts';
@@ -17,8 +17,8 @@ import { sourcesThatArrive } from './decoded-values.ts';
 import type { Plan, ProposalFacts } from './manifests/manifests.ts';
 import type { NewSecretRequest } from './plan-new.ts';
 import { isStoredInVault, parseTarget } from './plan-new.ts';
-import type { GitOps, ProposalContext, ProposalProgress, ProposeState } from './proposal.ts';
-import { proposedObject, requireGitOps } from './proposal.ts';
+import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
+import { proposedObject, requireProposalServices } from './proposal.ts';
 import { approvedValues } from './propose.ts';
 import { readBase } from './repository.ts';
 import { plannedWrite } from './values.ts';
@@ -33,9 +33,9 @@ type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'ge
 export async function planAddition(
   context: ProposalContext,
   request: NewSecretRequest,
-  secret: ExternalSecret,
+  secret: SyncedSecret,
 ): Promise<ProposeState> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const { vault, call, actor, permissions } = context;
   const { reason, category } = request;
   const target = parseTarget(request.target);
@@ -99,7 +99,7 @@ export async function planAddition(
 /** What Vault has at each path that an ExternalSecret reads; a path that isn't there has nothing. */
 export async function propertiesRead(
   { vault, call }: Pick<ProposalContext, 'vault' | 'call'>,
-  secret: ExternalSecret,
+  secret: SyncedSecret,
 ): Promise<ReadonlyMap<string, readonly PropertyName[]>> {
   const read = async (path: VaultPath) => [path, await existingProperties(vault, path, call)] as const;
   return new Map(await Promise.all(pathsOf(secret).map(read)));
@@ -109,7 +109,7 @@ export async function propertiesRead(
  * The path that a person has chosen of those that an ExternalSecret reads, or its only one, or the one that the
  * configuration gives it. Throws path-unclear, with the paths as candidates.
  */
-export function vaultPathOf(secret: ExternalSecret, configured: VaultPath, chosen?: VaultPath): VaultPath {
+export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?: VaultPath): VaultPath {
   const paths = pathsOf(secret);
   const [only] = paths;
   if (only === undefined) {
@@ -246,7 +246,7 @@ export function stateForChange(
 /** The texts of the pull request and its commit. */
 export function proposalText(
   { actor, requestId }: Pick<RequestContext, 'actor' | 'requestId'>,
-  { manifests, generatedBy }: GitOps,
+  { manifests, generatedBy }: ProposalServices,
   facts: Facts,
 ): NonNullable<ProposeState['text']> {
   const requestedBy = { name: actor.name, id: actor.id };
@@ -259,7 +259,7 @@ export function proposalText(
 export function secretToExtend(
   { cluster }: Pick<RequestContext, 'cluster'>,
   { target, category }: Pick<NewSecretRequest, 'target' | 'category'>,
-): ExternalSecret | undefined {
+): SyncedSecret | undefined {
   if (!isStoredInVault(category) || !cluster.health().ready) return undefined;
   return cluster.externalSecret(parseTarget(target));
 }

@@ -1,11 +1,11 @@
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, RoleName, VaultPath } from '../core/names.ts';
 import { readersForDatabases } from '../delivery/databases.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { existingProperties } from '../secrets/write.ts';
@@ -14,7 +14,7 @@ import { findCluster, loginRefused, planLogin } from './database-login.ts';
 import type { DualLoginRequest, DualLoginUser, ProposalFacts } from './manifests/manifests.ts';
 import { propertiesRead, proposalText, stateForChange } from './plan-addition.ts';
 import type { ProposalContext, ProposeState } from './proposal.ts';
-import { requireGitOps } from './proposal.ts';
+import { requireProposalServices } from './proposal.ts';
 import { readBase } from './repository.ts';
 
 export interface AdoptionRequest {
@@ -34,7 +34,7 @@ export async function planAdoption(
   context: ProposalContext,
   request: AdoptionRequest,
 ): Promise<ProposeState> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const { vault, permissions, actor } = context;
   const { secret, property, reason } = request;
   const path = singlePath(secret, vault.mount);
@@ -86,7 +86,7 @@ export async function planUsersInTurn(
   context: ProposalContext,
   { secret, reason }: Pick<AdoptionRequest, 'secret' | 'reason'>,
 ): Promise<ProposeState> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const { vault, permissions, actor } = context;
   const { name, target: reader, paths } = secret;
   const [role, another] = secret.staticRoles;
@@ -125,7 +125,7 @@ async function findUsers(
     try {
       return await asked;
     } catch (error) {
-      if (!isFault(error, 'vault-missing')) throw error;
+      if (!isKnownError(error, 'vault-missing')) throw error;
       missing.push(what);
       return undefined;
     }
@@ -147,7 +147,7 @@ async function findUsers(
   });
 }
 
-type FoundLogin = Pick<Login, 'database' | 'user' | 'isDeclared'> & { readonly reader: ExternalSecret };
+type FoundLogin = Pick<Login, 'database' | 'user' | 'isDeclared'> & { readonly reader: SyncedSecret };
 
 async function findLogin(
   context: ProposalContext,
@@ -179,14 +179,14 @@ async function findLogin(
   });
 }
 
-function readsProperty({ reads }: ExternalSecret, path: VaultPath, property: PropertyName): boolean {
+function readsProperty({ reads }: SyncedSecret, path: VaultPath, property: PropertyName): boolean {
   return reads.some((read) => read.path === path && (read.how !== 'data' || read.property === property));
 }
 
 /** The user whose password comes from the Secret of one of these. */
 async function findDeclared(
   { cluster, call }: Pick<ProposalContext, 'cluster' | 'call'>,
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
 ): Promise<FoundLogin | undefined> {
   for (const reader of readers) {
     for (const database of await cluster.databasesIn(reader.namespace, call)) {

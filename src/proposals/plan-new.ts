@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import {
   BranchName,
   formatObjectName,
@@ -31,12 +31,12 @@ import {
   type RepositorySnapshot,
 } from './manifests/manifests.ts';
 import {
-  type GitOps,
   type ProposalContext,
   type ProposalProgress,
+  type ProposalServices,
   type ProposeState,
   proposedObject,
-  requireGitOps,
+  requireProposalServices,
 } from './proposal.ts';
 import {
   assertNameIsFree,
@@ -57,7 +57,7 @@ export async function planNewSecret(
   request: NewSecretRequest,
   provided?: SecretValues,
 ): Promise<ProposeState> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const target = parseTarget(request.target);
   const path = isStoredInVault(request.category) ? pathOfNew(gitops, request, target) : undefined;
   context.permissions.require(context.actor, 'propose', {
@@ -160,7 +160,11 @@ export function isStoredInVault(category: Category): boolean {
 }
 
 /** Threat: somebody has the values of a new secret written to a path that the configuration doesn't give it. */
-function pathOfNew(gitops: GitOps, { path: chosen }: NewSecretRequest, target: ObjectName): VaultPath {
+function pathOfNew(
+  gitops: ProposalServices,
+  { path: chosen }: NewSecretRequest,
+  target: ObjectName,
+): VaultPath {
   const path = gitops.pathFor(target);
   if (chosen === undefined || chosen === path) return path;
   throw new ChatelaineError({
@@ -191,7 +195,7 @@ async function assertPathIsFree(
         : `The bot may not overwrite it. Somebody has to restore it, or remove what is left: \`${destroyCommand(where)}\``,
     });
   } catch (error) {
-    if (!isFault(error, 'vault-missing')) throw error;
+    if (!isKnownError(error, 'vault-missing')) throw error;
   }
 }
 
@@ -202,7 +206,7 @@ interface ParsedRequest {
 }
 
 function planFiles(
-  gitops: GitOps,
+  gitops: ProposalServices,
   snapshot: RepositorySnapshot,
   { request, target, path, newValues }: ParsedRequest & { readonly newValues: NewValues | undefined },
 ): Promise<Plan> {
@@ -232,7 +236,7 @@ const rulesFile = '.sops.yaml';
  * text, which goes to Git anyway. Throws if the rules forbid it.
  */
 export async function planEncryptedFile(
-  { manifests, encrypter }: Pick<GitOps, 'manifests' | 'encrypter'>,
+  { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,
   snapshot: RepositorySnapshot,
   request: {
     readonly target: ObjectName;
@@ -265,7 +269,7 @@ function noRules(): ChatelaineError {
 
 function stateForNewSecret(
   { actor, requestId, vault }: PlanningContext,
-  gitops: GitOps,
+  gitops: ProposalServices,
   planned: ParsedRequest & {
     readonly base: ProposeState['base'];
     readonly plan: Plan;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, errorCodes, isFault } from '../core/errors.ts';
+import { ChatelaineError, errorCodes, isKnownError } from '../core/errors.ts';
 import type { ObjectName } from '../core/names.ts';
 import {
   BranchName,
@@ -270,7 +270,7 @@ export function deletedPathRecords(records: RecordStore): DeletedPaths {
 }
 
 /** What proposing changes in Git needs; absent if the configuration has no `git` section. */
-export interface GitOps {
+export interface ProposalServices {
   readonly manifests: Manifests;
   readonly encrypter: Encrypter;
   readonly proposals: Proposals;
@@ -295,18 +295,18 @@ export interface GitOps {
 
 /** Every stored proposal; none if the configuration has no `git` section. Throws what Leases throw. */
 export async function scanProposals(
-  gitops: Pick<GitOps, 'proposals'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals'> | undefined,
   call: Call,
 ): Promise<RecordListing<ProposalRecord>> {
   return (await gitops?.proposals.scan(call)) ?? { readable: [], rejected: [] };
 }
 
 export interface ProposalContext extends RequestContext {
-  readonly gitops?: GitOps;
+  readonly gitops?: ProposalServices;
 }
 
 /** Throws config-invalid if the configuration names no Git host. */
-export function requireGitOps(gitops: GitOps | undefined): GitOps {
+export function requireProposalServices(gitops: ProposalServices | undefined): ProposalServices {
   if (gitops !== undefined) return gitops;
   throw gitNotConfigured();
 }
@@ -332,7 +332,7 @@ export function requireGitHost({ gitHost }: Pick<Ports, 'gitHost'>): GitHost {
  * proposals can't be read.
  */
 export async function secretsAwaitingValues(
-  gitops: Pick<GitOps, 'proposals'> | undefined,
+  gitops: Pick<ProposalServices, 'proposals'> | undefined,
   call: Call,
 ): Promise<ReadonlySet<string>> {
   try {
@@ -342,7 +342,7 @@ export async function secretsAwaitingValues(
     );
     return new Set(waiting.map(({ record }) => record.progress.target));
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return new Set();
   }
 }

@@ -1,8 +1,8 @@
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer, Card } from '../core/card.ts';
-import { faultLines } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { errorLines } from '../core/card.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
@@ -23,13 +23,13 @@ import { findApprovers, findReviewers, firstApproval } from './approval.ts';
 import { approverLines, describeProposed, editCard, proposalCard, waitingCard } from './card.ts';
 import type { PlanningContext } from './plan-new.ts';
 import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
-import type { GitOps, ProposalContext, ProposalRecord } from './proposal.ts';
+import type { ProposalContext, ProposalRecord, ProposalServices } from './proposal.ts';
 import {
   checkProposer,
   ProposeState,
   proposalSubject,
   requireGitHost,
-  requireGitOps,
+  requireProposalServices,
   touchedByProposal,
 } from './proposal.ts';
 import { assertNotProposed } from './repository.ts';
@@ -45,7 +45,7 @@ export function startProposal(
   id: string = request.requestId,
 ): Promise<Card | undefined> {
   const { operations, actor, requestId, replyTo } = request;
-  const approvers = findApprovers(requireGitOps(request.gitops), actor);
+  const approvers = findApprovers(requireProposalServices(request.gitops), actor);
   const state = { ...planned, progress: { ...planned.progress, approvers } };
   const locks = [{ key: `git/${state.object.path}`, what: `proposing ${state.progress.target}` }];
   return operations.start({ id, kind: 'propose', state, actor, requestId, replyTo, locks });
@@ -55,7 +55,7 @@ export function startProposal(
  * Opens a pull request, and ends when that waits on the Git host. Nothing is written to Vault before it was approved and
  * merged, so there is nothing to take back if it is closed.
  */
-export function proposeOperation(gitops: GitOps | undefined): Operation {
+export function proposeOperation(gitops: ProposalServices | undefined): Operation {
   return defineOperation({
     kind: 'propose',
     state: ProposeState,
@@ -64,9 +64,12 @@ export function proposeOperation(gitops: GitOps | undefined): Operation {
     check: checkProposer,
     lastingCard,
     steps: [
-      { name: 'commit', run: undoOnFailure((context) => push(context, requireGitOps(gitops))) },
-      { name: 'open', run: undoOnFailure((context) => open(context, requireGitOps(gitops))) },
-      { name: 'hand-on', run: undoOnFailure((context) => handOver(context, requireGitOps(gitops))) },
+      { name: 'commit', run: undoOnFailure((context) => push(context, requireProposalServices(gitops))) },
+      { name: 'open', run: undoOnFailure((context) => open(context, requireProposalServices(gitops))) },
+      {
+        name: 'hand-on',
+        run: undoOnFailure((context) => handOver(context, requireProposalServices(gitops))),
+      },
     ],
   });
 }
@@ -103,7 +106,7 @@ function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationSta
   return proposalCard(progress, {
     state: 'failure',
     title: `${describeProposed(progress)}: not proposed`,
-    lines: faultLines(fault),
+    lines: errorLines(fault),
   });
 }
 
@@ -116,7 +119,11 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
     try {
       if (context.state.failed === undefined) await unlessTakenOverTooOften(context, step);
     } catch (error) {
-      if (!isFault(error) || isFault(error, 'lease-lost', 'stopping') || context.call.signal.aborted)
+      if (
+        !isKnownError(error) ||
+        isKnownError(error, 'lease-lost', 'stopping') ||
+        context.call.signal.aborted
+      )
         throw error;
       const { code, doing, wrong, state, next } = error;
       await context.save({ failed: { code, doing, wrong, state, next } });
@@ -167,7 +174,7 @@ async function undo(context: StepContext<ProposeState>): Promise<keyof typeof st
       { timeoutMs: undoTimeoutMs },
     );
   } catch (error) {
-    if (context.call.signal.aborted || !isFault(error)) throw error;
+    if (context.call.signal.aborted || !isKnownError(error)) throw error;
     context.log.warn(
       { operation: context.id, reason: describeUnknown(error) },
       'could not delete the branch',
@@ -179,7 +186,7 @@ async function undo(context: StepContext<ProposeState>): Promise<keyof typeof st
 /** How long an unavailable Git host may hold up a proposal. */
 const gitHostTimeoutMs = 90_000;
 
-async function push(context: StepContext<ProposeState>, { proposals }: GitOps): Promise<void> {
+async function push(context: StepContext<ProposeState>, { proposals }: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
   const { branch, base, files, text, edit, commit: pushed, progress } = context.state;
   // It may have been merged since, and its branch deleted: don't push it again.
@@ -199,7 +206,7 @@ async function push(context: StepContext<ProposeState>, { proposals }: GitOps): 
   await context.save({ commit });
 }
 
-async function open(context: StepContext<ProposeState>, gitops: GitOps): Promise<void> {
+async function open(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
   const { branch, text, edit } = context.state;
   // The person who changes the file opens the pull request.
@@ -231,7 +238,7 @@ const leaseTimeoutMs = 60_000;
 /** From here on the proposal waits in a Lease of its own, and the leading replica follows it. Safe to repeat. */
 async function handOver(
   context: StepContext<ProposeState>,
-  { proposals, expiryDays }: GitOps,
+  { proposals, expiryDays }: ProposalServices,
 ): Promise<void> {
   const { progress, object, path, branch, commit, files, sources, edit } = context.state;
   const now = context.clock.now();
@@ -338,7 +345,7 @@ function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnTyp
  * an answer a value that was published before would be taken.
  */
 export async function approvedValues(
-  { gitops, gitHost }: { readonly gitops?: Pick<GitOps, 'proposals'>; readonly gitHost?: GitHost },
+  { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },
   call: Call,
 ): Promise<readonly ApprovedProperties[]> {
   const all = (await gitops?.proposals.list(call)) ?? [];

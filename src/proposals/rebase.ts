@@ -1,5 +1,5 @@
 import type { Call } from '../core/call.ts';
-import { isFault, isTransient } from '../core/errors.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
 import { BranchName, type CommitId, PropertyName, RepoPath } from '../core/names.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
@@ -8,12 +8,15 @@ import { existingProperties } from '../secrets/write.ts';
 import { findReviewers, firstApproval } from './approval.ts';
 import { commitMessage } from './manifests/describe.ts';
 import type { Plan } from './manifests/manifests.ts';
-import type { GitOps, ProposalRecord, StoredProposal } from './proposal.ts';
+import type { ProposalRecord, ProposalServices, StoredProposal } from './proposal.ts';
 import { snapshotAt } from './repository.ts';
 
 export interface RebaseOptions {
   readonly gitHost: GitHost;
-  readonly gitops: Pick<GitOps, 'manifests' | 'proposals' | 'labels' | 'generatedBy' | 'approval' | 'people'>;
+  readonly gitops: Pick<
+    ProposalServices,
+    'manifests' | 'proposals' | 'labels' | 'generatedBy' | 'approval' | 'people'
+  >;
   readonly flux: Pick<Flux, 'status'>;
   readonly vault: Pick<Vault, 'properties'>;
 }
@@ -121,7 +124,7 @@ async function openSuccessor(
   const reviewers = findReviewers(gitops, progress);
   const request = { branch, title: old.title, body, labels: gitops.labels, reviewers };
   return gitHost.openProposal(request, call).catch((error: unknown) => {
-    if (isFault(error) && !isTransient(error) && !call.signal.aborted) return undefined;
+    if (isKnownError(error) && !isTransient(error) && !call.signal.aborted) return undefined;
     throw error;
   });
 }
@@ -151,7 +154,7 @@ async function planAgain(
     const requested = properties.map((property) => ({ property }));
     return await manifests.addProperties(snapshot, { target, path, properties: requested, existing });
   } catch (error) {
-    if (!isFault(error) || !error.code.startsWith('manifest-')) throw error;
+    if (!isKnownError(error) || !error.code.startsWith('manifest-')) throw error;
     return undefined;
   }
 }
@@ -168,7 +171,7 @@ export async function discardRebase(
 /** A branch that stays does no harm. */
 export async function deleteOwnBranch(gitHost: GitHost, branch: BranchName, call: Call): Promise<void> {
   await gitHost.deleteBranch(branch, call).catch((error: unknown) => {
-    if (!isFault(error, 'forge-denied', 'forge-archived', 'forge-conflict')) throw error;
+    if (!isKnownError(error, 'forge-denied', 'forge-archived', 'forge-conflict')) throw error;
   });
 }
 
@@ -207,14 +210,14 @@ async function push(
   try {
     return (await gitHost.commit(change, call)).commit;
   } catch (error) {
-    if (!isFault(error, 'forge-conflict')) throw error;
+    if (!isKnownError(error, 'forge-conflict')) throw error;
     // A replica that died has left it there, on a base that has moved since.
     await gitHost.deleteBranch(branch, call);
     return (await gitHost.commit(change, call)).commit;
   }
 }
 
-function describeReplaced(number: number, { approval }: Pick<GitOps, 'approval'>): string {
+function describeReplaced(number: number, { approval }: Pick<ProposalServices, 'approval'>): string {
   const words = `#${number} conflicted with the base branch, so this takes its place on the newest commit.`;
   return approval === 'anybody' ? words : `${words} An approval of #${number} doesn’t count here.`;
 }

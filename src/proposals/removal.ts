@@ -1,7 +1,7 @@
 import type { Call, Clock } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
@@ -12,7 +12,7 @@ import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RequestContext, StepContext } from '../engine/operation.ts';
 import type { StoredRecord } from '../engine/records.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Surface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { undeleteCommand } from '../ports/vault.ts';
@@ -26,12 +26,12 @@ import { parseTarget } from './plan-new.ts';
 import type {
   ApplyState,
   DeletedPaths,
-  GitOps,
   ProposalContext,
+  ProposalServices,
   ProposeState,
   StepProgress,
 } from './proposal.ts';
-import { DeletedPath, requireGitHost, requireGitOps } from './proposal.ts';
+import { DeletedPath, requireGitHost, requireProposalServices } from './proposal.ts';
 import { readBase, snapshotAt } from './repository.ts';
 
 export interface RemovalRequest {
@@ -55,7 +55,7 @@ export interface Removal {
  * removed.
  */
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
-  const gitops = requireGitOps(context.gitops);
+  const gitops = requireProposalServices(context.gitops);
   const { actor, permissions, vault, cluster } = context;
   const target = parseTarget(request.target);
   const ownPath = findOwnPath(context, gitops, { target, request });
@@ -115,7 +115,7 @@ interface ParsedRequest {
  */
 function findOwnPath(
   { cluster }: RequestContext,
-  gitops: GitOps,
+  gitops: ProposalServices,
   { target, request }: ParsedRequest,
 ): VaultPath | undefined {
   if (kindByCategory[request.category] !== 'ExternalSecret' || !cluster.health().ready) return undefined;
@@ -130,7 +130,7 @@ function findOwnPath(
 }
 
 /** The only path that the secret reads these properties from by name. */
-function pathReadFor({ reads }: ExternalSecret, properties: readonly PropertyName[]): VaultPath | undefined {
+function pathReadFor({ reads }: SyncedSecret, properties: readonly PropertyName[]): VaultPath | undefined {
   const paths = new Set(
     reads.filter(({ property }) => properties.some((each) => each === property)).map(({ path }) => path),
   );
@@ -156,7 +156,7 @@ async function planFiles(
   snapshot: RepositorySnapshot,
   { target, request, path }: ParsedRequest & { readonly path: VaultPath | undefined },
 ): Promise<Plan> {
-  const { manifests } = requireGitOps(context.gitops);
+  const { manifests } = requireProposalServices(context.gitops);
   const { category, properties } = request;
   if (properties.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
   if (kindByCategory[category] !== 'ExternalSecret')
@@ -214,7 +214,7 @@ const deleteTimeoutMs = 5 * 60_000;
  */
 export async function softDelete(
   context: StepContext<ApplyState>,
-  gitops: GitOps,
+  gitops: ProposalServices,
   path: VaultPath,
 ): Promise<StepProgress> {
   const where = `${context.vault.mount}/${path}`;
@@ -237,9 +237,9 @@ export async function softDelete(
     const words = `Vault deleted ${where} (v${currentVersion}); a person can restore it until ${until}`;
     return { state: 'done', words };
   } catch (error) {
-    if (isFault(error, 'lease-lost', 'frozen') || context.call.signal.aborted) throw error;
-    if (isFault(error, 'vault-missing')) return { state: 'done', words: `nothing is left at ${where}` };
-    if (!isFault(error)) throw error;
+    if (isKnownError(error, 'lease-lost', 'frozen') || context.call.signal.aborted) throw error;
+    if (isKnownError(error, 'vault-missing')) return { state: 'done', words: `nothing is left at ${where}` };
+    if (!isKnownError(error)) throw error;
     return { state: 'failed', words: `Vault did not delete ${where}: ${error.wrong}`.slice(0, 500) };
   }
 }
@@ -256,7 +256,7 @@ function reasonInCluster({ cluster }: StepContext<ApplyState>, path: VaultPath):
 
 async function reasonInGit(
   context: StepContext<ApplyState>,
-  { manifests }: GitOps,
+  { manifests }: ProposalServices,
   path: VaultPath,
   call: Call,
 ): Promise<string | undefined> {
@@ -274,7 +274,7 @@ async function reasonInGit(
 /** Returns when the grace period ends. */
 async function scheduleReminder(
   context: StepContext<ApplyState>,
-  { deletedPaths, graceDays }: GitOps,
+  { deletedPaths, graceDays }: ProposalServices,
   { path, version }: { readonly path: VaultPath; readonly version: number },
   call: Call,
 ): Promise<string> {
@@ -341,7 +341,7 @@ async function remindOrForget(
     const card = reminderCard(record, `${vault.mount}/${record.path}`);
     // Don't retry forever what Slack will never accept, such as a channel that is gone.
     await surface.show(record.replyTo, card, call).catch((error: unknown) => {
-      if (!isFault(error, 'slack-refused')) throw error;
+      if (!isKnownError(error, 'slack-refused')) throw error;
     });
   }
   await deletedPaths.forget(stored, call);
@@ -356,7 +356,7 @@ async function isStillDeleted(
     const { currentVersion, versions } = await vault.metadata(path, call);
     return currentVersion === version && versions.every(({ state }) => state !== 'live');
   } catch (error) {
-    if (isFault(error, 'vault-missing')) return false;
+    if (isKnownError(error, 'vault-missing')) return false;
     throw error;
   }
 }
@@ -381,6 +381,6 @@ function reminderCard({ target, actor, at, requestId, version }: DeletedPath, wh
 
 function logFault({ log }: Pick<DeletedPathOptions, 'log'>, error: unknown, signal: AbortSignal): void {
   if (signal.aborted) return;
-  if (!isFault(error)) throw error;
+  if (!isKnownError(error)) throw error;
   log.warn({ code: error.code, reason: describeUnknown(error) }, 'could not check removed secrets');
 }

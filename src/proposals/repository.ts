@@ -35,7 +35,7 @@ import {
   type RepositorySnapshot,
   type RepositoryView,
 } from './manifests/manifests.ts';
-import { type GitOps, type ProposalContext, requireGitHost } from './proposal.ts';
+import { type ProposalContext, type ProposalServices, requireGitHost } from './proposal.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
 
 /**
@@ -44,7 +44,7 @@ import { pullRequestFor } from './rejected-proposals.ts';
  */
 export async function readBase(
   context: Pick<Context, 'call' | 'flux' | 'gitHost'>,
-  { proposals }: Pick<GitOps, 'proposals'>,
+  { proposals }: Pick<ProposalServices, 'proposals'>,
   target: ObjectName,
 ): Promise<{ readonly commit: CommitId; readonly snapshot: RepositorySnapshot }> {
   const { call, flux } = context;
@@ -67,7 +67,7 @@ export async function readBase(
  */
 export async function assertNotProposed(
   context: Pick<Context, 'call' | 'gitHost'>,
-  proposals: Pick<GitOps['proposals'], 'scan'>,
+  proposals: Pick<ProposalServices['proposals'], 'scan'>,
   name: string,
   ownId?: string,
 ): Promise<void> {
@@ -216,7 +216,7 @@ type CollisionContext = Pick<ProposalContext, 'actor' | 'call' | 'permissions' |
 /** One that the repository is about to create counts as well. Throws manifest-refused. */
 export async function assertNamespaceExists(
   { actor, call, permissions, cluster }: CollisionContext,
-  { manifests }: Pick<GitOps, 'manifests'>,
+  { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   object: { readonly target: ObjectName; readonly category: Category },
 ): Promise<void> {
@@ -264,7 +264,7 @@ function similarNames(typed: string, names: readonly string[]): readonly string[
 
 /** Whether an encrypted file has a Secret already, also one that Flux doesn't apply. Throws manifest-exists. */
 export async function assertNoFileHasIt(
-  { manifests }: Pick<GitOps, 'manifests'>,
+  { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   target: ObjectName,
 ): Promise<void> {

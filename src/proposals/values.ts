@@ -1,5 +1,5 @@
 import { type Call, retryWhileUnavailable } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import { type Random, SecretValue } from '../core/secret-value.ts';
 import { plural } from '../core/text.ts';
@@ -81,8 +81,8 @@ export async function missingValues(
     const existing = await vault.properties(path, call);
     return names.filter((each) => !existing.includes(each));
   } catch (error) {
-    if (isFault(error, 'vault-missing')) return names;
-    if (isFault(error, 'vault-deleted')) return undefined;
+    if (isKnownError(error, 'vault-missing')) return names;
+    if (isKnownError(error, 'vault-deleted')) return undefined;
     throw error;
   }
 }
@@ -156,7 +156,7 @@ async function mayHaveWritten(context: StepContext<ApplyState>, path: VaultPath)
     );
     return currentVersion > 0;
   } catch (error) {
-    if (isFault(error, 'vault-missing')) return false;
+    if (isKnownError(error, 'vault-missing')) return false;
     throw error;
   }
 }

@@ -2,7 +2,7 @@ import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { replyFor } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { CommitId } from '../core/names.ts';
 import { isSameLogin, RepoPath } from '../core/names.ts';
@@ -36,7 +36,7 @@ import {
   waitingCard,
 } from './card.ts';
 import { EditWatch } from './edit.ts';
-import type { GitOps, ProposalProgress, ProposalRecord, StoredProposal } from './proposal.ts';
+import type { ProposalProgress, ProposalRecord, ProposalServices, StoredProposal } from './proposal.ts';
 import { touchedByProposal } from './proposal.ts';
 import { deleteOwnBranch, discardRebase, finishReplacing, rebase } from './rebase.ts';
 import { missingValues } from './values.ts';
@@ -147,7 +147,7 @@ export class ProposalWatch {
   /** A proposal that can't be checked is retried at the next poll; the others don't wait for it. */
   #noteFault(error: unknown, signal: AbortSignal): undefined {
     if (signal.aborted) return undefined;
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     if (this.#problem === undefined) {
       this.#options.log.warn({ code: error.code, reason: error.wrong }, 'could not check proposals');
     }
@@ -191,8 +191,8 @@ export class ProposalWatch {
     if ((await operations.journalState(idAfterMerge(id), call)) !== 'missing') return undefined;
     const card = { ...waitingCard(progress, { expires: expiresAt }), askedBy: actor, requestId };
     const messageRef = await surface.show(replyTo, card, call, id).catch((error: unknown) => {
-      if (isFault(error, 'slack-refused')) return { surface: 'none' };
-      if (isFault(error, 'slack-unreachable')) return undefined;
+      if (isKnownError(error, 'slack-refused')) return { surface: 'none' };
+      if (isKnownError(error, 'slack-unreachable')) return undefined;
       throw error;
     });
     return messageRef && gitops.proposals.change(stored, { ...stored.record, messageRef }, call);
@@ -294,7 +294,7 @@ export class ProposalWatch {
           `${held.id} is held`,
         )
         .catch((error: unknown) => {
-          if (!isFault(error, 'slack-refused')) throw error;
+          if (!isKnownError(error, 'slack-refused')) throw error;
         });
     }
     if (JSON.stringify(held) !== JSON.stringify(stored.record))
@@ -325,7 +325,7 @@ export class ProposalWatch {
     await surface
       .show(record.replyTo, question, call, `${record.id} needs values`)
       .catch((error: unknown) => {
-        if (!isFault(error, 'slack-refused')) throw error;
+        if (!isKnownError(error, 'slack-refused')) throw error;
       });
     await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
   }
@@ -470,7 +470,7 @@ export class ProposalWatch {
     await this.#options.surface
       .reply(messageRef, replyFor(actor, card), call, `${id} ${what}`)
       .catch((error: unknown) => {
-        if (!isFault(error, 'slack-refused')) throw error;
+        if (!isKnownError(error, 'slack-refused')) throw error;
       });
   }
 
@@ -499,7 +499,7 @@ export class ProposalWatch {
       .update(messageRef, fullCard, { final: last, reopen: true, isStillWanted }, call)
       .catch((error: unknown) => {
         this.#lastShown.delete(id);
-        if (!isFault(error) || (last && !isFault(error, 'slack-refused'))) throw error;
+        if (!isKnownError(error) || (last && !isKnownError(error, 'slack-refused'))) throw error;
       });
   }
 
@@ -556,7 +556,7 @@ export class ProposalWatch {
 
 export interface WatchProposalsOptions {
   readonly gitHost: GitHost;
-  readonly gitops: Omit<GitOps, 'encrypter'>;
+  readonly gitops: Omit<ProposalServices, 'encrypter'>;
   readonly operations: Pick<Operations, 'start' | 'journalState'>;
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'properties'>;
@@ -621,7 +621,7 @@ function hasChange({ change, properties }: ProposalProgress, text: string | unde
 }
 
 /** A card has many readers: `you` only where the configuration knows one person. */
-function byWhom({ mergedBy }: Proposal, { people }: Pick<GitOps, 'people'>): string {
+function byWhom({ mergedBy }: Proposal, { people }: Pick<ProposalServices, 'people'>): string {
   if (mergedBy === undefined) return '';
   const [logins = []] = people.size === 1 ? people.values() : [];
   return logins.some((each) => isSameLogin(each, mergedBy)) ? ' by you' : ` by ${mergedBy}`;
@@ -630,7 +630,7 @@ function byWhom({ mergedBy }: Proposal, { people }: Pick<GitOps, 'people'>): str
 /** Nobody waits for an approval any more. */
 function withoutApproval(
   progress: ProposalProgress,
-  { approval }: Pick<GitOps, 'approval'>,
+  { approval }: Pick<ProposalServices, 'approval'>,
 ): ProposalProgress {
   if (approval === 'anybody') return { ...progress, closed: true, approval: undefined };
   if (progress.approval?.state === 'done') return { ...progress, closed: true };

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step } from '../core/card.ts';
-import { faultLines } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
@@ -46,7 +46,7 @@ function snapshotCard(state: TakeSnapshotState, status: OperationStatus): Card {
     return {
       state: 'failure',
       title: 'No snapshot of Vault was taken',
-      lines: faultLines(status.fault),
+      lines: errorLines(status.fault),
       steps: state.job === undefined ? [] : steps,
     };
   }

@@ -2,7 +2,7 @@ import pLimit from 'p-limit';
 import { z } from 'zod';
 import type { Action, Answer, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
-import { ChatelaineError, isFault, isTransient } from '../core/errors.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { formatObjectName, Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { count, plural, quoteWord } from '../core/text.ts';
 import { findProblem } from '../delivery/cards.ts';
@@ -19,10 +19,10 @@ import type { FreezeScope } from '../permissions/scope.ts';
 import { compilePattern } from '../permissions/scope.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { pathsOf, secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { isTurnProven, readLoginTurn } from '../secrets/active-login.ts';
+import { isTurnProven, readActiveLogin } from '../secrets/active-login.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
 import { readProvenVersion } from '../secrets/metadata.ts';
@@ -31,9 +31,9 @@ import { hasRead, isBehind, newestPassword } from '../secrets/newest.ts';
 import { propertiesNamedByReaders } from '../secrets/plan-write.ts';
 import { existingKeys, touchedByVersion } from '../secrets/write.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
-import { planSwitch, SwitchLoginState, switchLogin, touchedBySwitch } from './dual-login.ts';
+import { DualLoginState, planSwitch, switchDualLogin, touchedBySwitch } from './dual-login.ts';
 import { findReplaceable, planRotation, RotateState, rotate } from './kv.ts';
-import { planRoleRotation, RotateRoleState, rotateRole, touchedByRole } from './static-role.ts';
+import { planRoleRotation, rotateStaticRole, StaticRoleState, touchedByRole } from './static-role.ts';
 
 /** More than a homelab has; a journal holds them all. */
 const maxPaths = 300;
@@ -53,7 +53,7 @@ const PathRotation = z.strictObject({ ...progress, path: VaultPath, properties: 
 type PathRotation = z.infer<typeof PathRotation>;
 
 /** Of a password that Vault itself sets in a database. */
-const RoleRotation = z.strictObject({ ...progress, role: RotateRoleState.shape.role });
+const RoleRotation = z.strictObject({ ...progress, role: StaticRoleState.shape.role });
 
 type RoleRotation = z.infer<typeof RoleRotation>;
 
@@ -62,11 +62,11 @@ type Rotation = PathRotation | RoleRotation;
 type Result = Pick<PathRotation, 'state' | 'why' | 'version' | 'at'>;
 
 /** A value that one command can't replace, and what a person does about it. */
-const LeftToPeople = z.strictObject({ what: z.string(), next: z.string() });
+const ManualStep = z.strictObject({ what: z.string(), next: z.string() });
 
-type LeftToPeople = z.infer<typeof LeftToPeople>;
+type ManualStep = z.infer<typeof ManualStep>;
 
-export const RotateManyState = z.strictObject({
+export const BatchState = z.strictObject({
   /** As the person named it: `media/*`. */
   scope: z.string(),
   /** Others know the old values: they are deleted as soon as nothing needs them any more. */
@@ -74,9 +74,9 @@ export const RotateManyState = z.strictObject({
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
-  left: z.array(LeftToPeople),
+  left: z.array(ManualStep),
   /** The one at work. */
-  current: z.union([RotateState, RotateRoleState, SwitchLoginState]).optional(),
+  current: z.union([RotateState, StaticRoleState, DualLoginState]).optional(),
   /** Newer values are left alone if they run everywhere: this, or what it goes on with, made them. ISO 8601. */
   since: z.iso.datetime(),
   settings: z.strictObject({
@@ -87,9 +87,9 @@ export const RotateManyState = z.strictObject({
   }),
 });
 
-export type RotateManyState = z.infer<typeof RotateManyState>;
+export type BatchState = z.infer<typeof BatchState>;
 
-export interface ManyRequest extends Pick<RotateManyState, 'isLeak' | 'reason' | 'location'> {
+export interface ManyRequest extends Pick<BatchState, 'isLeak' | 'reason' | 'location'> {
   readonly scopes: readonly FreezeScope[];
   /** Leaves out what has run everywhere with a newer value than this, ISO 8601. */
   readonly before?: string | undefined;
@@ -98,7 +98,7 @@ export interface ManyRequest extends Pick<RotateManyState, 'isLeak' | 'reason' |
 const maxConcurrentPlans = 8;
 
 /** Finds out what happens to each value in the scope. Changes nothing. */
-export async function planMany(context: RequestContext, request: ManyRequest): Promise<RotateManyState> {
+export async function planMany(context: RequestContext, request: ManyRequest): Promise<BatchState> {
   const { scopes, isLeak, reason, location, before } = request;
   const meant = secretsIn(context, scopes);
   const targets = targetsByPath(meant);
@@ -132,18 +132,18 @@ export async function planMany(context: RequestContext, request: ManyRequest): P
 }
 
 /** A secret, and those of its paths and roles that are meant. */
-interface Meant {
-  readonly secret: ExternalSecret;
+interface Selection {
+  readonly secret: SyncedSecret;
   readonly paths: readonly VaultPath[];
   readonly roles: readonly StaticRole[];
 }
 
-function allOf(secret: ExternalSecret): Meant {
+function allOf(secret: SyncedSecret): Selection {
   return { secret, paths: pathsOf(secret), roles: secret.staticRoles ?? [] };
 }
 
 /** A scope is a namespace, a secret, a path, a workload, a pattern of these, or a person: all that their grants reach. */
-function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): readonly Meant[] {
+function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): readonly Selection[] {
   const { secrets, cluster, permissions, vault } = context;
   const all = secrets.all();
   return scopes.flatMap((scope) => {
@@ -154,7 +154,7 @@ function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): rea
       return all.filter((each) => theirs.has(each)).map(allOf);
     }
     const isMeant = compilePattern(scope);
-    const found = all.flatMap((secret): readonly Meant[] => {
+    const found = all.flatMap((secret): readonly Selection[] => {
       const workloads = cluster.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
       const names = [secret.namespace, formatObjectName(secret), ...workloads];
       const everything = allOf(secret);
@@ -177,7 +177,7 @@ function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): rea
 }
 
 /** Each path once, by the secret that it is named after, if there is one. */
-function targetsByPath(all: readonly Meant[]): ReadonlyMap<VaultPath, string> {
+function targetsByPath(all: readonly Selection[]): ReadonlyMap<VaultPath, string> {
   const targets = new Map<VaultPath, string>();
   for (const { secret, paths } of all) {
     const name = formatObjectName(secret);
@@ -187,7 +187,7 @@ function targetsByPath(all: readonly Meant[]): ReadonlyMap<VaultPath, string> {
 }
 
 /** Each role once, by the first secret that reads it. */
-function targetsByRole(all: readonly Meant[]): readonly PlannedRole[] {
+function targetsByRole(all: readonly Selection[]): readonly PlannedRole[] {
   const targets = new Map<string, PlannedRole>();
   for (const { secret, roles } of all) {
     for (const role of roles) {
@@ -199,7 +199,7 @@ function targetsByRole(all: readonly Meant[]): readonly PlannedRole[] {
 }
 
 /** Users that Vault makes: the old ones live on until somebody ends them. */
-function madeByVault(all: readonly Meant[]): readonly LeftToPeople[] {
+function madeByVault(all: readonly Selection[]): readonly ManualStep[] {
   const roles = all.flatMap(({ secret }) =>
     (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
   );
@@ -210,7 +210,7 @@ function madeByVault(all: readonly Meant[]): readonly LeftToPeople[] {
 }
 
 /** Such an ExternalSecret names no path, so what it reads is only known to External Secrets. */
-function foundBySearch(all: readonly Meant[]): readonly LeftToPeople[] {
+function foundBySearch(all: readonly Selection[]): readonly ManualStep[] {
   const names = all
     .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
     .map(({ secret }) => formatObjectName(secret));
@@ -236,7 +236,7 @@ function isReplaced(
 
 interface OnePlan {
   readonly rotation?: Rotation;
-  readonly left: readonly LeftToPeople[];
+  readonly left: readonly ManualStep[];
 }
 
 type PlannedPath = Pick<PathRotation, 'path' | 'target'>;
@@ -313,7 +313,7 @@ async function planPath(
     if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
     return { left, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
-    if (isFault(error, 'vault-missing')) return { left: [] };
+    if (isKnownError(error, 'vault-missing')) return { left: [] };
     return { left: [{ what: target, next: reasonOf(context, target, error) }] };
   }
 }
@@ -323,7 +323,7 @@ function droppedKeys(
   { cluster, vault }: Pick<RequestContext, 'cluster' | 'vault'>,
   { path, target }: PlannedPath,
   { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
-): readonly LeftToPeople[] {
+): readonly ManualStep[] {
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
   const inUse = cluster.readersOf(path).flatMap((reader) => {
@@ -354,8 +354,8 @@ async function whyRefused(context: RequestContext, request: OneRequest): Promise
 
 /** Why one secret can't be rotated. Throws what stops all of them. */
 function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error: unknown): string {
-  const stopsAll: boolean = isTransient(error) || isFault(error, 'lease-lost', 'frozen', 'stopping');
-  if (!isFault(error) || stopsAll || call.signal.aborted) throw error;
+  const stopsAll: boolean = isTransient(error) || isKnownError(error, 'lease-lost', 'frozen', 'stopping');
+  if (!isKnownError(error) || stopsAll || call.signal.aborted) throw error;
   const { wrong, next } = error;
   const isNamed = wrong.startsWith(`${target} `);
   return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;
@@ -387,7 +387,7 @@ function whomToAsk(
     permissions.require(actor, location === undefined ? 'policy' : 'set', { namespace, path });
     return '';
   } catch (error) {
-    if (!isFault(error, 'not-permitted')) throw error;
+    if (!isKnownError(error, 'not-permitted')) throw error;
     return ` ${error.next}`;
   }
 }
@@ -421,11 +421,11 @@ function planOne(
 async function planOneRole(
   context: PlanContext,
   { role, target, isLeak, reason }: PlannedRole & Pick<ManyRequest, 'isLeak' | 'reason'>,
-): Promise<RotateRoleState | SwitchLoginState> {
+): Promise<StaticRoleState | DualLoginState> {
   // The right to rotate is that to the role, whatever else the secret has.
   const secret = context.secrets.find(target, 'read');
   const request = { secret, mode: isLeak ? 'all' : 'needed', reason } as const;
-  const turn = await readLoginTurn(context, secret.target);
+  const turn = await readActiveLogin(context, secret.target);
   return turn !== undefined && credentialsPath(turn.active.role) === credentialsPath(role)
     ? planSwitch(context, { ...request, isUndo: false })
     : planRoleRotation(context, { ...request, role });
@@ -435,23 +435,23 @@ async function planOneRole(
  * Rotates many secrets as `rotate` does, one after the other: each is proven before the next begins, so that a fault stops
  * at one app. Another replica goes on where this one stopped.
  */
-export const rotateMany = defineOperation({
+export const rotateBatch = defineOperation({
   kind: 'rotate-many',
-  state: RotateManyState,
+  state: BatchState,
   card: rotateManyCard,
   check(context) {
     const { permissions, actor, state } = context;
     permissions.require(actor, 'rotate', {});
     if (state.current === undefined) return;
-    if ('turn' in state.current) switchLogin.check(contextOfCurrent(context, SwitchLoginState, 0));
-    else if ('role' in state.current) rotateRole.check(contextOfCurrent(context, RotateRoleState, 0));
+    if ('turn' in state.current) switchDualLogin.check(contextOfCurrent(context, DualLoginState, 0));
+    else if ('role' in state.current) rotateStaticRole.check(contextOfCurrent(context, StaticRoleState, 0));
     else rotate.check(contextOfCurrent(context, RotateState, 0));
   },
   touches({ current, rotations }) {
     if (current !== undefined && 'turn' in current) return touchedBySwitch(current);
     if (current !== undefined) return 'role' in current ? touchedByRole(current) : touchedByVersion(current);
     const next = rotations.find(({ state }) => state === 'waiting');
-    return next === undefined ? [] : [next.target, next.target.split('/')[0] ?? '', placeOf(next)];
+    return next === undefined ? [] : [next.target, next.target.split('/')[0] ?? '', vaultPathOf(next)];
   },
   isPending: ({ current, rotations }) =>
     current === undefined && rotations.every(({ state }) => state === 'waiting'),
@@ -459,7 +459,7 @@ export const rotateMany = defineOperation({
   steps: [{ name: 'rotate', run: rotateAll }],
 });
 
-async function rotateAll(context: StepContext<RotateManyState>): Promise<void> {
+async function rotateAll(context: StepContext<BatchState>): Promise<void> {
   for (;;) {
     const { rotations } = context.state;
     const index = rotations.findIndex(({ state }) => state === 'waiting');
@@ -475,13 +475,13 @@ async function rotateAll(context: StepContext<RotateManyState>): Promise<void> {
 }
 
 /** Where Vault has it. */
-function placeOf(rotation: Rotation): string {
+function vaultPathOf(rotation: Rotation): string {
   return 'role' in rotation ? credentialsPath(rotation.role) : rotation.path;
 }
 
 /** The database refuses the old password, so nothing is to be deleted. */
 async function rotateNextRole(
-  context: StepContext<RotateManyState>,
+  context: StepContext<BatchState>,
   rotation: RoleRotation,
   index: number,
 ): Promise<Result> {
@@ -496,11 +496,11 @@ async function rotateNextRole(
   const isSwitch = planned !== undefined && 'turn' in planned;
   const place = credentialsPath(role);
   const one = isSwitch
-    ? await carryOut(context, switchLogin, contextOfCurrent(context, SwitchLoginState, index), [
+    ? await runSteps(context, switchDualLogin, contextOfCurrent(context, DualLoginState, index), [
         place,
         credentialsPath(planned.role),
       ])
-    : await carryOut(context, rotateRole, contextOfCurrent(context, RotateRoleState, index), [place]);
+    : await runSteps(context, rotateStaticRole, contextOfCurrent(context, StaticRoleState, index), [place]);
   const problem = findProblem(one, 'password');
   if (problem !== undefined) return unproven(problem);
   if (!isSwitch) return { state: 'rotated', at: isoTime(context.clock.now()) };
@@ -518,8 +518,8 @@ async function isPasswordReplaced(
   const { lastRotation } = await vault.staticRole(role, call);
   if (Date.parse(lastRotation) < Date.parse(since)) return false;
   const readers = cluster.readersOfRole(role);
-  const inTurn = readers.find(({ turns }) => turns !== undefined);
-  const turn = inTurn && (await readLoginTurn({ vault, call }, inTurn));
+  const inTurn = readers.find(({ dualLogin }) => dualLogin !== undefined);
+  const turn = inTurn && (await readActiveLogin({ vault, call }, inTurn));
   if (turn !== undefined && !isTurnProven(turn)) return false;
   if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role)) return true;
   const newest = newestPassword(role, lastRotation, turn);
@@ -531,13 +531,13 @@ async function isPasswordReplaced(
   );
 }
 
-function secretsOfActor({ actor, cluster, permissions, vault }: StepContext<RotateManyState>): Secrets {
+function secretsOfActor({ actor, cluster, permissions, vault }: StepContext<BatchState>): Secrets {
   return secretsVisibleTo({ actor, cluster, permissions, mount: vault.mount });
 }
 
 /** Runs the steps that one secret has by itself, with these places of Vault locked. Answers how it stands then. */
-async function carryOut<State extends RotateState | RotateRoleState | SwitchLoginState>(
-  context: StepContext<RotateManyState>,
+async function runSteps<State extends RotateState | StaticRoleState | DualLoginState>(
+  context: StepContext<BatchState>,
   { steps }: Pick<Operation, 'steps'>,
   one: StepContext<State>,
   places: readonly string[],
@@ -553,7 +553,7 @@ function unproven({ title, why }: { readonly title: string; readonly why: string
 }
 
 async function rotateNext(
-  context: StepContext<RotateManyState>,
+  context: StepContext<BatchState>,
   rotation: PathRotation,
   index: number,
 ): Promise<Result> {
@@ -566,7 +566,7 @@ async function rotateNext(
     const planning = { ...context, secrets: secretsOfActor(context), settings };
     await context.save({ current: await planOne(planning, { ...rotation, isLeak, reason, location }) });
   }
-  const one = await carryOut(context, rotate, contextOfCurrent(context, RotateState, index), [rotation.path]);
+  const one = await runSteps(context, rotate, contextOfCurrent(context, RotateState, index), [rotation.path]);
   const { readers, write } = one;
   const problem = findProblem(one, 'value');
   if (problem !== undefined) return unproven(problem);
@@ -585,8 +585,8 @@ function isoTime(at: string | number): string {
 }
 
 /** The work on one secret, as its own operation sees it. Marks and records need an id for each. */
-function contextOfCurrent<State extends RotateState | RotateRoleState | SwitchLoginState>(
-  context: StepContext<RotateManyState>,
+function contextOfCurrent<State extends RotateState | StaticRoleState | DualLoginState>(
+  context: StepContext<BatchState>,
   schema: z.ZodType<State>,
   index: number,
 ): StepContext<State> {
@@ -605,8 +605,8 @@ function contextOfCurrent<State extends RotateState | RotateRoleState | SwitchLo
 /** What its policy has rotated at night, with the rights of whoever said so. */
 export function stateOfDue(
   due: readonly ((PlannedPath & { readonly property: PropertyName }) | PlannedRole)[],
-  { since, settings }: Pick<RotateManyState, 'since' | 'settings'>,
-): RotateManyState {
+  { since, settings }: Pick<BatchState, 'since' | 'settings'>,
+): BatchState {
   const roles = due.flatMap((each) => ('role' in each ? [each] : []));
   const byPath = Map.groupBy(
     due.flatMap((each) => ('role' in each ? [] : [each])),
@@ -653,10 +653,7 @@ export async function answerMany(
 }
 
 /** `more`: further flags. */
-function commandFor(
-  { scope, isLeak, location, reason }: RotateManyState,
-  ...more: readonly string[]
-): string {
+function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: readonly string[]): string {
   const scopes = scope.split(', ');
   const flags = location === undefined ? more : ['--location', location, ...more];
   const words = [...(isLeak ? scopes : [scopes.join(',')]), ...flags];
@@ -664,7 +661,7 @@ function commandFor(
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
 
-function previewCard(state: RotateManyState): Card {
+function previewCard(state: BatchState): Card {
   const { scope, isLeak, location, rotations, left } = state;
   const confirmUnknown: Action[] =
     location === undefined && left.some(({ next }) => next.startsWith(unknownLocation))
@@ -718,7 +715,7 @@ function describe(rotation: Rotation): string {
 
 const maxLeftLines = 8;
 
-function leftLines(left: readonly LeftToPeople[]): readonly Text[] {
+function leftLines(left: readonly ManualStep[]): readonly Text[] {
   if (left.length === 0) return [];
   const more = left.length - maxLeftLines;
   return [
@@ -743,7 +740,7 @@ const stepStates: Record<Rotation['state'], StepState> = {
   failed: 'failed',
 };
 
-function rotateManyCard(state: RotateManyState, { phase, fault }: OperationStatus): Card {
+function rotateManyCard(state: BatchState, { phase, fault }: OperationStatus): Card {
   const { scope, isLeak, rotations, current } = state;
   const next = rotations.find((each) => each.state === 'waiting');
   const steps = rotations.map((each): Step => {
@@ -776,7 +773,7 @@ function rotateManyCard(state: RotateManyState, { phase, fault }: OperationStatu
   };
 }
 
-function stillOpen({ rotations, left }: RotateManyState): readonly LeftToPeople[] {
+function stillOpen({ rotations, left }: BatchState): readonly ManualStep[] {
   const unfinished = rotations.filter(({ state }) => state === 'unproven' || state === 'failed');
   return [...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })), ...left];
 }
@@ -788,7 +785,7 @@ const maxReportLength = 8_000;
  * The whole of it, to be copied into the incident's file: names, versions, times, and who has to do what; never a value. No
  * upload, since that would take another scope of Slack.
  */
-function reportCards(state: RotateManyState, { actor, requestId }: OperationEnd): readonly Card[] {
+function reportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
   const { scope, rotations, since, reason } = state;
   const waiting = rotations.filter((each) => each.state === 'waiting');
   const open = [...stillOpen(state), ...waiting.map((each) => ({ what: describe(each), next: 'not begun' }))];

@@ -1,7 +1,7 @@
 /* Deletes the leaked versions of a rotated secret that nothing needs, and explains any that it keeps. */
 
 import pLimit from 'p-limit';
-import { isFault, isTransient } from '../core/errors.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
 import { type VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
@@ -50,8 +50,8 @@ async function listKeysByVersion(
     try {
       keys.set(version, await vault.versionKeys(path, version, call));
     } catch (error) {
-      const mustStop: boolean = isTransient(error) || isFault(error, 'lease-lost', 'stopping');
-      if (mustStop || !isFault(error)) throw error;
+      const mustStop: boolean = isTransient(error) || isKnownError(error, 'lease-lost', 'stopping');
+      if (mustStop || !isKnownError(error)) throw error;
     }
   });
   return keys;

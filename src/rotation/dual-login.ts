@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Action, Card, Step } from '../core/card.ts';
-import { faultLines, sentence } from '../core/card.ts';
+import { errorLines, sentence } from '../core/card.ts';
 import { formatObjectName, Namespace, VaultPath } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -23,40 +23,40 @@ import { syncReaders } from '../delivery/sync.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
-import type { LoginInTurn } from '../ports/secret-sync.ts';
+import type { DualLoginSide } from '../ports/secret-sync.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import type { LoginTurn } from '../secrets/active-login.ts';
+import type { ActiveLogin } from '../secrets/active-login.ts';
 import {
   assertIdle,
   recordLogin,
   recordProvenLogin,
   refused,
-  requireLoginTurn,
+  requireActiveLogin,
 } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
 import {
   planRoleDelivery,
-  RotateRoleState,
   rotationStep,
+  StaticRoleState,
   setInDatabase,
   touchedByRole,
 } from './static-role.ts';
 
 /** `role` and `user` are those that the apps go over to. */
-export const SwitchLoginState = z.strictObject({
-  ...RotateRoleState.shape,
+export const DualLoginState = z.strictObject({
+  ...StaticRoleState.shape,
   /** Back to a login whose password stays as it is. */
   isUndo: z.boolean(),
   /** Whose custom_metadata says which login is in use, and what it says from now on. */
   path: VaultPath,
   key: z.string(),
   /** The login until then. Its password stays as it is, so that running pods go on. */
-  old: z.strictObject({ role: RotateRoleState.shape.role, user: z.string() }),
+  old: z.strictObject({ role: StaticRoleState.shape.role, user: z.string() }),
   /** intended: new pods may get either login. Both work. */
   turn: z.enum(['waiting', 'intended', 'done']),
 });
 
-export type SwitchLoginState = z.infer<typeof SwitchLoginState>;
+export type DualLoginState = z.infer<typeof DualLoginState>;
 
 export interface SwitchRequest {
   readonly secret: Secret;
@@ -70,10 +70,10 @@ export interface SwitchRequest {
 export async function planSwitch(
   context: PlanContext,
   { secret, mode, reason, regenerate, isUndo }: SwitchRequest,
-): Promise<SwitchLoginState> {
+): Promise<DualLoginState> {
   const { vault, call } = context;
   const target = secret.name;
-  const turn = await requireLoginTurn(context, secret);
+  const turn = await requireActiveLogin(context, secret);
   const { path, active: old, idle: next } = turn;
   checkPermission({ ...context, state: { target, path, role: next.role, old, isUndo } });
   if (isUndo) assertWorks(target, turn);
@@ -112,7 +112,7 @@ export async function planSwitch(
 }
 
 /** The password of a login that takes its turn is new otherwise. */
-function assertWorks(target: string, { idle, isIdleUnsure }: LoginTurn): void {
+function assertWorks(target: string, { idle, isIdleUnsure }: ActiveLogin): void {
   if (!isIdleUnsure) return;
   throw refused(target, {
     wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
@@ -123,8 +123,8 @@ function assertWorks(target: string, { idle, isIdleUnsure }: LoginTurn): void {
 /** Threat: a Secret with one user's name and the other's password. */
 function assertNamed(
   target: string,
-  { text }: LoginInTurn,
-  { user, other }: { readonly user: string; readonly other: LoginInTurn },
+  { text }: DualLoginSide,
+  { user, other }: { readonly user: string; readonly other: DualLoginSide },
 ): void {
   if (text === undefined || (text.includes(user) && text !== other.text)) return;
   throw refused(target, {
@@ -133,8 +133,8 @@ function assertNamed(
   });
 }
 
-type Checked = Pick<SwitchLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
-  readonly old: Pick<SwitchLoginState['old'], 'role'>;
+type Checked = Pick<DualLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
+  readonly old: Pick<DualLoginState['old'], 'role'>;
 };
 
 /** Threat: who may write an ExternalSecret names other people's users there, or their path. */
@@ -153,9 +153,9 @@ function checkPermission({
  * Has apps log in to their database as another user, whose password is new, or the one from before. Both users can log in all the
  * while, whatever step it stops at.
  */
-export const switchLogin = defineOperation({
+export const switchDualLogin = defineOperation({
   kind: 'switch-login',
-  state: SwitchLoginState,
+  state: DualLoginState,
   card: switchLoginCard,
   check: checkPermission,
   touches: touchedBySwitch,
@@ -171,12 +171,12 @@ export const switchLogin = defineOperation({
   ],
 });
 
-export function touchedBySwitch(state: SwitchLoginState): readonly string[] {
+export function touchedBySwitch(state: DualLoginState): readonly string[] {
   return [...touchedByRole(state), state.path, credentialsPath(state.old.role)];
 }
 
 /** Safe to repeat. */
-async function switchTurn(context: StepContext<SwitchLoginState>): Promise<void> {
+async function switchTurn(context: StepContext<DualLoginState>): Promise<void> {
   const { state } = context;
   if (state.turn === 'done') return;
   // This operation's id marks the restarts, so that a later sync can tell who has the new login.
@@ -187,13 +187,13 @@ async function switchTurn(context: StepContext<SwitchLoginState>): Promise<void>
 }
 
 /** Only then may the other login get a new password. */
-async function prove(context: StepContext<SwitchLoginState>): Promise<void> {
+async function prove(context: StepContext<DualLoginState>): Promise<void> {
   const { state, id } = context;
   if (state.readers.length > 0 && runsEverywhere(state))
     await recordProvenLogin(context, { ...state, operation: id });
 }
 
-function switchLoginCard(state: SwitchLoginState, { phase, fault, tookMs }: OperationStatus): Card {
+function switchLoginCard(state: DualLoginState, { phase, fault, tookMs }: OperationStatus): Card {
   const { readers, consumers, reason, role, old, isUndo } = state;
   const steps = [
     ...(isUndo ? [] : [rotationStep(state)]),
@@ -214,7 +214,7 @@ function switchLoginCard(state: SwitchLoginState, { phase, fault, tookMs }: Oper
 
 type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
 
-function workingContent({ target, user, old, consumers, isUndo }: SwitchLoginState): Content {
+function workingContent({ target, user, old, consumers, isUndo }: DualLoginState): Content {
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
   const goOver =
     restarted.length === 0
@@ -233,12 +233,12 @@ function workingContent({ target, user, old, consumers, isUndo }: SwitchLoginSta
 
 type Fault = NonNullable<OperationStatus['fault']>;
 
-function notSwitched({ target, old, rotation, isUndo }: SwitchLoginState, fault: Fault): Content {
+function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: Fault): Content {
   const title = isUndo
     ? `${target} still has its newest database login`
     : `The database password of ${target} was not rotated`;
   // What was begun has changed only the password that no app has.
-  if (rotation.state !== 'intended') return { state: 'failure', title, lines: faultLines(fault) };
+  if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(fault) };
   return {
     state: 'failure',
     title,
@@ -247,7 +247,7 @@ function notSwitched({ target, old, rotation, isUndo }: SwitchLoginState, fault:
   };
 }
 
-function switched(state: SwitchLoginState, fault: Fault | undefined): Content {
+function switched(state: DualLoginState, fault: Fault | undefined): Content {
   const { target, user, old, isUndo } = state;
   const undo: readonly Action[] = isUndo
     ? []
@@ -280,7 +280,7 @@ function switched(state: SwitchLoginState, fault: Fault | undefined): Content {
   };
 }
 
-function turnStep({ turn, user }: SwitchLoginState): Step {
+function turnStep({ turn, user }: DualLoginState): Step {
   switch (turn) {
     case 'waiting':
       return { state: 'waiting', text: `have the Secret take ${user}` };

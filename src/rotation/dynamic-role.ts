@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Card, Text } from '../core/card.ts';
-import { faultLines, sentence } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { errorLines, sentence } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { formatObjectName, Namespace, RoleName, VaultMount } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -29,7 +29,7 @@ import type { DynamicRole } from '../ports/vault.ts';
 import { newUserPath } from '../ports/vault.ts';
 import { planDeliveryTo } from './static-role.ts';
 
-export const RotateUserState = z.strictObject({
+export const DynamicRoleState = z.strictObject({
   /** `home/reports` */
   target: z.string(),
   roles: z.array(z.strictObject({ mount: VaultMount, name: RoleName })),
@@ -43,7 +43,7 @@ export const RotateUserState = z.strictObject({
   rolloutMs: z.number(),
 });
 
-export type RotateUserState = z.infer<typeof RotateUserState>;
+export type DynamicRoleState = z.infer<typeof DynamicRoleState>;
 
 export interface UserRotationRequest {
   readonly secret: Secret;
@@ -56,7 +56,7 @@ export interface UserRotationRequest {
 export async function planUserRotation(
   context: PlanContext,
   { secret, mode, reason, regenerate }: UserRotationRequest,
-): Promise<RotateUserState> {
+): Promise<DynamicRoleState> {
   const { name, target, dynamicRoles } = secret;
   context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
   if (target.final !== undefined) {
@@ -82,9 +82,9 @@ export async function planUserRotation(
 }
 
 /** Each read of External Secrets makes another user. Nobody is logged out: the old one outlives the restart. */
-export const rotateUser = defineOperation({
+export const rotateDynamicRole = defineOperation({
   kind: 'rotate-user',
-  state: RotateUserState,
+  state: DynamicRoleState,
   card: rotateUserCard,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', { namespace: Namespace.parse(state.target.split('/')[0]) }),
@@ -109,7 +109,7 @@ export async function longestLife(
   try {
     return (await vault.dynamicRole(role, call)).longestMs;
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return undefined;
   }
 }
@@ -121,7 +121,7 @@ export function describeEnd(longestMs: number | undefined): string {
   return `ends with the token in Vault that External Secrets got it by${latest}`;
 }
 
-function rotateUserCard(state: RotateUserState, { phase, fault, tookMs }: OperationStatus): Card {
+function rotateUserCard(state: DynamicRoleState, { phase, fault, tookMs }: OperationStatus): Card {
   const { target, readers, consumers, reason, roles } = state;
   const steps = [...readerSteps(readers, 'a new user'), ...consumerSteps(consumers)];
   if (phase === 'working') {
@@ -153,7 +153,7 @@ function rotateUserCard(state: RotateUserState, { phase, fault, tookMs }: Operat
 
 type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
 
-function endedCard(state: RotateUserState, fault: OperationStatus['fault']): Content {
+function endedCard(state: DynamicRoleState, fault: OperationStatus['fault']): Content {
   const { target, readers } = state;
   const end = describeEnd(state.longestMs);
   const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
@@ -162,7 +162,7 @@ function endedCard(state: RotateUserState, fault: OperationStatus['fault']): Con
     return {
       state: 'failure',
       title: `${target} got no new user`,
-      lines: [...(fault === undefined ? why : faultLines(fault)), `The old one ${end}.`],
+      lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
       actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
     };
   }

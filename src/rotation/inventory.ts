@@ -3,13 +3,13 @@
 import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
 import type { Call, Clock } from '../core/call.ts';
-import { isFault, isTransient } from '../core/errors.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { RecordStore } from '../engine/records.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretMetadata, StaticRole, StaticRoleStatus, Vault } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { RotationPolicy } from '../secrets/metadata.ts';
@@ -84,7 +84,7 @@ interface KnownPath {
 const maxLatest = 10;
 
 /** Reads the metadata of many paths, a few at a time. What is asked for all the time is read at most once a minute. */
-export class RotationSurvey {
+export class MetadataInventory {
   readonly #vault: Pick<Vault, 'metadata' | 'staticRole'>;
   readonly #rolePolicies: RolePolicies;
   readonly #clock: Clock;
@@ -107,7 +107,7 @@ export class RotationSurvey {
   }
 
   /** Throws only the reason of an aborted call. */
-  async overdue(secrets: readonly ExternalSecret[], call: Call): Promise<RotationReport> {
+  async overdue(secrets: readonly SyncedSecret[], call: Call): Promise<RotationReport> {
     const now = this.#clock.now();
     const [ofPaths, ofRoles] = await Promise.all([
       this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
@@ -127,16 +127,17 @@ export class RotationSurvey {
 
   /** Throws only the reason of an aborted call. */
   async #rolesWithPolicy(
-    secrets: readonly ExternalSecret[],
+    secrets: readonly SyncedSecret[],
     call: Call,
   ): Promise<PathSurvey & { readonly found: readonly OverdueRotation[] }> {
     const readers = readersByRole(secrets);
     if (readers.size === 0) return { found: [], checked: 0, unreadable: 0 };
     const policies = await this.#rolePolicies.list(call).catch((error: unknown) => {
-      if (!isFault(error) || call.signal.aborted) throw error;
+      if (!isKnownError(error) || call.signal.aborted) throw error;
       return error;
     });
-    if (isFault(policies)) return { found: [], checked: 0, unreadable: readers.size, why: policies.wrong };
+    if (isKnownError(policies))
+      return { found: [], checked: 0, unreadable: readers.size, why: policies.wrong };
     const wanted = new Map([...readers].filter(([path]) => policies(path) !== undefined));
     return this.#ofEach(wanted, call, async (path, all) => {
       const policy = policies(path);
@@ -172,7 +173,7 @@ export class RotationSurvey {
 
   /** The versions that were written since a time, newest first. Throws only the reason of an aborted call. */
   async written(
-    secrets: readonly ExternalSecret[],
+    secrets: readonly SyncedSecret[],
     since: number,
     call: Call,
   ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
@@ -187,7 +188,7 @@ export class RotationSurvey {
 
   /** The last versions that were written, newest first. One that no app has been given yet can be missing for a minute. */
   async latest(
-    secrets: readonly ExternalSecret[],
+    secrets: readonly SyncedSecret[],
     call: Call,
   ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
     const { found, ...survey } = await this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
@@ -199,9 +200,9 @@ export class RotationSurvey {
   }
 
   async #ofEach<T, Path extends string>(
-    readers: ReadonlyMap<Path, readonly ExternalSecret[]>,
+    readers: ReadonlyMap<Path, readonly SyncedSecret[]>,
     call: Call,
-    read: (path: Path, readers: readonly ExternalSecret[]) => Promise<readonly T[]>,
+    read: (path: Path, readers: readonly SyncedSecret[]) => Promise<readonly T[]>,
   ): Promise<PathSurvey & { readonly found: readonly T[] }> {
     const failed: string[] = [];
     let [readable, outageErrors] = [0, 0];
@@ -220,9 +221,9 @@ export class RotationSurvey {
           } catch (error) {
             if (call.signal.aborted) throw call.signal.reason as Error;
             // Nobody has written anything there yet.
-            if (isFault(error, 'vault-missing')) return [];
-            if (!isFault(error)) throw error;
-            if (isTransient(error) || isFault(error, 'vault-login')) outageErrors += 1;
+            if (isKnownError(error, 'vault-missing')) return [];
+            if (!isKnownError(error)) throw error;
+            if (isTransient(error) || isKnownError(error, 'vault-login')) outageErrors += 1;
             failed.push(error.wrong);
             return [];
           }
@@ -238,7 +239,7 @@ export class RotationSurvey {
     this.#cache?.delete(path);
   }
 
-  async #know(path: VaultPath, readers: readonly ExternalSecret[], call: Call): Promise<KnownPath> {
+  async #know(path: VaultPath, readers: readonly SyncedSecret[], call: Call): Promise<KnownPath> {
     const syncs = readers.map(({ uid, syncedResourceVersion }) => `${uid} ${syncedResourceVersion}`);
     const cached = this.#cache?.get(path);
     if (cached !== undefined && syncs.every((sync) => cached.syncs.includes(sync))) return cached;
@@ -267,21 +268,19 @@ function newestFirst<T extends Pick<DatedVersion, 'at' | 'version'>>(versions: r
   return versions.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at) || b.version - a.version);
 }
 
-function readersByPath(
-  secrets: readonly ExternalSecret[],
-): ReadonlyMap<VaultPath, readonly ExternalSecret[]> {
+function readersByPath(secrets: readonly SyncedSecret[]): ReadonlyMap<VaultPath, readonly SyncedSecret[]> {
   return readersBy(secrets, pathsOf);
 }
 
-function readersByRole(secrets: readonly ExternalSecret[]): ReadonlyMap<string, readonly ExternalSecret[]> {
+function readersByRole(secrets: readonly SyncedSecret[]): ReadonlyMap<string, readonly SyncedSecret[]> {
   return readersBy(secrets, ({ staticRoles = [] }) => staticRoles.map(credentialsPath));
 }
 
 function readersBy<Path extends string>(
-  secrets: readonly ExternalSecret[],
-  placesOf: (secret: ExternalSecret) => readonly Path[],
-): ReadonlyMap<Path, readonly ExternalSecret[]> {
-  const readers = new Map<Path, ExternalSecret[]>();
+  secrets: readonly SyncedSecret[],
+  placesOf: (secret: SyncedSecret) => readonly Path[],
+): ReadonlyMap<Path, readonly SyncedSecret[]> {
+  const readers = new Map<Path, SyncedSecret[]>();
   for (const secret of secrets) {
     for (const path of placesOf(secret)) {
       const all = readers.get(path);

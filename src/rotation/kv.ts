@@ -150,7 +150,7 @@ export async function planRotation(context: VersionContext, request: RotationReq
     findProtections(context.cluster, { target: secret.name, path, custom, properties, existing, hasFormat }),
   );
   assertNotLockedOut(secret.name, databases, existing);
-  const ours = properties.filter((name) => !isCarried(name, { locations, databases }));
+  const ours = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
   assertRotatable({ target: secret.name, properties: ours, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
   const readers = context.cluster.readersOf(path);
@@ -175,7 +175,7 @@ export async function planRotation(context: VersionContext, request: RotationReq
 }
 
 /** Whether something sets the property in its database. What others gave to us stays theirs to change. */
-function isCarried(
+function isAppliedToDatabase(
   name: PropertyName,
   {
     locations,
@@ -286,7 +286,7 @@ export async function findReplaceable(
       findKeyPair(custom, name) === undefined &&
       !protections.has(name) &&
       !lockedOut.includes(name) &&
-      (locations.get(name) === 'vault-only' || isCarried(name, { locations, databases })),
+      (locations.get(name) === 'vault-only' || isAppliedToDatabase(name, { locations, databases })),
   );
   return { replaceable, lockedOut, protections };
 }

@@ -7,11 +7,11 @@ import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RecordKind, RecordStore, StoredRecord } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
-import { RotationSurvey } from './inventory.ts';
+import { MetadataInventory } from './inventory.ts';
 import { reminderCard } from './reminder-cards.ts';
 
 export interface ReminderOptions {
-  readonly survey: RotationSurvey;
+  readonly survey: MetadataInventory;
   readonly cluster: Pick<Cluster, 'health' | 'externalSecrets'>;
   readonly records: RecordStore;
   readonly surface: Surface;

@@ -1,18 +1,18 @@
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step } from '../core/card.ts';
-import { faultLines, sentence } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { errorLines, sentence } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { formatObjectName, Namespace, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { fetchPolicyStatuses } from '../delivery/admission.ts';
 import {
-  byWhatIsDone,
   canSync,
   consumerSteps,
   findProblem,
   nextLines,
+  partitionByAction,
   readerSteps,
   restartedWords,
   syncAction,
@@ -31,13 +31,13 @@ import { syncReaders } from '../delivery/sync.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { assertStillIdle, findIdleTurn, noteChange } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
 
-export const RotateRoleState = z.strictObject({
+export const StaticRoleState = z.strictObject({
   /** `home/paperless` */
   target: z.string(),
   role: z.strictObject({ mount: VaultMount, name: RoleName }),
@@ -62,7 +62,7 @@ export const RotateRoleState = z.strictObject({
   rolloutMs: z.number(),
 });
 
-export type RotateRoleState = z.infer<typeof RotateRoleState>;
+export type StaticRoleState = z.infer<typeof StaticRoleState>;
 
 export interface RoleRotationRequest {
   readonly secret: Secret;
@@ -76,7 +76,7 @@ export interface RoleRotationRequest {
 export async function planRoleRotation(
   context: PlanContext,
   { secret, role, mode, reason, regenerate }: RoleRotationRequest,
-): Promise<RotateRoleState> {
+): Promise<StaticRoleState> {
   const { permissions, actor, vault, cluster, call } = context;
   const target = secret.name;
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
@@ -115,7 +115,7 @@ export function planRoleDelivery(
 /** Of a login that Vault makes itself. */
 export async function planDeliveryTo(
   context: PlanContext,
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   rules: RestartRules,
 ): Promise<DeliveryPlan> {
   const { secrets, permissions, actor, settings } = context;
@@ -139,9 +139,9 @@ export async function planDeliveryTo(
 }
 
 /** Has Vault set a new password in the database, and delivers it. Nobody but Vault and the cluster ever has it. */
-export const rotateRole = defineOperation({
+export const rotateStaticRole = defineOperation({
   kind: 'rotate-role',
-  state: RotateRoleState,
+  state: StaticRoleState,
   card: rotateRoleCard,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', {
@@ -159,7 +159,7 @@ export const rotateRole = defineOperation({
   ],
 });
 
-export function touchedByRole({ target, role, readers, consumers }: RotateRoleState): readonly string[] {
+export function touchedByRole({ target, role, readers, consumers }: StaticRoleState): readonly string[] {
   return [...touchedNames(target, readers, consumers), credentialsPath(role)];
 }
 
@@ -171,18 +171,18 @@ const patienceMs = 3 * 60_000;
  * it forgets the new password, hands out the dead one, and never tries again by itself. So this asks again until Vault says
  * that it has set one, and nothing is synced before.
  */
-export async function setInDatabase(context: StepContext<RotateRoleState>): Promise<void> {
+export async function setInDatabase(context: StepContext<StaticRoleState>): Promise<void> {
   const { clock, state } = context;
   if (state.rotation.state === 'done') return;
   await assertStillIdle(context, state);
   const started = clock.monotonic();
   const tookMs = (): number => Math.round(clock.monotonic() - started);
-  let setAt = await lookForNew(context, 0);
+  let setAt = await waitForRotation(context, 0);
   if (setAt === undefined && state.path !== undefined) await noteChange(context, state.path, state.role);
   while (setAt === undefined) {
     if (tookMs() >= patienceMs) throw notSet(state);
     await requestRotation(context);
-    setAt = await lookForNew(context, lookMs);
+    setAt = await waitForRotation(context, lookMs);
   }
   if (state.path !== undefined) await noteChange(context, state.path, undefined);
   // As the restart's mark, the time tells a later sync which password the pods have.
@@ -191,21 +191,26 @@ export async function setInDatabase(context: StepContext<RotateRoleState>): Prom
 }
 
 /** Throws only what makes it certain that another request is in vain. */
-async function requestRotation(context: StepContext<RotateRoleState>): Promise<void> {
+async function requestRotation(context: StepContext<StaticRoleState>): Promise<void> {
   const { vault, call, state } = context;
   const isFirst = state.rotation.state === 'waiting';
   await context.save({ rotation: { state: 'intended' } });
   try {
     await vault.rotateRole(state.role, call);
   } catch (error) {
-    const isRefused = isFault(error, 'vault-denied', 'vault-missing');
+    const isRefused = isKnownError(error, 'vault-denied', 'vault-missing');
     if (isRefused && isFirst) await context.save({ rotation: { state: 'waiting' } });
-    if (call.signal.aborted || !isFault(error) || isRefused || isFault(error, 'frozen', 'lease-lost'))
+    if (
+      call.signal.aborted ||
+      !isKnownError(error) ||
+      isRefused ||
+      isKnownError(error, 'frozen', 'lease-lost')
+    )
       throw error;
   }
 }
 
-function notSet({ target, user, role, path }: RotateRoleState): ChatelaineError {
+function notSet({ target, user, role, path }: StaticRoleState): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `rotating the database password of ${target}`,
@@ -224,8 +229,8 @@ const lookMs = 20_000;
 const pauseMs = 500;
 
 /** When Vault has set a password since this was planned. Looks for so many milliseconds; undefined if it hasn't. */
-async function lookForNew(
-  { vault, clock, call, state }: StepContext<RotateRoleState>,
+async function waitForRotation(
+  { vault, clock, call, state }: StepContext<StaticRoleState>,
   milliseconds: number,
 ): Promise<string | undefined> {
   const until = clock.monotonic() + milliseconds;
@@ -238,7 +243,7 @@ async function lookForNew(
   }
 }
 
-function rotateRoleCard(state: RotateRoleState, { phase, fault, tookMs }: OperationStatus): Card {
+function rotateRoleCard(state: StaticRoleState, { phase, fault, tookMs }: OperationStatus): Card {
   const { readers, consumers, reason, role } = state;
   const steps = [
     rotationStep(state),
@@ -260,9 +265,9 @@ function rotateRoleCard(state: RotateRoleState, { phase, fault, tookMs }: Operat
 
 type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
 
-function workingContent({ target, user, consumers }: RotateRoleState): Content {
+function workingContent({ target, user, consumers }: StaticRoleState): Content {
   const acted = consumers.filter(({ by }) => by !== 'nobody');
-  const restarted = byWhatIsDone(acted).restarted.map(formatObjectName);
+  const restarted = partitionByAction(acted).restarted.map(formatObjectName);
   const then =
     restarted.length === 0
       ? ''
@@ -276,12 +281,12 @@ function workingContent({ target, user, consumers }: RotateRoleState): Content {
 
 type Fault = NonNullable<OperationStatus['fault']>;
 
-function notRotated({ target, role, path, rotation }: RotateRoleState, fault: Fault): Content {
+function notRotated({ target, role, path, rotation }: StaticRoleState, fault: Fault): Content {
   if (rotation.state === 'waiting') {
     return {
       state: 'failure',
       title: `The database password of ${target} was not rotated`,
-      lines: faultLines(fault),
+      lines: errorLines(fault),
     };
   }
   // No app has it: what matters is whether somebody else could still use it.
@@ -289,19 +294,19 @@ function notRotated({ target, role, path, rotation }: RotateRoleState, fault: Fa
     return {
       state: 'warning',
       title: `The old database password of ${target} may still work`,
-      lines: faultLines(fault),
+      lines: errorLines(fault),
       actions: [{ label: 'End it again', command: `secret rotate ${target} ${role.name}` }],
     };
   }
   return {
     state: 'warning',
     title: `The database password of ${target} may have changed`,
-    lines: faultLines(fault),
+    lines: errorLines(fault),
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
 }
 
-function delivered(state: RotateRoleState, fault: Fault | undefined): Content {
+function delivered(state: StaticRoleState, fault: Fault | undefined): Content {
   const { target } = state;
   const problem = findProblem(state, 'password') ?? stoppedProblem(target, fault);
   if (problem === undefined) return live(state);
@@ -321,7 +326,7 @@ function stoppedProblem(target: string, fault: Fault | undefined) {
   return fault && { title, why: sentence(fault.wrong) };
 }
 
-function live(state: RotateRoleState): Content {
+function live(state: StaticRoleState): Content {
   const { target, user, readers } = state;
   if (readers.length === 0) {
     return {
@@ -338,7 +343,7 @@ function live(state: RotateRoleState): Content {
   };
 }
 
-export function rotationStep({ rotation, user }: Pick<RotateRoleState, 'rotation' | 'user'>): Step {
+export function rotationStep({ rotation, user }: Pick<StaticRoleState, 'rotation' | 'user'>): Step {
   switch (rotation.state) {
     case 'waiting':
       return { state: 'waiting', text: `Vault sets a new password for ${user}` };

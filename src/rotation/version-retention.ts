@@ -2,7 +2,7 @@
 
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
-import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../ports/vault.ts';
 
 export interface RetentionFacts {
@@ -15,7 +15,7 @@ export interface RetentionFacts {
   readonly keys: ReadonlyMap<number, readonly KeyPath[]>;
   /** False if the lists of readers may be out of date. */
   readonly isClusterVisible: boolean;
-  readonly readers: readonly ExternalSecret[];
+  readonly readers: readonly SyncedSecret[];
   /** The readers that were verified to have the written version. */
   readonly verified: readonly ObjectName[];
   /** ExternalSecrets that may read the path through a store that the bot can't identify. */
@@ -69,7 +69,7 @@ interface OldVersion {
 
 function reasonOfReader(
   facts: RetentionFacts,
-  secret: ExternalSecret,
+  secret: SyncedSecret,
   { version, dropped }: OldVersion,
 ): KeepReason | undefined {
   const reader = formatObjectName(secret);
@@ -92,14 +92,14 @@ function reasonOfReader(
 }
 
 /** A `find` over the whole mount has no entry in `reads`, so a reader without a matching entry reads everything. */
-function readsOfPath({ reads }: ExternalSecret, path: VaultPath): readonly SecretRead[] {
+function readsOfPath({ reads }: SyncedSecret, path: VaultPath): readonly SecretRead[] {
   const matching = reads.filter(
     (read) => read.path === path || (read.how === 'find' && path.startsWith(`${read.path}/`)),
   );
   return matching.length > 0 ? matching : [{ path, how: 'find' }];
 }
 
-function mayUseKey({ template }: ExternalSecret, { how, property }: SecretRead, key: KeyPath): boolean {
+function mayUseKey({ template }: SyncedSecret, { how, property }: SecretRead, key: KeyPath): boolean {
   if (property !== undefined) return overlaps(property, key.join('.'));
   if (how !== 'extract' || template?.settled !== true) return true;
   // External Secrets converts unusual characters, so the template may use such a key under another name.
@@ -114,7 +114,7 @@ function overlaps(one: string, other: string): boolean {
 /** Whether the reader's Secret may still contain values that exist only in this version. */
 function mayHoldVersion(
   { verified, rotated, written, metadata }: RetentionFacts,
-  secret: ExternalSecret,
+  secret: SyncedSecret,
   { reads, version }: { readonly reads: readonly SecretRead[]; readonly version: number },
 ): boolean {
   if (verified.some((each) => formatObjectName(each) === formatObjectName(secret))) return false;
@@ -128,6 +128,6 @@ function mayHoldVersion(
 }
 
 /** `refreshTime` is the last successful sync, in whole seconds. */
-function hasSyncedSince({ refreshTime, final }: ExternalSecret, { createdTime }: SecretVersion): boolean {
+function hasSyncedSince({ refreshTime, final }: SyncedSecret, { createdTime }: SecretVersion): boolean {
   return final === undefined && Date.parse(refreshTime ?? '') >= Date.parse(createdTime);
 }

@@ -1,11 +1,11 @@
 import { retryWhileUnavailable } from '../core/call.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret, LoginInTurn, LoginsInTurn } from '../ports/secret-sync.ts';
+import type { DualLogin, DualLoginSide, SyncedSecret } from '../ports/secret-sync.ts';
 import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
@@ -18,11 +18,11 @@ import { changingLoginPatch, loginRecordPatch, readChangingLogin, readLoginRecor
  * the Secret from it.
  */
 
-export interface LoginTurn {
+export interface ActiveLogin {
   readonly path: VaultPath;
   /** The one in the Secret. */
-  readonly active: LoginInTurn;
-  readonly idle: LoginInTurn;
+  readonly active: DualLoginSide;
+  readonly idle: DualLoginSide;
   /** Absent if no command has ever switched, or seen all apps have the same one. */
   readonly record: LoginRecord | undefined;
   /** Whether Vault may hand out a password of the idle one that its database doesn't take. */
@@ -30,17 +30,17 @@ export interface LoginTurn {
 }
 
 /** Undefined if a secret has no two logins, or if it can't be told which one it has. Throws what Vault throws. */
-export async function readLoginTurn(
+export async function readActiveLogin(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
-  { turns }: Pick<ExternalSecret, 'turns'>,
-): Promise<LoginTurn | undefined> {
-  const [one, other] = turns?.logins ?? [];
-  if (turns === undefined || one === undefined || other === undefined) return undefined;
-  const { path } = turns;
+  { dualLogin }: Pick<SyncedSecret, 'dualLogin'>,
+): Promise<ActiveLogin | undefined> {
+  const [one, other] = dualLogin?.logins ?? [];
+  if (dualLogin === undefined || one === undefined || other === undefined) return undefined;
+  const { path } = dualLogin;
   const custom = await vault.metadata(path, call).then(
     (metadata) => metadata.custom,
     (error: unknown) => {
-      if (isFault(error, 'vault-missing')) return {};
+      if (isKnownError(error, 'vault-missing')) return {};
       throw error;
     },
   );
@@ -54,12 +54,12 @@ export async function readLoginTurn(
 }
 
 /** Throws not-rotatable, with what is missing, if the secret has no two logins that can take turns. */
-export async function requireLoginTurn(
+export async function requireActiveLogin(
   context: Pick<PlanContext, 'vault' | 'call' | 'cluster'>,
   { name, target }: Pick<Secret, 'name' | 'target'>,
-): Promise<LoginTurn> {
-  const { turns } = target;
-  if (turns === undefined) {
+): Promise<ActiveLogin> {
+  const { dualLogin } = target;
+  if (dualLogin === undefined) {
     throw refused(name, {
       wrong: 'it has no second database user that apps could go over to',
       next:
@@ -68,17 +68,17 @@ export async function requireLoginTurn(
           : 'That takes two static roles of Vault, and an ExternalSecret that reads both: docs/databases.md has what to paste.',
     });
   }
-  const [one, other] = turns.logins;
+  const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw refused(name, {
       wrong: `it reads two database passwords, but its template doesn’t choose between them by \`${activeLogin}\` alone`,
       next: 'Write the template as docs/databases.md has it.',
     });
   }
-  assertReadAlike(context, name, turns);
-  const turn = await readLoginTurn(context, target);
+  assertReadAlike(context, name, dualLogin);
+  const turn = await readActiveLogin(context, target);
   if (turn !== undefined) return turn;
-  const where = `${context.vault.mount}/${turns.path}`;
+  const where = `${context.vault.mount}/${dualLogin.path}`;
   throw refused(name, {
     wrong: `\`${activeLogin}\` in the metadata of ${where} is neither ${one.key} nor ${other.key}`,
     next: `Somebody with the right in Vault says which user the app has: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
@@ -89,17 +89,17 @@ export async function requireLoginTurn(
 function assertReadAlike(
   { cluster }: Pick<PlanContext, 'cluster'>,
   target: string,
-  turns: LoginsInTurn,
+  dualLogin: DualLogin,
 ): void {
-  const roles = turns.logins.map(({ role }) => credentialsPath(role));
+  const roles = dualLogin.logins.map(({ role }) => credentialsPath(role));
   const other = cluster
     .externalSecrets()
     .filter(
       (each) =>
-        each.turns?.path === turns.path ||
+        each.dualLogin?.path === dualLogin.path ||
         each.staticRoles?.some((role) => roles.includes(credentialsPath(role))) === true,
     )
-    .find((each) => describeTurns(each.turns) !== describeTurns(turns));
+    .find((each) => describeTurns(each.dualLogin) !== describeTurns(dualLogin));
   if (other === undefined) return;
   throw refused(target, {
     wrong: `${formatObjectName(other)} uses the same users or the same \`${activeLogin}\` in another way, and could lose its login`,
@@ -107,13 +107,13 @@ function assertReadAlike(
   });
 }
 
-function describeTurns(turns: LoginsInTurn | undefined): string {
-  const logins = turns?.logins.map(({ key, role }) => `${key}=${credentialsPath(role)}`) ?? [];
-  return [turns?.path, ...logins.toSorted()].join();
+function describeTurns(dualLogin: DualLogin | undefined): string {
+  const logins = dualLogin?.logins.map(({ key, role }) => `${key}=${credentialsPath(role)}`) ?? [];
+  return [dualLogin?.path, ...logins.toSorted()].join();
 }
 
 /** Whether every app was seen to have the active login, and nobody has switched since. */
-export function isTurnProven({ active, record }: Pick<LoginTurn, 'active' | 'record'>): boolean {
+export function isTurnProven({ active, record }: Pick<ActiveLogin, 'active' | 'record'>): boolean {
   return record?.key === active.key && record.isProven;
 }
 
@@ -121,7 +121,7 @@ export function isTurnProven({ active, record }: Pick<LoginTurn, 'active' | 'rec
  * Throws not-rotatable if an app may still have the idle login: its password must not change then. Threat: a switch that was
  * interrupted, or made by hand, with pods that go on as they were.
  */
-export function assertIdle(target: string, turn: LoginTurn): void {
+export function assertIdle(target: string, turn: ActiveLogin): void {
   if (isTurnProven(turn)) return;
   const { active, idle } = turn;
   throw refused(target, {
@@ -184,7 +184,7 @@ export async function recordProvenLogin(context: RecordContext, login: RecordedL
   try {
     await recordLogin(context, login, { isSwitch: false });
   } catch (error) {
-    if (context.call.signal.aborted || isFault(error, 'lease-lost', 'frozen')) throw error;
+    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
     const { path, operation } = login;
     context.log.warn({ operation, path, reason: describeUnknown(error) }, 'login not recorded');
   }
@@ -210,11 +210,11 @@ export async function noteChange(
 export async function findIdleTurn(
   context: Pick<PlanContext, 'vault' | 'call' | 'cluster'>,
   role: StaticRole,
-): Promise<LoginTurn | undefined> {
-  const target = context.cluster.readersOfRole(role).find(({ turns }) => turns !== undefined);
+): Promise<ActiveLogin | undefined> {
+  const target = context.cluster.readersOfRole(role).find(({ dualLogin }) => dualLogin !== undefined);
   if (target === undefined) return undefined;
   const name = formatObjectName(target);
-  const turn = await requireLoginTurn(context, { name, target });
+  const turn = await requireActiveLogin(context, { name, target });
   if (credentialsPath(turn.active.role) === credentialsPath(role)) {
     throw refused(name, {
       wrong: `apps log in with ${role.name} right now`,

@@ -3,7 +3,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
-import type { Decoding, ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import type { Decoding, SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import { anyName, extractedAs } from '../ports/secret-sync.ts';
 import type { KeyTree } from '../ports/vault.ts';
 import type { Recipe } from './generate.ts';
@@ -12,7 +12,7 @@ import { isNestedKey } from './nested-keys.ts';
 
 /** One way in which an ExternalSecret decodes a key. */
 export interface KeyDecoding {
-  readonly reader: ExternalSecret;
+  readonly reader: SyncedSecret;
   readonly key: PropertyName;
   readonly decoding: Decoding | 'None';
 }
@@ -22,7 +22,7 @@ export interface KeyDecoding {
  * decoded. Without `tree`, the key is a top-level one.
  */
 export function decodingsOf(
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   path: VaultPath,
   key: PropertyName,
   tree: KeyTree = new Map(),
@@ -136,7 +136,7 @@ export function decodingWarnings(decodings: readonly KeyDecoding[]): readonly st
 }
 
 /** Throws not-rotatable if a reader decodes a password that Vault generates, since the bot can't choose its format. */
-export function assertPasswordArrives(readers: readonly ExternalSecret[], doing: string): void {
+export function assertPasswordArrives(readers: readonly SyncedSecret[], doing: string): void {
   const reader = readers.find(({ decodesPassword }) => decodesPassword === true);
   if (reader === undefined) return;
   throw new ChatelaineError({

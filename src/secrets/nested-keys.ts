@@ -7,7 +7,7 @@ import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
-import type { ExternalSecret, SecretRead } from '../ports/secret-sync.ts';
+import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import type { KeyPath, KeyTree, Tree, Vault } from '../ports/vault.ts';
 import type { Protection } from './protection.ts';
 
@@ -110,7 +110,7 @@ export interface SecretStructure {
   readonly target: string;
   readonly path: VaultPath;
   readonly tree: KeyTree;
-  readonly readers: readonly ExternalSecret[];
+  readonly readers: readonly SyncedSecret[];
 }
 
 /**

@@ -5,17 +5,17 @@ import { parseDuration } from '../core/time.ts';
 import type { RestartRules } from '../delivery/restart-decision.ts';
 import { keepsPreviousValue } from '../delivery/restart-decision.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isFluxKind } from '../ports/workloads.ts';
-import type { LoginTurn } from './active-login.ts';
+import type { ActiveLogin } from './active-login.ts';
 import { isTurnProven } from './active-login.ts';
 import { readProvenVersion, readSeenSecrets, readVersionRecords } from './metadata.ts';
 
 /** The newest value of a path or of a database's role, and what is known of its delivery. */
 export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
-  isReadBy(reader: ExternalSecret): boolean;
+  isReadBy(reader: SyncedSecret): boolean;
   /** ISO 8601; empty if nobody knows. */
   readonly writtenAt: string;
   /** Whether the Secrets had it at that time, too. */
@@ -62,7 +62,7 @@ export function newestVersion(
 export function newestPassword(
   role: StaticRole,
   lastRotation: string | undefined,
-  turn?: Pick<LoginTurn, 'active' | 'record'>,
+  turn?: Pick<ActiveLogin, 'active' | 'record'>,
 ): Newest {
   const path = credentialsPath(role);
   const isReadBy: Newest['isReadBy'] = ({ staticRoles = [] }) =>
@@ -78,7 +78,7 @@ export function newestPassword(
 }
 
 /** The last user that Vault has made for an ExternalSecret, which makes one at each refresh. */
-export function newestUser({ namespace, name, refreshTime = '' }: ExternalSecret): Newest {
+export function newestUser({ namespace, name, refreshTime = '' }: SyncedSecret): Newest {
   return {
     isReadBy: (reader) => reader.namespace === namespace && reader.name === name,
     writtenAt: refreshTime,
@@ -146,7 +146,7 @@ export function isBehind(consumer: Consumer, newest: Newest, answer: 'no' | 'unk
 }
 
 /** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */
-export function hasRead(reader: ExternalSecret, newest: Newest): boolean {
+export function hasRead(reader: SyncedSecret, newest: Newest): boolean {
   if (newest.isProven || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
   const read = Date.parse(reader.refreshTime ?? '');
   return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;

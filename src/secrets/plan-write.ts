@@ -1,5 +1,5 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { closestMatch, plural, quote } from '../core/text.ts';
@@ -15,7 +15,7 @@ import { isAffected, planDelivery, reasonForNoUpdates } from '../delivery/plan.t
 import { assertEditKeepsValues, confirmRegeneration } from '../delivery/regeneration.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
-import type { ExternalSecret, FinalReason } from '../ports/secret-sync.ts';
+import type { SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata, Vault } from '../ports/vault.ts';
 import { readProvenVersion } from './metadata.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from './nested-keys.ts';
@@ -82,10 +82,10 @@ export async function planVersion(context: VersionContext, request: VersionReque
   assertPlain(properties);
   const created = properties.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
-  assertOurs({ target, where, custom: metadata.custom, words });
+  assertNotManagedElsewhere({ target, where, custom: metadata.custom, words });
   assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
   const affected = readers.filter((reader) => isAffected(reader, path, properties));
-  assertTaken(
+  assertSomeReaderUpdates(
     { target, words },
     affected.map((reader) => ({ reader, final: reasonForNoUpdates(reader, path, properties) })),
   );
@@ -122,7 +122,7 @@ async function readPath(
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
     return { metadata, tree };
   } catch (error) {
-    if (!isFault(error, 'vault-missing')) throw error;
+    if (!isKnownError(error, 'vault-missing')) throw error;
     const metadata = {
       currentVersion: 0,
       custom: {},
@@ -140,7 +140,7 @@ async function readPath(
  * in `smtp`: then it isn't a property.
  */
 export function propertiesNamedByReaders(
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   path: VaultPath,
   existing: readonly PropertyName[],
 ): readonly PropertyName[] {
@@ -157,13 +157,13 @@ export function propertiesNamedByReaders(
  * what reading Vault throws.
  */
 export async function findMissingProperties(
-  secret: ExternalSecret,
+  secret: SyncedSecret,
   vault: Pick<Vault, 'properties'>,
   call: Call,
 ): Promise<readonly PropertyName[]> {
   for (const path of new Set(secret.reads.map((read) => read.path))) {
     const existing = await vault.properties(path, call).catch((error: unknown): readonly PropertyName[] => {
-      if (isFault(error, 'vault-missing')) return [];
+      if (isKnownError(error, 'vault-missing')) return [];
       throw error;
     });
     const missing = propertiesNamedByReaders([secret], path, existing).filter(
@@ -179,7 +179,7 @@ export async function findMissingProperties(
  * so this only confirms a name that somebody requested.
  */
 export function propertiesUsedByTemplates(
-  readers: readonly ExternalSecret[],
+  readers: readonly SyncedSecret[],
   path: VaultPath,
 ): readonly PropertyName[] {
   return readers
@@ -198,21 +198,21 @@ interface Refusal {
 /** Throws not-rotatable if a new property would be overwritten, or never reach the Secret. */
 export async function assertCanAdd(
   context: Pick<PlanContext, 'vault' | 'call'>,
-  reader: ExternalSecret,
+  reader: SyncedSecret,
   path: VaultPath,
 ): Promise<void> {
   const refusal = { target: formatObjectName(reader), words: { doing: 'adding to' } };
   const { custom } = await context.vault.metadata(path, context.call).catch((error: unknown) => {
-    if (!isFault(error, 'vault-missing')) throw error;
+    if (!isKnownError(error, 'vault-missing')) throw error;
     return { custom: {} };
   });
-  assertOurs({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
-  assertTaken(refusal, [{ reader, final: reader.final }]);
+  assertNotManagedElsewhere({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
+  assertSomeReaderUpdates(refusal, [{ reader, final: reader.final }]);
   assertEditKeepsValues(reader, `adding to ${refusal.target}`);
 }
 
 /** A PushSecret marks what it writes, and writes it again at its next interval. */
-function assertOurs({
+function assertNotManagedElsewhere({
   target,
   where,
   custom,
@@ -233,9 +233,9 @@ function assertOurs({
 }
 
 /** Throws not-rotatable if nobody would take a new value. */
-function assertTaken(
+function assertSomeReaderUpdates(
   { target, words }: Pick<Refusal, 'target' | 'words'>,
-  reasons: readonly { readonly reader: ExternalSecret; readonly final: FinalReason | undefined }[],
+  reasons: readonly { readonly reader: SyncedSecret; readonly final: UpdateBlocker | undefined }[],
 ): void {
   if (reasons.length === 0 || reasons.some(({ final }) => final === undefined)) return;
   throw new ChatelaineError({

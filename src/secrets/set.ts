@@ -3,12 +3,12 @@ import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step, Text } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { plural } from '../core/text.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { assertNoQuotes, noteSeenSecrets } from '../delivery/databases.ts';
-import { prepareDelivery, takeRolloutTickets } from '../delivery/prepare.ts';
+import { prepareDelivery, recordRolloutBaselines } from '../delivery/prepare.ts';
 import { restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import { provenMs } from '../delivery/state.ts';
@@ -453,7 +453,7 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
   const { path, before, until } = context.state;
   for (;;) {
     const noted = {
-      consumers: await takeRolloutTickets(context),
+      consumers: await recordRolloutBaselines(context),
       databaseUsers: await noteSeenSecrets(context, 'anew').catch(keepUnlessAborted(context)),
     };
     const version = await currentVersion(context, path);
@@ -468,7 +468,7 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
 
 function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {
   return (error: unknown): SetByHandState['databaseUsers'] => {
-    if (call.signal.aborted || !isFault(error)) throw error;
+    if (call.signal.aborted || !isKnownError(error)) throw error;
     return state.databaseUsers;
   };
 }
@@ -480,7 +480,7 @@ async function currentVersion(
   try {
     return (await work.vault.metadata(path, work.within(10_000))).currentVersion;
   } catch (error) {
-    if (work.call.signal.aborted || !isFault(error)) throw error;
+    if (work.call.signal.aborted || !isKnownError(error)) throw error;
     return undefined;
   }
 }

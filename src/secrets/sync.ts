@@ -1,4 +1,4 @@
-import { isFault } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
 import { fetchPolicyStatuses } from '../delivery/admission.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -19,8 +19,8 @@ import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
-import type { LoginTurn } from './active-login.ts';
-import { readLoginTurn, recordProvenLogin } from './active-login.ts';
+import type { ActiveLogin } from './active-login.ts';
+import { readActiveLogin, recordProvenLogin } from './active-login.ts';
 import { databaseUserKey } from './metadata.ts';
 import type { Newest, NewestVersion } from './newest.ts';
 import { firstMark, isBehind, isRestartedByHand, newestPassword, newestVersion } from './newest.ts';
@@ -38,12 +38,12 @@ export async function planSync(
   const versions = await Promise.all(
     secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
   );
-  const turn = await readLoginTurn(context, secret.target);
+  const turn = await readActiveLogin(context, secret.target);
   const roles = turn === undefined ? secret.staticRoles : [turn.active.role];
   const passwords = await Promise.all(
     roles.map(async (role) => {
       const read = await vault.staticRole(role, call).catch((error: unknown) => {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return undefined;
       });
       return newestPassword(role, read?.lastRotation, turn);
@@ -111,7 +111,7 @@ function getsNewValues({ reader, workload }: Consumer): boolean {
 }
 
 /** Undefined if every app was seen to have it. */
-function unprovenLogin({ path, active: { key, role }, record }: LoginTurn): SyncState['login'] {
+function unprovenLogin({ path, active: { key, role }, record }: ActiveLogin): SyncState['login'] {
   const known = record?.key === key ? record : undefined;
   return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
 }

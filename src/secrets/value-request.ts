@@ -1,6 +1,6 @@
 import type { Call } from '../core/call.ts';
 import { type Card, plainText } from '../core/card.ts';
-import { type ChatelaineError, isFault } from '../core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor, PropertyName } from '../core/names.ts';
 import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
@@ -105,7 +105,7 @@ export type WriteResult =
 
 /** The result of a write that threw `error`. */
 export function failedWriteResult({ state }: WriteProgress, error: unknown): WriteResult {
-  return isFault(error) && !isFault(error, 'lease-lost', 'stopping') && state === 'waiting'
+  return isKnownError(error) && !isKnownError(error, 'lease-lost', 'stopping') && state === 'waiting'
     ? { state: 'refused', fault: error }
     : { state: 'unknown' };
 }
@@ -186,7 +186,7 @@ function followUpLine({ replyTo }: ValueRequest): string {
 
 /** Rethrows errors without a code. */
 export function refusedOutcome(error: unknown): ValueOutcome {
-  if (!isFault(error)) throw error;
+  if (!isKnownError(error)) throw error;
   const { wrong, state, next }: ChatelaineError = error;
   return { state: 'refused', title: `Not written: ${wrong}`, lines: [state, next] };
 }

@@ -1,15 +1,15 @@
 import type { Card, Step, Text } from '../core/card.ts';
-import { faultLines, sentence } from '../core/card.ts';
+import { errorLines, sentence } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import {
-  byWhatIsDone,
   canSync,
   consumerSteps,
   databaseSteps,
   findProblem,
   nextLines,
+  partitionByAction,
   readerSteps,
   restartedWords,
   syncAction,
@@ -87,7 +87,7 @@ function stepsOf(state: VersionState, words: VersionWords): readonly Step[] {
 function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Text[] {
   const [first] = databaseUsers;
   if (first === undefined) return [];
-  const { restarted } = byWhatIsDone(consumers.filter(({ by }) => by !== 'nobody'));
+  const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   if (restarted.length === 0) return [`${first.operator} sets it in ${first.server}.`];
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
   return [
@@ -144,14 +144,14 @@ function stoppedCard(state: VersionState, fault: Fault, words: VersionWords): Co
     return {
       state: 'warning',
       title: `${subject} may have been ${words.done}`,
-      lines: faultLines(fault),
+      lines: errorLines(fault),
       actions: [status],
     };
   }
   return {
     state: 'failure',
     title: `${subject} ${plural(state.properties.length, 'was', 'were')} not ${words.done}`,
-    lines: faultLines(fault),
+    lines: errorLines(fault),
     actions: [status],
   };
 }

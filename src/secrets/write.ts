@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
@@ -148,12 +148,12 @@ async function send(
     const { version } = await retryDuringElection(context, 'write', write, patienceMs);
     return { state: 'written', version };
   } catch (error) {
-    if (call.signal.aborted || !isFault(error)) throw error;
-    if (isFault(error, 'vault-no-answer')) return undefined;
+    if (call.signal.aborted || !isKnownError(error)) throw error;
+    if (isKnownError(error, 'vault-no-answer')) return undefined;
     // The only request was refused, so nothing was written.
     if (!mayBeWritten) await context.save({ write: { state: 'waiting' } });
     // The conflict may be with our own earlier request.
-    if (isFault(error, 'vault-conflict') && (mayBeWritten || expected === undefined)) return undefined;
+    if (isKnownError(error, 'vault-conflict') && (mayBeWritten || expected === undefined)) return undefined;
     throw error;
   }
 }
@@ -173,7 +173,7 @@ async function readNewest(
     const timeoutMs = mayBeWritten ? unsurePatienceMs : patienceMs;
     return (await retryDuringElection(context, 'read', read, timeoutMs)).currentVersion;
   } catch (error) {
-    if (isFault(error, 'vault-missing')) return 0;
+    if (isKnownError(error, 'vault-missing')) return 0;
     throw error;
   }
 }
@@ -211,7 +211,7 @@ export async function existingProperties(
   try {
     return await vault.properties(path, call);
   } catch (error) {
-    if (isFault(error, 'vault-missing', 'vault-deleted')) return [];
+    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return [];
     throw error;
   }
 }
@@ -225,7 +225,7 @@ export async function existingKeys(
   try {
     return await readKeyTree(vault, path, call);
   } catch (error) {
-    if (isFault(error, 'vault-missing', 'vault-deleted')) return new Map();
+    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return new Map();
     throw error;
   }
 }
@@ -294,9 +294,9 @@ export async function recordAuthor(
     await ask(() => context.vault.annotate(path, change, call));
     return undefined;
   } catch (error) {
-    if (context.call.signal.aborted || isFault(error, 'lease-lost', 'frozen')) throw error;
+    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
     context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
-    return isFault(error) ? error.wrong : 'a fault of Chatelaine itself';
+    return isKnownError(error) ? error.wrong : 'a fault of Chatelaine itself';
   }
 }
 
@@ -313,7 +313,7 @@ export async function recordProven(
       context.vault.annotate(path, provenVersionPatch(version, before), call),
     );
   } catch (error) {
-    if (context.call.signal.aborted || isFault(error, 'lease-lost', 'frozen')) throw error;
+    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
     context.log.warn(
       { operation: context.id, path, reason: describeUnknown(error) },
       'proven version not recorded',

@@ -2,8 +2,8 @@ import type { ModalView } from '@slack/types';
 import type { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { type Clock, waitAtMost } from '../core/call.ts';
-import { type Answer, type Card, faultCard, internalError, plainText, sentence } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { type Answer, type Card, errorCard, internalError, plainText, sentence } from '../core/card.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
@@ -18,7 +18,7 @@ import {
 import { notBegun, refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';
 import { typedCommand } from '../dispatcher/help.ts';
 import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
-import type { KeptRequest, ReplyTarget } from '../ports/surface.ts';
+import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import {
   buildForm,
   type Form,
@@ -282,8 +282,8 @@ async function readSubmission(
       thread: found.thread,
     };
   } catch (error) {
-    const fault = isFault(error) ? error : internalError('reading the form');
-    return { reading: { kind: 'answer', card: faultCard(fault, requestIdOf(deliveryId)) } };
+    const fault = isKnownError(error) ? error : internalError('reading the form');
+    return { reading: { kind: 'answer', card: errorCard(fault, requestIdOf(deliveryId)) } };
   }
 }
 
@@ -385,8 +385,8 @@ export async function reportErrors(
   try {
     await handle();
   } catch (error) {
-    const fault = isFault(error) ? error : internalError('answering');
-    context.log[isFault(error) ? 'info' : 'error'](
+    const fault = isKnownError(error) ? error : internalError('answering');
+    context.log[isKnownError(error) ? 'info' : 'error'](
       {
         requestId: requestIdOf(interaction.deliveryId),
         actor: interaction.claimedUser.user,
@@ -395,8 +395,8 @@ export async function reportErrors(
       },
       'request refused',
     );
-    if (isFault(error, 'slack-unreachable') && (await isAnsweredElsewhere(context, interaction))) return;
-    await replyPrivately(context, interaction, faultCard(fault, requestIdOf(interaction.deliveryId)));
+    if (isKnownError(error, 'slack-unreachable') && (await isAnsweredElsewhere(context, interaction))) return;
+    await replyPrivately(context, interaction, errorCard(fault, requestIdOf(interaction.deliveryId)));
   }
 }
 
@@ -465,11 +465,11 @@ export async function runCommand(
     deliveryId: interaction.deliveryId,
     signal: context.signal,
   };
-  let kept: KeptRequest | undefined;
+  let kept: StoredRequest | undefined;
   try {
     kept = await context.dispatcher.receive(request);
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     const card = refusedCard(request, error, requestIdOf(interaction.deliveryId));
     return replyPrivately(context, interaction, card);
   }
@@ -519,7 +519,7 @@ async function runSubmitted(
   context: SlackContext,
   interaction: Interaction & { readonly form: FormView },
   request: DispatchRequest,
-  kept: KeptRequest,
+  kept: StoredRequest,
 ): Promise<void> {
   const { receipt, form } = interaction;
   let isClosed = false;
@@ -558,7 +558,7 @@ function lateCard(
 function refusalIn(form: FormView, { command }: DispatchRequest, error: ChatelaineError): Acknowledgement {
   const { wrong, next, argument = command.positional[0] ?? '' } = error;
   const problem = `${sentence(wrong)} ${next}`.replaceAll('`', '');
-  return errorsAt(form, { [argument]: problem }) ?? replaceForm(faultCard(error));
+  return errorsAt(form, { [argument]: problem }) ?? replaceForm(errorCard(error));
 }
 
 function withForm(card: Card, { command, given }: DispatchRequest): Card {
@@ -580,12 +580,12 @@ function replyTargetOf({ claimedUser, channel, thread, message }: Interaction): 
   };
 }
 
-function signalOf(context: SlackContext, kept: KeptRequest): AbortSignal {
+function signalOf(context: SlackContext, kept: StoredRequest): AbortSignal {
   return AbortSignal.any([context.signal, kept.signal]);
 }
 
 /** Answers a request that was received by a replica that has since died. */
-export async function answerKept(context: SlackContext, kept: KeptRequest): Promise<void> {
+export async function answerKept(context: SlackContext, kept: StoredRequest): Promise<void> {
   const interaction: Interaction = {
     claimedUser: { user: kept.actor.id },
     channel: kept.replyTo['channel'],
@@ -603,7 +603,7 @@ export async function answerKept(context: SlackContext, kept: KeptRequest): Prom
 async function showAnswer(
   context: SlackContext,
   interaction: Interaction,
-  kept: KeptRequest,
+  kept: StoredRequest,
   card: Card | undefined,
 ): Promise<void> {
   // Whatever this answer says, another replica takes the request over.
@@ -614,19 +614,19 @@ async function showAnswer(
       await replyPrivately(context, interaction, card);
     }
   } catch (error) {
-    if (!isFault(error, 'lease-lost', 'stopping')) throw error;
+    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
     return;
   }
   await closeKept(context, kept);
 }
 
 /** What another replica has taken over is answered there, so nobody is told of it here. */
-async function closeKept(context: SlackContext, kept: KeptRequest): Promise<void> {
+async function closeKept(context: SlackContext, kept: StoredRequest): Promise<void> {
   try {
     // Slack may have been unreachable until this replica was stopped.
     if (!context.signal.aborted) await kept.close();
   } catch (error) {
-    if (!isFault(error, 'lease-lost', 'stopping')) throw error;
+    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
   }
 }
 

@@ -2,14 +2,14 @@ import type { App } from '@slack/bolt';
 import { LRUCache } from 'lru-cache';
 import type { z } from 'zod';
 import { type Call, type Clock, untilAborted, waitAtMost } from '../core/call.ts';
-import { type Card, faultCard, internalError } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../core/errors.ts';
+import { type Card, errorCard, internalError } from '../core/card.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import type { Command, Dispatcher } from '../dispatcher/command.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
-import type { KeptRequest, OperationSurface } from '../ports/surface.ts';
+import type { OperationSurface, StoredRequest } from '../ports/surface.ts';
 import {
   type Acknowledgement,
   answerAction,
@@ -90,7 +90,7 @@ export interface SlackAdapter {
   /** Starts receiving. Keeps trying while Slack is down. Throws slack-refused if Slack refuses the token. */
   start(dispatcher: Dispatcher): Promise<void>;
   /** Answers a request that was received by a replica that has since died. */
-  answer(request: KeptRequest): Promise<void>;
+  answer(request: StoredRequest): Promise<void>;
   /** Brings the Home tabs up to date that people have open. Throws what Leases throw. */
   refreshHomes(call: Call): Promise<void>;
   /** Stops receiving, then waits for running work and pending edits. Never throws. */
@@ -366,7 +366,7 @@ function stopping(): ChatelaineError {
     wrong: 'this replica is shutting down',
     state: 'What it began is saved.',
     next: 'Another replica carries on.',
-    isUnsure: true,
+    outcomeUnknown: true,
   });
 }
 
@@ -486,7 +486,7 @@ async function homeCards(context: SlackContext, person: string, call: Call): Pro
     const actor = await context.members.check({ user: person });
     return await context.dispatcher.homes.cards(actor, { ...call, actor });
   } catch (error) {
-    if (!isFault(error)) context.log.error({ reason: describeUnknown(error) }, 'home page not made');
-    return [faultCard(isFault(error) ? error : internalError('making your page'), call.requestId)];
+    if (!isKnownError(error)) context.log.error({ reason: describeUnknown(error) }, 'home page not made');
+    return [errorCard(isKnownError(error) ? error : internalError('making your page'), call.requestId)];
   }
 }

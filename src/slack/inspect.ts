@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Log } from '../core/log.ts';
-import { type Finding, findingsFor, type Inspector, listSome } from '../ports/doctor.ts';
+import { type DoctorCheck, type Finding, findingsFor, listSome } from '../ports/doctor.ts';
 import {
   createSlackCall,
   eventScopes,
@@ -39,7 +39,7 @@ const slashCommands = findings.unknown(
 );
 
 /** Checks the bot's tokens and their scopes, and the people whom the configuration names. */
-export function createSlackInspector(inspection: SlackInspection): Inspector {
+export function createSlackInspector(inspection: SlackInspection): DoctorCheck {
   const { botToken, slackApiUrl: apiUrl, fetch } = inspection;
   const logger = createBoltLogger(inspection.log);
   const callAs = (token: string): SlackCall => createSlackCall({ token, apiUrl, fetch, logger, timeoutMs });

@@ -4,7 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { type Clock, waitAtMost } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { ChatelaineError, isFault, isUnsentCode } from '../core/errors.ts';
+import { ChatelaineError, isKnownError, isUnsentCode } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { renderCard, renderFallback, type SlackMessage } from './render.ts';
@@ -518,7 +518,7 @@ export function createMemberCheck(options: {
       return waitAtMost(options.clock, slowAnswerMs, running).then(
         (actor) => actor ?? known.actor,
         (error: unknown) => {
-          if (isFault(error, 'slack-unreachable')) return known.actor;
+          if (isKnownError(error, 'slack-unreachable')) return known.actor;
           throw error;
         },
       );

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { Clock } from '../core/call.ts';
-import { type Card, faultCard, internalError, plainText } from '../core/card.ts';
-import { ChatelaineError, isFault } from '../core/errors.ts';
+import { type Card, errorCard, internalError, plainText } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { CommandResult } from '../core/result.ts';
 import { count, quote } from '../core/text.ts';
 import {
@@ -352,8 +352,8 @@ class Tools {
     const call = new AbortController();
     this.#calls.set(id, call);
     const explain = (error: unknown): Report => {
-      const fault = isFault(error) ? error : internalError(`running /${command.name}`);
-      return reportError(faultCard(fault), fault.code);
+      const fault = isKnownError(error) ? error : internalError(`running /${command.name}`);
+      return reportError(errorCard(fault), fault.code);
     };
     const report = await this.#dispatch(command, given, call.signal).catch(explain);
     this.#calls.delete(id);

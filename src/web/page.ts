@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
-import { describeUnknown, isFault } from '../core/errors.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { PropertyName } from '../core/names.ts';
 import type { SecretValues } from '../ports/vault.ts';
@@ -163,7 +163,7 @@ class Page {
     const started = clock.monotonic();
     log.info(fields, 'values entered');
     const outcome = await handler({ request, values }, call).catch((error: unknown): ValueOutcome => {
-      if (isFault(error)) {
+      if (isKnownError(error)) {
         return { state: 'refused', title: `Not written: ${error.wrong}`, lines: [error.state, error.next] };
       }
       log.error({ ...fields, reason: describeUnknown(error) }, 'values not processed');

@@ -4,7 +4,7 @@ import { exampleConfiguration } from '../../scripts/describe-configuration.ts';
 import { type Environment, loadConfiguration, readConfiguration } from '../../src/config/load.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { Namespace } from '../../src/core/names.ts';
-import { permissionsFrom, rights } from '../../src/permissions/permissions.ts';
+import { permissionNames, permissionsFrom } from '../../src/permissions/permissions.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
 const canary = 'xoxb-CANARY-6f1c0d';
@@ -157,7 +157,7 @@ surprise: 1
       'line 11: groups.Admins has a name that can’t be used: lower-case words joined by - can',
       'line 12: groups.media[0] must be a Slack user id (U…), *, terminal or agent',
       'line 14: grants[0].to is wrong: expected array to have >=1 items',
-      `line 15: grants[0].may[0] is wrong: expected one of ${rights.map((each) => `"${each}"`).join('|')}`,
+      `line 15: grants[0].may[0] is wrong: expected one of ${permissionNames.map((each) => `"${each}"`).join('|')}`,
       'line 16: limits.rotationsPerDay is wrong: expected number to be >=1',
       'the file has unknown keys: surprise',
     ]);

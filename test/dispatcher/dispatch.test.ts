@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../src/core/call.ts';
-import { type Answer, faultCard, internalError, plainText } from '../../src/core/card.ts';
+import { type Answer, errorCard, internalError, plainText } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { type Command, type DispatchRequest, defineCommand } from '../../src/dispatcher/command.ts';
@@ -24,7 +24,7 @@ function commandThat(handler: (signal: AbortSignal) => Promise<Answer>): Command
     notDone: () => 'The test was not run',
     summary: 'Run a test',
     examples: ['test run'],
-    may: 'read',
+    permission: 'read',
     writes: false,
     args: z.object({ count: z.int().optional().meta({ description: 'how many' }) }),
     positional: [],
@@ -167,7 +167,7 @@ describe('the dispatcher', () => {
     const command = commandThat(async () => fail());
     const { card } = await dispatcherOf(command).run(requestFor(command));
     expect(card).toEqual(
-      faultCard(internalError('running /test run'), requestIdOf('d1'), 'The test was not run'),
+      errorCard(internalError('running /test run'), requestIdOf('d1'), 'The test was not run'),
     );
     expect(JSON.stringify(card)).not.toContain('CANARY');
   });

@@ -30,7 +30,7 @@ describe('help', () => {
         expect(text).toContain(field.hint);
         for (const choice of field.choices) expect(text).toContain(choice);
       }
-      expect(card.details?.map(plainText)).toContain(`Needs the right “${command.may}”.`);
+      expect(card.details?.map(plainText)).toContain(`Needs the right “${command.permission}”.`);
       const [family = '', name = ''] = command.name.split(' ');
       for (const line of [`${family} help ${name}`, `${command.name} --help`, `help ${command.name}`]) {
         expect(cardOf(line)).toEqual(card);

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
 import type { Card } from '../../src/core/card.ts';
-import type { KeptRequest } from '../../src/ports/surface.ts';
+import type { StoredRequest } from '../../src/ports/surface.ts';
 import { fault, phaseOf, Replica, startRotation, until, World } from './world.ts';
 
 const replicas: Replica[] = [];
@@ -11,7 +11,7 @@ afterEach(async () => {
 /** A replica that notes which requests it answers for another one, and how. */
 function replica(world: World, name: string, hooks?: ConstructorParameters<typeof Replica>[2]) {
   const answered: (Card | undefined)[] = [];
-  const answer = async (request: KeptRequest): Promise<void> => {
+  const answer = async (request: StoredRequest): Promise<void> => {
     answered.push(request.answer);
     if (request.answer === undefined) await startRotation(made, request.requestId);
     await request.close();
@@ -22,7 +22,7 @@ function replica(world: World, name: string, hooks?: ConstructorParameters<typeo
   return { made, answered };
 }
 
-function receive({ operations }: Replica): Promise<KeptRequest | undefined> {
+function receive({ operations }: Replica): Promise<StoredRequest | undefined> {
   return operations.receive({
     id: 'request1',
     requestId: 'request1',

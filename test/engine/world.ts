@@ -16,9 +16,9 @@ import { permissionsFrom } from '../../src/permissions/permissions.ts';
 import type { Cluster } from '../../src/ports/cluster.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';
 import type { SyncTicket } from '../../src/ports/secret-sync.ts';
-import type { CardChange, KeptRequest, OperationSurface } from '../../src/ports/surface.ts';
+import type { CardChange, OperationSurface, StoredRequest } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';
-import type { RolloutTicket } from '../../src/ports/workloads.ts';
+import type { RolloutBaseline } from '../../src/ports/workloads.ts';
 import type { RotateState } from '../../src/rotation/kv.ts';
 import { rotate } from '../../src/rotation/kv.ts';
 import { sync } from '../../src/secrets/sync.ts';
@@ -100,7 +100,7 @@ export class Replica {
       hooks?: Hooks;
       leaseSeconds?: number;
       resumes?: boolean;
-      answer?: (request: KeptRequest) => Promise<void>;
+      answer?: (request: StoredRequest) => Promise<void>;
       kinds?: readonly Operation[];
       /** Namespaces in which everybody may do everything. */
       namespaces?: readonly string[];
@@ -202,7 +202,7 @@ export class Replica {
         this.#call(`await-sync ${name.namespace}/${name.name}`, () => ({ state: 'live' as const })),
       revalidateStore: () => this.#call('look-again', () => undefined),
       restart: (workload, mark) =>
-        this.#call(`restart ${workload.name}`, (): RolloutTicket => {
+        this.#call(`restart ${workload.name}`, (): RolloutBaseline => {
           const before = rollouts.get(workload.name) ?? [];
           if (!before.includes(mark)) rollouts.set(workload.name, [...before, mark]);
           return { workload, uid: 'u', generation: 2 };
@@ -210,7 +210,7 @@ export class Replica {
       watchRollout: (workload) =>
         this.#call(
           `watch-rollout ${workload.name}`,
-          (): RolloutTicket => ({ workload, uid: 'u', generation: 2 }),
+          (): RolloutBaseline => ({ workload, uid: 'u', generation: 2 }),
         ),
       databasesIn: async () => [],
       databaseUsers: async () => [],

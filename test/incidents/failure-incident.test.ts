@@ -208,7 +208,7 @@ describe('a failure', () => {
           state = removePublishedEntry(state, 1);
       }
     }
-    expect(state.incidents.map(({ number, changes: turns }) => [number, turns])).toEqual([[1, 1_999]]);
+    expect(state.incidents.map(({ number, changes }) => [number, changes])).toEqual([[1, 1_999]]);
     // 66 hours and 40 minutes: nine in each quarter of an hour at most.
     expect(entries).toBeLessThanOrEqual(268 * 9);
     expect(FailureState.parse(JSON.parse(JSON.stringify(state)))).toEqual(state);

@@ -5,7 +5,7 @@ import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
 import type { Replica } from '../../src/ports/vault.ts';
-import { RotationSurvey } from '../../src/rotation/inventory.ts';
+import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import type { Watch } from '../../src/watch.ts';
 import { startWatch } from '../../src/watch.ts';
 import { until } from '../engine/world.ts';
@@ -70,7 +70,7 @@ test('in quiet hours a sealed Vault is told, and what can wait comes when they e
       weekly: { day: 'monday', hour: 9, zone: 'UTC' },
       awaitingValues: async () => new Set(),
       missingProperties: async () => [],
-      survey: new RotationSurvey({ vault, clock, records }),
+      survey: new MetadataInventory({ vault, clock, records }),
       snapshots: { snapshots, pollMs: 1_000, rules: { maxAgeMs: 24 * 3_600_000, graceMs: 0 } },
       pollMs: 1_000,
       calmMs: 300_000,

@@ -10,7 +10,7 @@ import { Freezes } from '../../src/freeze/freeze.ts';
 import type { Leases } from '../../src/ports/leases.ts';
 import type { MessageRef, ThreadedSurface } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';
-import { RotationSurvey } from '../../src/rotation/inventory.ts';
+import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import type { Watch } from '../../src/watch.ts';
 import { startWatch } from '../../src/watch.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
@@ -127,7 +127,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
           weekly: { day: 'monday', hour: 9, zone: 'UTC' },
           awaitingValues: async () => new Set(['media/merged']),
           missingProperties: async () => ['api-key', 'token'],
-          survey: new RotationSurvey({
+          survey: new MetadataInventory({
             vault: adapter.vault,
             clock: systemClock,
             records: recordsIn(reached),

@@ -4,10 +4,10 @@ import { ChatelaineError } from '../../src/core/errors.ts';
 import { type Actor, Namespace, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import {
   type Grant,
+  type Permission,
   type Permissions,
+  permissionNames,
   permissionsFrom,
-  type Right,
-  rights,
   type Scope,
 } from '../../src/permissions/permissions.ts';
 import { FreezeScope, matchesPattern } from '../../src/permissions/scope.ts';
@@ -36,7 +36,7 @@ describe('permissions', () => {
   test('without a grant nobody may do anything', () => {
     const permissions = permissionsOf([]);
     for (const actor of [admin, stranger, shell]) {
-      for (const right of rights) {
+      for (const right of permissionNames) {
         expect(permissions.allows(actor, right, {})).toBe(false);
         expect(permissions.allows(actor, right, scope)).toBe(false);
       }
@@ -45,7 +45,8 @@ describe('permissions', () => {
 
   test('a grant gives its rights only to its people, and only in its namespaces and paths', () => {
     const permissions = permissionsOf([grant(0, mediaPerson.id, ['rotate'], ['media'], ['media/**'])]);
-    const allows = (right: Right, where: Scope): boolean => permissions.allows(mediaPerson, right, where);
+    const allows = (right: Permission, where: Scope): boolean =>
+      permissions.allows(mediaPerson, right, where);
     expect(allows('rotate', scope)).toBe(true);
     expect(allows('read', scope)).toBe(false);
     expect(allows('rotate', { ...scope, namespace: Namespace.parse('home') })).toBe(false);
@@ -161,7 +162,7 @@ describe('a grant for a namespace that names no paths', () => {
     path: VaultPath.parse(path),
   });
 
-  test.each<[path: string, rights: readonly Right[]]>([
+  test.each<[path: string, rights: readonly Permission[]]>([
     ['media/sonarr', ['read', 'rotate', 'set', 'policy', 'propose']],
     // Read by ExternalSecrets of other namespaces, too.
     ['security/dex', ['read', 'propose']],
@@ -171,8 +172,8 @@ describe('a grant for a namespace that names no paths', () => {
     // Read by nobody.
     ['talos/other', ['read', 'propose']],
   ])('reaches %s for %j', (path, expected) => {
-    const given = rights.filter((right) => permissions.allows(mediaPerson, right, inMedia(path)));
-    expect(given).toEqual(rights.filter((right) => expected.includes(right)));
+    const given = permissionNames.filter((right) => permissions.allows(mediaPerson, right, inMedia(path)));
+    expect(given).toEqual(permissionNames.filter((right) => expected.includes(right)));
   });
 
   test('a refusal says why', () => {

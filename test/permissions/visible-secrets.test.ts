@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { type Actor, formatObjectName, Namespace, PropertyName } from '../../src/core/names.ts';
-import { permissionsFrom, type Right } from '../../src/permissions/permissions.ts';
+import { type Permission, permissionsFrom } from '../../src/permissions/permissions.ts';
 import { type Secrets, secretsVisibleTo, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, grant, mediaPerson, openHouse, stranger } from '../support/house.ts';
@@ -26,7 +26,7 @@ function secretsOf(actor: Actor): Secrets {
 function faultOf(
   target: string,
   actor = admin,
-  right: Right = 'read',
+  right: Permission = 'read',
   properties: readonly string[] = [],
 ): ChatelaineError {
   try {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Card, plainText } from '../../src/core/card.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import type { ValueOutcome } from '../../src/secrets/value-request.ts';
 import { admin, shownText } from '../support/house.ts';
@@ -74,7 +74,7 @@ describe('a value that a person enters for a file in Git', () => {
     const house = openProposingHouse({ page: true });
     const line = `${ask} --reason ${brought}`;
     const outcome = await bring(house, await linkFor(house, line)).catch((error: unknown) => error);
-    const leaks = isFault(outcome, 'value-leaks') || (outcome as ValueOutcome).state === 'refused';
+    const leaks = isKnownError(outcome, 'value-leaks') || (outcome as ValueOutcome).state === 'refused';
     expect(leaks).toBe(true);
     expect(JSON.stringify(outcome)).not.toContain(brought);
     expect(house.vault.writes).toEqual([]);

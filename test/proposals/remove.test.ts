@@ -4,7 +4,7 @@ import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultPath } from '../../src/core/names.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { deletedPathRecords } from '../../src/proposals/proposal.ts';
 import { remindDeletedPaths } from '../../src/proposals/removal.ts';
 import { externalSecret, objectName } from '../support/fake-cluster.ts';
@@ -238,15 +238,15 @@ describe('removing a property', () => {
   const plex = (
     takes: readonly string[] | undefined,
     settled: boolean,
-    more: Partial<ExternalSecret> = {},
-  ): ExternalSecret =>
+    more: Partial<SyncedSecret> = {},
+  ): SyncedSecret =>
     externalSecret('media/plex', ['media/plex'], {
       ...(takes === undefined ? {} : { template: { takes, settled } }),
       ...more,
     });
 
   /** Removes a property from an ExternalSecret that reads its whole path; `seen` is what the cluster shows after the merge. */
-  async function mergeWhole(...seen: readonly ExternalSecret[]): Promise<readonly string[]> {
+  async function mergeWhole(...seen: readonly SyncedSecret[]): Promise<readonly string[]> {
     const house = openProposingHouse();
     house.gitHost.put(`${folder}/externalsecret.yaml`, whole);
     house.vault.put('media/plex', { claim: 'x', old: 'y' });

@@ -6,7 +6,7 @@ import { type GitHostStandIn, startGitHost } from '../../playground/git-host/sta
 import type { Received } from '../../playground/http-stand-in.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
-import { rights } from '../../src/permissions/permissions.ts';
+import { permissionNames } from '../../src/permissions/permissions.ts';
 import { hunt, type Place } from '../bot/hunt.ts';
 import { bot } from '../servers/cluster.ts';
 import { startKubelet } from '../servers/kubelet.ts';
@@ -163,7 +163,7 @@ describe('on real servers', () => {
           auth: { token: { file: gitToken } },
           people: { [people.admin]: ['ada'] },
         },
-        grants: [{ to: [people.admin], may: [...rights], namespaces: ['*'] }],
+        grants: [{ to: [people.admin], may: [...permissionNames], namespaces: ['*'] }],
       },
     });
     await policyInForce(await cluster().apiOf(bot));

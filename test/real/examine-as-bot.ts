@@ -4,7 +4,7 @@ import { readConfiguration } from '../../src/config/load.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { startExamination } from '../../src/doctor.ts';
-import { type Area, type Finding, inspectAll } from '../../src/ports/doctor.ts';
+import { type Area, type Finding, runChecks } from '../../src/ports/doctor.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 
@@ -40,7 +40,7 @@ export async function examineAsBot(
   const examination = await startExamination({ loaded, clock, log: silentLog, version: 'test' }, []);
   try {
     const inspectors = examination.inspectors.filter(({ area }) => only === undefined || area === only);
-    return await inspectAll(inspectors, {
+    return await runChecks(inspectors, {
       signal: AbortSignal.timeout(60_000),
       requestId: 'doctor',
     });

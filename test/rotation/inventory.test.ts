@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Call, Clock } from '../../src/core/call.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { VaultPath } from '../../src/core/names.ts';
-import { RotationSurvey } from '../../src/rotation/inventory.ts';
+import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeVault, fault } from '../support/fake-vault.ts';
@@ -32,7 +32,7 @@ describe('a survey of rotations', () => {
         return vault.metadata(...given);
       },
     };
-    const survey = new RotationSurvey({ vault: slow, clock: systemClock, records });
+    const survey = new MetadataInventory({ vault: slow, clock: systemClock, records });
     const found = await survey.overdue(secrets, call);
     expect(found).toMatchObject({ checked: 1_200, unreadable: 0 });
     expect(found.overdue).toHaveLength(12);
@@ -55,7 +55,7 @@ describe('a survey of rotations', () => {
       write('media/a');
       write('media/b');
     }
-    const survey = new RotationSurvey({ vault, clock: systemClock, records });
+    const survey = new MetadataInventory({ vault, clock: systemClock, records });
     const secrets = ['a', 'b'].map((each) => externalSecret(`media/${each}`, [`media/${each}#key`]));
     const newest = async (of = secrets): Promise<readonly string[]> =>
       (await survey.latest(of, call)).versions.map(({ path, version }) => `${path} v${version}`);
@@ -72,14 +72,14 @@ describe('a survey of rotations', () => {
     const vault = new FakeVault(yearAgo);
     vault.put('media/a', { key: 'x' }, { 'chatelaine-every': 'key=7d' });
     const secrets = ['a', 'gone'].map((each) => externalSecret(`media/${each}`, [`media/${each}#key`]));
-    const both = new RotationSurvey({ vault, clock: systemClock, records });
+    const both = new MetadataInventory({ vault, clock: systemClock, records });
     expect(await both.overdue([...secrets, externalSecret('home/b', ['media/a#key'])], call)).toMatchObject({
       checked: 2,
       unreadable: 0,
       overdue: [{ names: ['media/a', 'home/b'], property: 'key', days: 7 }],
     });
     vault.fails.set('metadata', fault('vault-sealed', 'Vault is sealed'));
-    const sealed = new RotationSurvey({ vault, clock: systemClock, records });
+    const sealed = new MetadataInventory({ vault, clock: systemClock, records });
     expect(await sealed.overdue(secrets, call)).toEqual({
       overdue: [],
       checked: 0,
@@ -102,7 +102,7 @@ describe('a survey of rotations', () => {
     const secrets = Array.from({ length: 1_000 }, (_, index) =>
       externalSecret(`apps/a${index}`, [`apps/a${index}#key`]),
     );
-    const found = await new RotationSurvey({ vault: sealed, clock: systemClock, records }).overdue(
+    const found = await new MetadataInventory({ vault: sealed, clock: systemClock, records }).overdue(
       secrets,
       call,
     );
@@ -115,7 +115,7 @@ describe('a survey of rotations', () => {
     vault.put('media/a', { key: 'x' }, { 'chatelaine-every': '*=10d' });
     let now = Date.parse('2026-11-10T00:00:00Z');
     const clock: Clock = { ...systemClock, now: () => now };
-    const survey = new RotationSurvey({ vault, clock, records });
+    const survey = new MetadataInventory({ vault, clock, records });
     const secrets = [externalSecret('media/a', ['media/a#key'])];
     expect((await survey.overdue(secrets, call)).overdue).toEqual([]);
     now = Date.parse('2026-11-12T00:00:00Z');

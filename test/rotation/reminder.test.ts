@@ -5,7 +5,7 @@ import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Leases } from '../../src/ports/leases.ts';
-import { RotationSurvey } from '../../src/rotation/inventory.ts';
+import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import { remindOfOverdueRotations } from '../../src/rotation/reminder.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
@@ -43,7 +43,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
   const checks = { count: 0 };
   const start = (role: 'leader' | 'follower' = 'leader'): Promise<void> =>
     remindOfOverdueRotations({
-      survey: new RotationSurvey({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
+      survey: new MetadataInventory({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
       cluster,
       records: recordsIn(abortable(leases), { clock }),
       surface: {

@@ -4,7 +4,7 @@ import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { PropertyName, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import { stateOfDue } from '../../src/rotation/batch.ts';
-import { RotationSurvey, readerOf } from '../../src/rotation/inventory.ts';
+import { MetadataInventory, readerOf } from '../../src/rotation/inventory.ts';
 import { rotateWhatIsDue } from '../../src/rotation/schedule.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
@@ -33,7 +33,11 @@ test('what is due is rotated once, at night, one after the other', async () => {
   let checks = 0;
   const start = (): Promise<void> =>
     rotateWhatIsDue({
-      survey: new RotationSurvey({ vault: house.vault, clock, records: recordsIn(house.leases, { clock }) }),
+      survey: new MetadataInventory({
+        vault: house.vault,
+        clock,
+        records: recordsIn(house.leases, { clock }),
+      }),
       cluster: house.cluster,
       records: recordsIn(house.leases, { clock }),
       hours: { from: 2, to: 5, zone: 'UTC' },
@@ -118,7 +122,7 @@ test('an unreadable role policy is reported and kept, and affects no other role'
   ])
     expect(shownText(await house.ask(`secret ${line}`))).toContain(lease.name);
   expect(house.leases.stored.get(lease.name)).toEqual(lease);
-  const survey = new RotationSurvey({
+  const survey = new MetadataInventory({
     vault: house.vault,
     clock: systemClock,
     records: recordsIn(house.leases),

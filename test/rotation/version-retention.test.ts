@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { VaultPath } from '../../src/core/names.ts';
-import type { ExternalSecret } from '../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { SecretVersion } from '../../src/ports/vault.ts';
 import type { RetentionFacts } from '../../src/rotation/version-retention.ts';
 import { decideRetention } from '../../src/rotation/version-retention.ts';
@@ -42,14 +42,14 @@ function outcome(change: Partial<RetentionFacts>): readonly string[] {
   );
 }
 
-function reader(what: string, more: Partial<ExternalSecret> = {}): ExternalSecret {
+function reader(what: string, more: Partial<SyncedSecret> = {}): SyncedSecret {
   return externalSecret('shop/other', [what], { refreshTime: '2030-01-02T12:00:00Z', ...more });
 }
 
-const extractWith = (takes: readonly string[], settled = true): ExternalSecret =>
+const extractWith = (takes: readonly string[], settled = true): SyncedSecret =>
   reader('shop/web', { template: { takes, settled } });
 
-const pinned = (what: string, version: string): ExternalSecret =>
+const pinned = (what: string, version: string): SyncedSecret =>
   reader(what, { reads: [{ ...reads(what), version }] });
 
 test.each([

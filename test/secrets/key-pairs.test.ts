@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { identityToRecipient } from 'age-encryption';
 import { compare } from 'bcryptjs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import type { Random } from '../../src/core/secret-value.ts';
 import type { KeyPairKind } from '../../src/secrets/key-pairs.ts';
@@ -244,7 +244,7 @@ describe('a requested key pair', () => {
       keyPairNames('age', long);
       expect.unreachable();
     } catch (error) {
-      expect(isFault(error, 'bad-argument')).toBe(true);
+      expect(isKnownError(error, 'bad-argument')).toBe(true);
     }
   });
 

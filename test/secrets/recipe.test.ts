@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import {
   type Alphabet,
@@ -16,7 +16,7 @@ function problemOf(asked: { kind?: ValueKind; length?: number; alphabet?: Alphab
   try {
     createRecipe(asked);
   } catch (error) {
-    if (isFault(error, 'bad-argument')) return error.wrong;
+    if (isKnownError(error, 'bad-argument')) return error.wrong;
     throw error;
   }
   return '';

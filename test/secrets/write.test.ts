@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Clock } from '../../src/core/call.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import type { Vault } from '../../src/ports/vault.ts';
@@ -175,7 +175,7 @@ describe('a change of a property', () => {
         expect(told.state.write?.version, context).toBeGreaterThan(7);
       } else {
         // Only because somebody else was first.
-        expect(isFault(told.error, 'vault-conflict'), context).toBe(true);
+        expect(isKnownError(told.error, 'vault-conflict'), context).toBe(true);
         expect([state, written], context).toEqual(['waiting', 0]);
       }
     }
@@ -190,7 +190,7 @@ describe('a change of a property', () => {
       const context = describeBlows(blows);
       expect(ours(told).length, context).toBeLessThanOrEqual(1);
       if (told.error === undefined) continue;
-      expect(isFault(told.error, 'vault-no-answer', 'vault-conflict'), context).toBe(true);
+      expect(isKnownError(told.error, 'vault-no-answer', 'vault-conflict'), context).toBe(true);
       expect([told.state.write?.state, ours(told).length], context).toEqual(['waiting', 0]);
     }
   });

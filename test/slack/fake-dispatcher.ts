@@ -22,7 +22,7 @@ export const rotate = defineCommand({
   notDone: () => '/secret rotate was not run',
   summary: 'Make a new value',
   examples: ['secret rotate media/jellyfin api-key'],
-  may: 'rotate',
+  permission: 'rotate',
   writes: true,
   positional: ['target', 'properties'],
   args: z.object({
@@ -44,7 +44,7 @@ export const list = defineCommand({
   notDone: () => '/secret list was not run',
   summary: 'All secrets',
   examples: ['secret list'],
-  may: 'read',
+  permission: 'read',
   writes: false,
   positional: ['namespace'],
   args: z.object({ namespace: z.string().optional() }),

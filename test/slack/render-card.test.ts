@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import {
   type Card,
   type CardState,
-  faultCard,
+  errorCard,
   type Inline,
   type StepState,
   type Text,
@@ -105,7 +105,7 @@ describe('renderCard', () => {
       state: 'Nothing changed.',
       next: 'Ask U0ADA00001, or type `bao kv metadata delete -mount=kv media/plex`.',
     });
-    expect(JSON.stringify(renderCard(faultCard(error, '1a2b3c4d')))).toContain(
+    expect(JSON.stringify(renderCard(errorCard(error, '1a2b3c4d')))).toContain(
       'Ask <@U0ADA00001>, or type `bao kv metadata delete -mount=kv media/plex`.',
     );
   });

@@ -4,7 +4,7 @@ import type { KubeObject } from '../../playground/kubernetes/api/kube-object.ts'
 import type { SlackSeed } from '../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
 import { startWorld, type World } from '../../playground/world.ts';
-import { rights } from '../../src/permissions/permissions.ts';
+import { permissionNames } from '../../src/permissions/permissions.ts';
 import { type App as SeedApp, withApps } from '../bot/apps.ts';
 import type { Evidence, Pull } from './evidence.ts';
 
@@ -48,7 +48,7 @@ export interface StageOptions {
 export const quickConfiguration = {
   limits: { pauseSeconds: 0, rotationsPerDay: 50, syncSeconds: 20, rolloutSeconds: 20 },
   operations: { leaseSeconds: 3 },
-  grants: [{ to: ['*'], may: [...rights], namespaces: ['*'], paths: ['**'] }],
+  grants: [{ to: ['*'], may: [...permissionNames], namespaces: ['*'], paths: ['**'] }],
   log: { level: 'debug' },
 };
 

@@ -12,11 +12,11 @@ import type {
   ValueChange,
 } from '../../src/ports/databases.ts';
 import type {
-  ExternalSecret,
   SecretOwner,
   SecretRead,
   Store,
   StoreName,
+  SyncedSecret,
   SyncFailure,
   SyncOutcome,
   SyncTarget,
@@ -26,8 +26,8 @@ import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import type {
   FluxKind,
+  RolloutBaseline,
   RolloutOutcome,
-  RolloutTicket,
   Workload,
   WorkloadName,
 } from '../../src/ports/workloads.ts';
@@ -56,8 +56,8 @@ export function reads(text: string): SecretRead {
 export function externalSecret(
   name: string,
   what: readonly string[],
-  more: Partial<ExternalSecret> = {},
-): ExternalSecret {
+  more: Partial<SyncedSecret> = {},
+): SyncedSecret {
   return {
     ...objectName(name),
     uid: `uid-${name}`,
@@ -98,7 +98,7 @@ export function fluxUser(
 
 /** ExternalSecrets and workloads in memory. A workload uses the Secret that is named as it is, or those in `uses`. */
 export class FakeCluster implements Cluster {
-  readonly external = new Map<string, ExternalSecret>();
+  readonly external = new Map<string, SyncedSecret>();
   readonly workloads: { readonly workload: Workload; readonly secret: string }[] = [];
   readonly marks: string[] = [];
   readonly restarted: string[] = [];
@@ -127,7 +127,7 @@ export class FakeCluster implements Cluster {
   readonly changedByHand = new Set<string>();
   snapshots?: Snapshots;
 
-  add(...secrets: readonly ExternalSecret[]): void {
+  add(...secrets: readonly SyncedSecret[]): void {
     for (const secret of secrets) this.external.set(formatObjectName(secret), secret);
   }
 
@@ -172,8 +172,7 @@ export class FakeCluster implements Cluster {
   }
 
   readersOfRole(role: StaticRole) {
-    const reads = ({ staticRoles = [] }: ExternalSecret) =>
-      staticRoles.some(({ name }) => name === role.name);
+    const reads = ({ staticRoles = [] }: SyncedSecret) => staticRoles.some(({ name }) => name === role.name);
     return [...this.external.values()].filter(reads);
   }
 
@@ -229,7 +228,7 @@ export class FakeCluster implements Cluster {
     this.looked.push(`${store.kind} ${store.name} ${mark}`);
   }
 
-  async restart(name: WorkloadName, mark: string, call: Call): Promise<RolloutTicket> {
+  async restart(name: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline> {
     call.signal.throwIfAborted();
     const workload = formatObjectName(name);
     if (this.restartMarks.get(workload) !== mark) {
@@ -240,7 +239,7 @@ export class FakeCluster implements Cluster {
     return { workload: name, uid: 'u', generation: this.#generationOf(name) };
   }
 
-  async watchRollout(name: WorkloadName): Promise<RolloutTicket> {
+  async watchRollout(name: WorkloadName): Promise<RolloutBaseline> {
     this.#failing('watchRollout');
     return { workload: name, uid: 'u', generation: this.#generationOf(name) + 1 };
   }
@@ -254,7 +253,7 @@ export class FakeCluster implements Cluster {
     return this.generations.get(formatObjectName(name)) ?? 1;
   }
 
-  async awaitRollout({ workload, generation }: RolloutTicket, { signal }: Call): Promise<RolloutOutcome> {
+  async awaitRollout({ workload, generation }: RolloutBaseline, { signal }: Call): Promise<RolloutOutcome> {
     const hasBegun = generation <= this.#generationOf(workload);
     if (hasBegun && !this.hanging.has(workload.name)) return this.rollout;
     if (!signal.aborted) await once(signal, 'abort');

@@ -11,12 +11,17 @@ import type { Settings } from '../../src/engine/operation.ts';
 import { createOperations, type RunningOperations } from '../../src/engine/operations.ts';
 import type { RecordStore } from '../../src/engine/records.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
-import { type Grant, permissionsFrom, type Right, rights } from '../../src/permissions/permissions.ts';
-import type { Inspector } from '../../src/ports/doctor.ts';
+import {
+  type Grant,
+  type Permission,
+  permissionNames,
+  permissionsFrom,
+} from '../../src/permissions/permissions.ts';
+import type { DoctorCheck } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
-import type { GitOps } from '../../src/proposals/proposal.ts';
+import type { ProposalServices } from '../../src/proposals/proposal.ts';
 import { approvedValues, takeNewValues } from '../../src/proposals/propose.ts';
 import { Confirmations } from '../../src/recovery/readiness.ts';
 import { handleSetValues } from '../../src/secrets/set.ts';
@@ -48,7 +53,7 @@ export const shell: Actor = { id: 'terminal', name: 'root', surface: 'terminal' 
 export function grant(
   key: number,
   to: string,
-  may: readonly Right[],
+  may: readonly Permission[],
   namespaces: readonly string[],
   paths?: readonly string[],
 ): Grant {
@@ -63,7 +68,7 @@ export function grant(
 }
 
 const grants = [
-  grant(0, '@platform-admins', rights, ['*']),
+  grant(0, '@platform-admins', permissionNames, ['*']),
   grant(1, mediaPerson.id, ['read', 'rotate'], ['media'], ['media/**']),
   grant(2, syncPerson.id, ['read', 'sync'], ['media'], ['media/**']),
 ];
@@ -110,13 +115,13 @@ export interface House {
 export function openHouse(
   options: {
     readonly settings?: Partial<Settings>;
-    readonly inspectors?: readonly Inspector[];
+    readonly inspectors?: readonly DoctorCheck[];
     readonly peopleInVault?: Readonly<Record<string, RoleName>>;
     /** Whether a one-time page is configured. */
     readonly page?: boolean;
     readonly grants?: readonly Grant[];
     readonly gitHost?: GitHost;
-    readonly gitops?: (records: RecordStore) => GitOps;
+    readonly gitops?: (records: RecordStore) => ProposalServices;
     /** Another replica of this house: the servers and messages are the same, and work that was left is gone on with. */
     readonly over?: House;
     /** What the operations reach the servers by. */

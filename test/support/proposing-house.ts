@@ -8,7 +8,7 @@ import type { Role } from '../../src/engine/leader-election.ts';
 import type { Grant } from '../../src/permissions/permissions.ts';
 import {
   deletedPathRecords,
-  type GitOps,
+  type ProposalServices,
   type Proposals,
   proposalRecords,
 } from '../../src/proposals/proposal.ts';
@@ -106,9 +106,9 @@ export interface ProposingHouseOptions {
   readonly random?: Random;
   readonly labels?: readonly string[];
   readonly graceDays?: number;
-  readonly approval?: GitOps['approval'];
+  readonly approval?: ProposalServices['approval'];
   /** Whose the accounts on the Git host are: ada's and kim's, unless told. */
-  readonly people?: GitOps['people'];
+  readonly people?: ProposalServices['people'];
   readonly grants?: readonly Grant[];
   /** Whether a one-time page is configured. */
   readonly page?: boolean;

@@ -1,11 +1,11 @@
 import { RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
-import type { LoginInTurn } from '../../src/ports/secret-sync.ts';
+import type { DualLoginSide } from '../../src/ports/secret-sync.ts';
 import { externalSecret, workload } from './fake-cluster.ts';
 import type { House } from './house.ts';
 
 export const path = VaultPath.parse('home/wallabag');
 
-const login = (key: string): LoginInTurn => ({
+const login = (key: string): DualLoginSide => ({
   key,
   role: { mount: VaultMount.parse('database'), name: RoleName.parse(`wallabag-${key}`) },
   text: `wallabag-${key}`,
@@ -23,6 +23,6 @@ export const provenFirst = {
 export function addUsersInTurn({ vault, cluster }: Pick<House, 'vault' | 'cluster'>): void {
   vault.put(path, {}, provenFirst);
   const staticRoles = logins.map(({ role }) => role);
-  cluster.add(externalSecret(path, [], { staticRoles, turns: { path, logins } }));
+  cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins } }));
   cluster.run(workload(path));
 }

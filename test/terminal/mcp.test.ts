@@ -6,7 +6,7 @@ import { commands } from '../../commands/index.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
 import { CommandResult } from '../../src/core/result.ts';
 import { type Dispatcher, type DispatchRequest, parseWords } from '../../src/dispatcher/command.ts';
-import { rights } from '../../src/permissions/permissions.ts';
+import { permissionNames } from '../../src/permissions/permissions.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { serveMcp } from '../../src/terminal/mcp.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
@@ -84,7 +84,7 @@ function request(method: string, params: object = {}, id: unknown = 1): string {
 
 /** A house in which an agent may do everything. */
 function houseWithAgent(): House {
-  return openHouse({ page: true, grants: [grant(9, 'agent', rights, ['*'])] });
+  return openHouse({ page: true, grants: [grant(9, 'agent', permissionNames, ['*'])] });
 }
 
 describe('a tool', () => {
@@ -128,7 +128,9 @@ describe('a tool', () => {
   });
 
   test('needs a grant that names agents: one for the terminal, or for everybody, is none', async () => {
-    const house = openHouse({ grants: [grant(8, 'terminal', rights, ['*']), grant(9, '*', rights, ['*'])] });
+    const house = openHouse({
+      grants: [grant(8, 'terminal', permissionNames, ['*']), grant(9, '*', permissionNames, ['*'])],
+    });
     const answer = await connect(house).call('secret_rotate', { target: 'media/jellyfin' });
     expect(answer.structuredContent.title).toMatch(/^You may not rotate/);
     expect(house.messages).toEqual([]);

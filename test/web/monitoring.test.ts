@@ -1,7 +1,7 @@
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { freePort } from '../../playground/configuration.ts';
-import { isFault } from '../../src/core/errors.ts';
+import { isKnownError } from '../../src/core/errors.ts';
 import { serveHealth, serveMetrics } from '../../src/web/monitoring.ts';
 
 let close: () => Promise<void> = async () => undefined;
@@ -43,7 +43,7 @@ describe('health', () => {
     await new Promise<void>((resolve) => taken.listen(0, resolve));
     const { port } = taken.address() as { readonly port: number };
     const error = await serveHealth(port, () => true).catch((each: unknown) => each);
-    expect(isFault(error, 'config-invalid')).toBe(true);
+    expect(isKnownError(error, 'config-invalid')).toBe(true);
     await new Promise((resolve) => taken.close(resolve));
   });
 });

@@ -3,7 +3,7 @@
 import type { Call, Clock } from '../../core/call.ts';
 import type { BranchName, RepositoryName } from '../../core/names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
-import type { Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson } from '../../ports/git-host.ts';
 import { Transport } from '../http.ts';
 import type { Connection } from './dialect.ts';
@@ -50,7 +50,7 @@ export type GitAuth =
 export interface GitAdapter {
   readonly gitHost: GitHost;
   /** Creates the doctor checks. Pass `webhook` if a webhook is configured. */
-  readonly inspector: (webhook?: WebhookDoctorOptions) => Inspector;
+  readonly inspector: (webhook?: WebhookDoctorOptions) => DoctorCheck;
   /**
    * Whether the base branch can be protected, which GitHub Free doesn't offer for private repositories. Throws the
    * same errors as the port.

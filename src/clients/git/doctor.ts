@@ -2,9 +2,9 @@
 
 import type { Call } from '../../core/call.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { isSameLogin } from '../../core/names.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson, RepositoryInfo } from '../../ports/git-host.ts';
 import { approvalContext } from '../../ports/git-host.ts';
@@ -27,7 +27,7 @@ export interface GitDoctorOptions {
 const findings = findingsFor('Git');
 
 /** Checks the repository, the base branch, the bot's permissions, and the accounts in `git.people`. */
-export function createGitDoctorCheck(options: GitDoctorOptions): Inspector {
+export function createGitDoctorCheck(options: GitDoctorOptions): DoctorCheck {
   return {
     area: 'Git',
     async inspect(call) {
@@ -41,7 +41,7 @@ export function createGitDoctorCheck(options: GitDoctorOptions): Inspector {
         ]);
         return [...checkRepository(info), ...results.flat(), ...checkPeople(options, info.bot)];
       } catch (error) {
-        if (!isFault(error) || !error.code.startsWith('forge-')) throw error;
+        if (!isKnownError(error) || !error.code.startsWith('forge-')) throw error;
         return [await errorToFinding(options, error, call)];
       }
     },

@@ -1,7 +1,7 @@
 /** Implements the `GitHost` port on top of a host's dialect. */
 
 import type { Call } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { BranchName } from '../../core/names.ts';
 import { isSameLogin } from '../../core/names.ts';
 import type { GitHost, RepositoryInfo, Tristate } from '../../ports/git-host.ts';
@@ -52,7 +52,7 @@ export function createGitHost(
       // An earlier request from a bot pod that gave up may have won the race. The second attempt then finds this
       // change already on the branch.
       return commit().catch((error: unknown) => {
-        if (!isFault(error, 'forge-conflict')) throw error;
+        if (!isKnownError(error, 'forge-conflict')) throw error;
         return commit();
       });
     },

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { BranchName } from '../../core/names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change, Committed } from '../../ports/git-host.ts';
@@ -131,10 +131,10 @@ async function readRules(
   try {
     return await listPages(host, Rule, { request, size: pageSize }, call);
   } catch (error) {
-    if (isFault(error, 'forge-missing')) return undefined;
+    if (isKnownError(error, 'forge-missing')) return undefined;
     // Anyone who can read a repository can read its rulesets. A 403 therefore means GitHub Free, which has no
     // rulesets for private repositories.
-    if (isFault(error, 'forge-denied')) return 'not-in-plan';
+    if (isKnownError(error, 'forge-denied')) return 'not-in-plan';
     throw error;
   }
 }

@@ -2,7 +2,7 @@
 
 import type { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { BranchName, CommitId, isSameLogin } from '../../core/names.ts';
 import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../ports/git-host.ts';
 import { nothingToPropose } from './conflicts.ts';
@@ -129,7 +129,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         permission: writePullRequests,
       };
       await host.send(request, call).catch((error: unknown) => {
-        if (!isFault(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
+        if (!isKnownError(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
       });
     }
   };
@@ -163,7 +163,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       } catch (error) {
         // Creating a label needs a separate permission (Issues, on GitHub). The pull request is already open, and
         // nothing depends on its labels.
-        if (!isFault(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
+        if (!isKnownError(error, 'forge-denied', 'forge-missing', 'forge-unexpected')) throw error;
         return requireProposal(pull);
       }
       return requireProposal(await getPull(pull.number, call));

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
 import type { RepositoryInfo } from '../../ports/git-host.ts';
@@ -100,7 +100,7 @@ async function readHooks(
 ): Promise<readonly Hook[] | undefined> {
   const request = { path: '/hooks', doing: 'looking at the repository’s hooks' };
   return listPages(host, Hook, { request, size }, call).catch((error: unknown) => {
-    if (isFault(error, 'forge-denied', 'forge-missing')) return undefined;
+    if (isKnownError(error, 'forge-denied', 'forge-missing')) return undefined;
     throw error;
   });
 }
@@ -167,7 +167,7 @@ function checkSecret(read: () => string): Finding {
       ? findings.warning('the webhook’s secret can be guessed', `${key}: few different characters`, fix)
       : findings.ok('the webhook’s secret is there', `${key}: at least ${minSecretLength} characters`);
   } catch (error) {
-    if (isFault(error)) return findings.fromError('error', error);
+    if (isKnownError(error)) return findings.fromError('error', error);
     throw error;
   }
 }

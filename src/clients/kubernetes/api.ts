@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { ChatelaineError, isFault } from '../../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Asked } from './errors.ts';
 import { unexpectedAnswer } from './errors.ts';
 import type { Ask, Send } from './request.ts';
@@ -295,7 +295,7 @@ export async function annotateOnce(
       const { resourceVersion } = state;
       return parse(change, await api.annotate({ ...change, resourceVersion }, call));
     } catch (error) {
-      if (!isFault(error, 'kubernetes-conflict') || attempt > maxAttempts) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict') || attempt > maxAttempts) throw error;
       state = undefined;
     }
   }
@@ -352,7 +352,7 @@ export async function undefinedIfMissing<T>(response: Promise<T>): Promise<T | u
   try {
     return await response;
   } catch (error) {
-    if (isFault(error, 'kubernetes-missing')) return undefined;
+    if (isKnownError(error, 'kubernetes-missing')) return undefined;
     throw error;
   }
 }
@@ -418,7 +418,8 @@ async function fetchPage(
     return { answer: await fetch(query), limit };
   } catch (error) {
     // With a status, the request was refused, whatever its length.
-    if (limit === 1 || !isFault(error, 'kubernetes-unexpected') || error.status !== undefined) throw error;
+    if (limit === 1 || !isKnownError(error, 'kubernetes-unexpected') || error.status !== undefined)
+      throw error;
     return fetchPage(fetch, Math.ceil(limit / 10), next);
   }
 }

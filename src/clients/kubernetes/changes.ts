@@ -1,7 +1,7 @@
 /** Lets a caller wait for the next change to one cached object. */
 
 import type { Clock } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ResourceKind } from './resources.ts';
 
@@ -70,5 +70,5 @@ export class ChangeWaiter {
  * stopping, a lease was lost) must be thrown.
  */
 export function isTimeout({ reason }: AbortSignal): boolean {
-  return !isFault(reason) || reason.code === 'deadline-passed';
+  return !isKnownError(reason) || reason.code === 'deadline-passed';
 }

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import type { Answer, NoAnswer } from '../http.ts';
+import type { HttpResponse, NoResponse } from '../http.ts';
 import { retryAfterMs } from '../http.ts';
 import type { ResourceKind, Where } from './resources.ts';
 import { resources } from './resources.ts';
@@ -19,7 +19,7 @@ export interface Asked {
 const nothingChanged = 'Nothing changed.';
 
 /** The error for an unsuccessful answer, whose body is only searched for a policy's name and never shown. */
-export function refusalFault(asked: Asked, answer: Answer, now: number): ChatelaineError {
+export function refusalFault(asked: Asked, answer: HttpResponse, now: number): ChatelaineError {
   const { status } = answer;
   const denial = policyDenial(answer);
   const pause = status === 429 ? retryAfterMs(answer) : undefined;
@@ -47,7 +47,7 @@ interface Denial {
  * only this cause (staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/validating/dispatcher.go), and
  * the policy chooses the status code.
  */
-export function policyDenial({ body }: Pick<Answer, 'body'>): Denial | undefined {
+export function policyDenial({ body }: Pick<HttpResponse, 'body'>): Denial | undefined {
   for (const { message } of causesOf(body)) {
     const policy =
       /^ValidatingAdmissionPolicy '([^']{1,253})' (?:with binding '[^']{1,253}' )?denied request:/.exec(
@@ -147,13 +147,13 @@ function isRead({ verb }: Asked): boolean {
 }
 
 /** The error for a request that got no answer. */
-export function noAnswerFault(asked: Asked, { isSent, why }: NoAnswer): ChatelaineError {
+export function noAnswerFault(asked: Asked, { isSent, why }: NoResponse): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unreachable',
     doing: asked.doing,
     wrong: `the API server ${why}`,
     state: isSent && !isRead(asked) ? unknownState : nothingChanged,
-    isUnsure: isSent && !isRead(asked),
+    outcomeUnknown: isSent && !isRead(asked),
     next: 'Check that the API server is up and that the bot can reach it, then ask again.',
   });
 }
@@ -165,7 +165,7 @@ export function unexpectedAnswer(asked: Asked): ChatelaineError {
     doing: asked.doing,
     wrong: 'the API server’s answer makes no sense',
     state: isRead(asked) ? nothingChanged : unknownState,
-    isUnsure: !isRead(asked),
+    outcomeUnknown: !isRead(asked),
     next: 'Check whether a proxy stands between the bot and the API server.',
   });
 }

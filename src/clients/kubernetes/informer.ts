@@ -1,7 +1,7 @@
 import { ListWatch, Watch } from '@kubernetes/client-node';
 import { z } from 'zod';
 import type { Call, Clock } from '../../core/call.ts';
-import { describeUnknown, isFault } from '../../core/errors.ts';
+import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { listAll } from './api.ts';
 import type { Connection } from './connection.ts';
@@ -288,13 +288,13 @@ const Meta = z.object({
 });
 
 function statusOf(error: unknown): number | undefined {
-  if (isFault(error)) return error.status;
+  if (isKnownError(error)) return error.status;
   const status = error instanceof Error && 'statusCode' in error ? error.statusCode : undefined;
   return typeof status === 'number' ? status : undefined;
 }
 
 function describeProblem(kind: ResourceKind, error: unknown, status: number | undefined): string {
-  if (isFault(error)) return error.wrong;
+  if (isKnownError(error)) return error.wrong;
   if (status === 403) return `the bot's account may not watch ${resources[kind].plural}`;
   return status === undefined ? 'the watch broke off' : `the watch was refused (HTTP ${status})`;
 }

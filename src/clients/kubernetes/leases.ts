@@ -1,15 +1,15 @@
 /** Reads and writes the Leases in the bot's namespace. */
 
 import { z } from 'zod';
-import { isFault } from '../../core/errors.ts';
-import type { Leases, NewLease } from '../../ports/leases.ts';
+import { isKnownError } from '../../core/errors.ts';
+import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
 import type { KubernetesApi } from './api.ts';
 import { listPages, undefinedIfMissing } from './api.ts';
 import { unexpectedAnswer } from './errors.ts';
 
 const StringMap = z.record(z.string(), z.string()).catch({});
 
-const Lease = z.object({
+const LeaseObject = z.object({
   metadata: z.object({
     name: z.string(),
     uid: z.string(),
@@ -46,7 +46,7 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
         return parseLease(await api.replaceLease(where, body, call), lease.name);
       } catch (error) {
         // The API server answers 409 for a missing Lease, too. Then reading it throws kubernetes-missing.
-        if (isFault(error, 'kubernetes-conflict'))
+        if (isKnownError(error, 'kubernetes-conflict'))
           await api.get(where, `saving the lease ${lease.name}`, call);
         throw error;
       }
@@ -65,7 +65,7 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
           ...page,
         });
       for await (const { items } of listPages(asked, fetch)) {
-        const page = z.array(Lease).safeParse(items ?? []);
+        const page = z.array(LeaseObject).safeParse(items ?? []);
         if (!page.success) throw unexpectedAnswer(asked);
         leases.push(...page.data.map(toLease));
       }
@@ -78,12 +78,12 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
 }
 
 function parseLease(answer: unknown, name: string): Lease {
-  const lease = Lease.safeParse(answer);
+  const lease = LeaseObject.safeParse(answer);
   if (lease.success) return toLease(lease.data);
   throw unexpectedAnswer({ verb: 'get', where: { kind: 'Lease', name }, doing: `reading the lease ${name}` });
 }
 
-function toLease({ metadata, spec }: z.infer<typeof Lease>): Lease {
+function toLease({ metadata, spec }: z.infer<typeof LeaseObject>): Lease {
   const { creationTimestamp: createdAt, ...identity } = metadata;
   return {
     ...identity,

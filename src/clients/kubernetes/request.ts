@@ -1,8 +1,8 @@
 import type { Call, Clock } from '../../core/call.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { headerSafe } from '../../core/text.ts';
-import type { Answer, NoAnswer } from '../http.ts';
+import type { HttpResponse, NoResponse } from '../http.ts';
 import { exchange, sendOnce } from '../http.ts';
 import type { Connection, ServerClock } from './connection.ts';
 import type { Asked } from './errors.ts';
@@ -50,7 +50,7 @@ export function createSend(options: SendOptions): Send {
       doing: ask.doing,
       timeoutMs: ask.timeoutMs ?? defaultTimeoutMs,
       isRepeatable: ask.method === 'GET' || ask.onlyAsks === true,
-      toFault: (error: NoAnswer) => noAnswerFault(ask, error),
+      toFault: (error: NoResponse) => noAnswerFault(ask, error),
     };
     try {
       const answer = await exchange(how, call.signal, (signal) =>
@@ -60,21 +60,21 @@ export function createSend(options: SendOptions): Send {
       log.trace(fields(), 'kubernetes answered');
       return body;
     } catch (error) {
-      const { status, wrong: reason } = isFault(error) ? error : {};
+      const { status, wrong: reason } = isKnownError(error) ? error : {};
       log.debug({ ...fields(), code: describeUnknown(error), status, reason }, 'kubernetes did not do it');
       throw error;
     }
   };
 }
 
-function bodyOf(ask: Ask, answer: Answer, now: number): unknown {
+function bodyOf(ask: Ask, answer: HttpResponse, now: number): unknown {
   if (answer.status < 200 || answer.status >= 300) throw refusalFault(ask, answer, now);
   if (!answer.isJson) throw unexpectedAnswer(ask);
   return answer.body;
 }
 
 /** A request refused for its token was not carried out, so even a write is sent again with a new token. */
-async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<Answer> {
+async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<HttpResponse> {
   const answer = await send(options, ask, call);
   if (answer.status !== 401) return answer;
   options.connection.forgetToken();
@@ -85,7 +85,7 @@ async function send(
   { connection, serverClock, userAgent }: SendOptions,
   ask: Ask,
   call: Call,
-): Promise<Answer> {
+): Promise<HttpResponse> {
   const { headers, dispatcher } = await connection.authorise().catch((error: unknown) => {
     throw credentialFault(ask, error);
   });

@@ -7,7 +7,7 @@ import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
-import type { Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck } from '../../ports/doctor.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { Transport } from '../http.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
@@ -45,7 +45,7 @@ export interface VaultOptions {
 export interface VaultAdapter {
   readonly vault: Vault;
   /** Creates the doctor checks. */
-  inspector(reads: VaultDoctorOptions['reads']): Inspector;
+  inspector(reads: VaultDoctorOptions['reads']): DoctorCheck;
   /** Logs in and keeps the token renewed in the background. If this isn't called, the first request logs in. */
   start(): void;
   /** Stops renewing, revokes the token and closes all connections. */

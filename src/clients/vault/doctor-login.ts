@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import type { ChatelaineError } from '../../core/errors.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
 import type { IssuedToken, VaultAuth } from './auth.ts';
@@ -30,7 +30,7 @@ export async function inspectLogin(
       findings: [loggedIn(auth, issued), ...checkPolicies(issued), ...checkLifetime(auth, issued)],
     };
   } catch (error) {
-    if (!isFault(error)) throw error;
+    if (!isKnownError(error)) throw error;
     // Sealed or unreachable nodes are also reported by another check.
     if (error.code !== 'vault-login') return { findings: [findings.fromError('error', error)] };
     return { findings: [await refusedLogin(error, auth, connection.clock.now())] };

@@ -1,7 +1,7 @@
 /** Doctor checks for the secrets that ExternalSecrets read from Vault. */
 
 import type { Call } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { count } from '../../core/text.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
@@ -25,9 +25,9 @@ export async function inspectPaths(
   const read = await Promise.all(
     paths.slice(0, maxPathsToRead).map(async (path) => {
       const metadata = await getMetadata(kv, path, call).catch((error: unknown) => {
-        if (isFault(error, 'vault-missing')) return undefined;
+        if (isKnownError(error, 'vault-missing')) return undefined;
         // Missing permissions are reported by the policy check.
-        if (isFault(error)) return 'unseen' as const;
+        if (isKnownError(error)) return 'unseen' as const;
         throw error;
       });
       return { path, where: `${kv.mount}/${path}`, metadata };

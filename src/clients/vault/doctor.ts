@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { VaultMount } from '../../core/names.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
 import type { VaultAuth } from './auth.ts';
 import { revokeToken } from './auth.ts';
@@ -32,7 +32,7 @@ export interface VaultDoctorOptions {
  * Checks Vault from the bot's point of view. It logs in separately and revokes that token afterwards, because the
  * token in use may predate a breaking change to the role.
  */
-export function createVaultDoctorCheck(options: VaultDoctorOptions): Inspector {
+export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck {
   const { connection, auth, replicas } = options;
   return {
     area: 'Vault',

@@ -60,7 +60,7 @@ function vaultError(
     wrong,
     state,
     next,
-    isUnsure: mayBeApplied && info.writes,
+    outcomeUnknown: mayBeApplied && info.writes,
     status,
   });
 }

@@ -2,7 +2,7 @@
 
 import { stat } from 'node:fs/promises';
 import { untilAborted } from '../../core/call.ts';
-import { ChatelaineError, describeUnknown, isFault } from '../../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultSession } from '../../ports/vault.ts';
 import type { IssuedToken, VaultAuth } from './auth.ts';
@@ -149,7 +149,7 @@ export class Session {
 
   #recordFailure(error: unknown, message: string): void {
     if (this.#closing.signal.aborted) return;
-    const why = isFault(error) ? error.wrong : 'a fault of the bot itself';
+    const why = isKnownError(error) ? error.wrong : 'a fault of the bot itself';
     this.#failure = { error, why, at: this.#connection.clock.monotonic() };
     this.#log.warn({ code: describeUnknown(error), reason: why }, message);
   }

@@ -6,7 +6,7 @@
  */
 
 import type { Call } from '../../core/call.ts';
-import { ChatelaineError, isFault } from '../../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../ports/vault.ts';
@@ -58,7 +58,7 @@ async function throwIfChanged(
   call: Call,
 ): Promise<void> {
   const now = await getMetadata(kv, path, call).catch((error: unknown) =>
-    isFault(error, 'vault-missing') || status === 403 ? ('missing' as const) : undefined,
+    isKnownError(error, 'vault-missing') || status === 403 ? ('missing' as const) : undefined,
   );
   if (now === 'missing' || now?.currentVersion === cas) return;
   const newest = now?.versions.at(-1);

@@ -6,7 +6,7 @@ import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf, omitNullish, readyCondition } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call, Clock } from '../../core/call.ts';
-import { isFault, isTransient } from '../../core/errors.ts';
+import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
@@ -225,7 +225,7 @@ async function renew(
       const { resourceVersion } = metadata;
       return await api.replaceConditions({ where, conditions, resourceVersion, doing }, call);
     } catch (error) {
-      if (!isFault(error, 'kubernetes-conflict') || attempt >= maxAttempts) throw error;
+      if (!isKnownError(error, 'kubernetes-conflict') || attempt >= maxAttempts) throw error;
     }
   }
 }

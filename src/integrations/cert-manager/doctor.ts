@@ -1,17 +1,17 @@
 /** Doctor checks for cert-manager. */
 
 import type { Call, Clock } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { count } from '../../core/text.ts';
 import type { Certificate, Certificates } from '../../ports/certificates.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 
 const certificateFindings = findingsFor('Certificates');
 
 /** Inspects cert-manager: whether it is installed, its issuers, and certificates that could not be issued. */
-export function createCertificatesInspector(certificates: Certificates, clock: Clock): Inspector {
+export function createCertificatesInspector(certificates: Certificates, clock: Clock): DoctorCheck {
   return {
     area: 'Certificates',
     async inspect(call) {
@@ -31,7 +31,7 @@ export function createCertificatesInspector(certificates: Certificates, clock: C
           ? found
           : [certificateFindings.ok('certificates are Ready, and so are their issuers', evidence)];
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return [certificateFindings.fromError('unknown', error)];
       }
     },

@@ -3,7 +3,7 @@ import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listPages, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
 import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import type { Call, Clock } from '../../core/call.ts';
-import { isFault, isTransient } from '../../core/errors.ts';
+import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace, PropertyName, ResourceName } from '../../core/names.ts';
 import type {
@@ -16,7 +16,7 @@ import type {
   ValueChange,
 } from '../../ports/databases.ts';
 import { databaseKinds } from '../../ports/databases.ts';
-import type { ExternalSecret, FinalReason } from '../../ports/secret-sync.ts';
+import type { SyncedSecret, UpdateBlocker } from '../../ports/secret-sync.ts';
 import { extractedAs } from '../../ports/secret-sync.ts';
 import type { Workload } from '../../ports/workloads.ts';
 import type { ClusterCache } from '../cluster-cache.ts';
@@ -152,7 +152,7 @@ async function findSetAtStart(
 
 async function findSetByPods(
   context: DatabasesContext,
-  reader: ExternalSecret,
+  reader: SyncedSecret,
   change: ValueChange,
   call: Call,
 ): Promise<PasswordsSetAtStart> {
@@ -184,7 +184,7 @@ function startsAnew({ kind, replicas, restartedBy }: Workload): boolean {
 }
 
 interface Made {
-  readonly reader: ExternalSecret;
+  readonly reader: SyncedSecret;
   readonly content: Content;
 }
 
@@ -207,7 +207,7 @@ function whyNotTaken(
   { operator, label }: DatabaseOperator,
   { user, keys }: DeclaredUser,
   { reader, content }: Made,
-): FinalReason | undefined {
+): UpdateBlocker | undefined {
   const where = `of ExternalSecret ${formatObjectName(reader)}`;
   if (content.labels[label] === undefined) {
     return {
@@ -242,7 +242,7 @@ async function listObjects(
     return objects;
   };
   const objects = await undefinedIfMissing(list()).catch((error: unknown) => {
-    if (isFault(error, 'kubernetes-denied')) return undefined;
+    if (isKnownError(error, 'kubernetes-denied')) return undefined;
     throw error;
   });
   return objects?.flatMap((object) => {
@@ -318,7 +318,7 @@ const Templated = z.object({
   }),
 });
 
-async function readContent({ api }: DatabasesContext, reader: ExternalSecret, call: Call): Promise<Content> {
+async function readContent({ api }: DatabasesContext, reader: SyncedSecret, call: Call): Promise<Content> {
   const { namespace, name } = reader;
   const doing = `reading ExternalSecret ${formatObjectName(reader)}`;
   const object = Templated.parse(await api.get({ kind: 'ExternalSecret', namespace, name }, doing, call));
@@ -336,7 +336,7 @@ async function readContent({ api }: DatabasesContext, reader: ExternalSecret, ca
 function propertiesIn(
   { data, isCopied }: Content,
   key: string,
-  { reads }: ExternalSecret,
+  { reads }: SyncedSecret,
   { path, properties }: ValueChange,
 ): readonly PropertyName[] {
   // Threat: a key called `constructor`, in an object of somebody who may write to one namespace.

@@ -6,11 +6,11 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { Namespace, ResourceName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { parseDuration } from '../../core/time.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type {
   DynamicRole,
@@ -56,7 +56,7 @@ const findings = findingsFor('Databases');
  * Inspects the logins that External Secrets reads from Vault's database engine: whether something ends them while an app still
  * uses them. Finds nothing where it reads none.
  */
-export function createDatabasesInspector(inspection: DatabasesInspection): Inspector {
+export function createDatabasesInspector(inspection: DatabasesInspection): DoctorCheck {
   return {
     area: 'Databases',
     async inspect(call) {
@@ -88,7 +88,7 @@ async function orIfUnseen<Seen>(seen: Promise<Seen>, otherwise: Seen, { signal }
   try {
     return await seen;
   } catch (error) {
-    if (!isFault(error) || signal.aborted) throw error;
+    if (!isKnownError(error) || signal.aborted) throw error;
     return otherwise;
   }
 }

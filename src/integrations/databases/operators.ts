@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { listOf } from '../../clients/kubernetes/fields.ts';
-import type { FinalReason } from '../../ports/secret-sync.ts';
+import type { UpdateBlocker } from '../../ports/secret-sync.ts';
 
 /**
  * How an operator takes a user's password from a Secret of the same namespace to its database, read from one kind of object.
@@ -26,7 +26,7 @@ export interface DeclaredUser {
   readonly keys: { readonly password: string; readonly username?: string };
   readonly progress: Progress;
   /** Why this one never takes a new password, whatever the Secret's labels. */
-  readonly final?: FinalReason | undefined;
+  readonly final?: UpdateBlocker | undefined;
 }
 
 /** How far the operator is, in versions of the Secret. */

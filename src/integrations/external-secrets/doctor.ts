@@ -5,10 +5,10 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import { describeWhere, whereOfStore } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { count } from '../../core/text.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { Replica } from '../../ports/vault.ts';
@@ -31,7 +31,7 @@ export interface SecretsInspection {
 const findings = findingsFor('External Secrets');
 
 /** Inspects whether the External Secrets API is fully served, and whether its stores use the bot's Vault. */
-export function createSecretsInspector(inspection: SecretsInspection): Inspector {
+export function createSecretsInspector(inspection: SecretsInspection): DoctorCheck {
   return {
     area: 'External Secrets',
     async inspect(call) {
@@ -43,7 +43,7 @@ export function createSecretsInspector(inspection: SecretsInspection): Inspector
         const failures = await inspectFailures(inspection, call);
         return [...served, ...storeResults, ...failures, ...checkUnsupported(inspection)];
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return [findings.fromError('unknown', error)];
       }
     },
@@ -272,7 +272,7 @@ async function inspectFailures(
       ),
     ];
   } catch (error) {
-    if (!isFault(error) || call.signal.aborted) throw error;
+    if (!isKnownError(error) || call.signal.aborted) throw error;
     return [findings.unknown('which ExternalSecrets fail', error.wrong, error.next)];
   }
 }

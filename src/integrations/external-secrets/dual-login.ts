@@ -1,6 +1,6 @@
 /** Recognizes an ExternalSecret whose template chooses between two database logins. */
 
-import type { LoginInTurn, LoginsInTurn } from '../../ports/secret-sync.ts';
+import type { DualLogin, DualLoginSide } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import { readLogin } from './engine-logins.ts';
@@ -14,7 +14,7 @@ export function findTurns(
   summary: SecretSummary,
   layoutOf: LayoutLookup,
   mount: string,
-): LoginsInTurn | undefined {
+): DualLogin | undefined {
   const { name, choice } = summary;
   const layout = choice && layoutOf(choice.by.store, name.namespace);
   const path = layout && parsePath(rawPath(choice.by, layout, mount) ?? '');
@@ -51,7 +51,7 @@ function loginInTurn(
   { key, role }: LoginField,
   fields: readonly LoginField[],
   choice: SecretSummary['choice'],
-): LoginInTurn | undefined {
+): DualLoginSide | undefined {
   const active = choice?.by.secretKey ?? '';
   const parts = choose(templateParts(choice?.templates.join('\n') ?? ''), active, key);
   const names = parts

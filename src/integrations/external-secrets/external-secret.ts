@@ -10,7 +10,7 @@ import {
 } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
-import type { Decoding, ExternalSecret, GeneratedValue, ReadyCondition } from '../../ports/secret-sync.ts';
+import type { Decoding, GeneratedValue, ReadyCondition, SyncedSecret } from '../../ports/secret-sync.ts';
 import { activeLogin } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import { generatedValuesOf } from './generated-values.ts';
@@ -38,7 +38,7 @@ export interface SecretSummary {
   readonly generated?: readonly GeneratedValue[];
   /** The names that its template passes through `b64dec`. Absent if there are none. */
   readonly decodedInTemplate?: readonly string[];
-  readonly renamedInTemplate?: ExternalSecret['renamedInTemplate'];
+  readonly renamedInTemplate?: SyncedSecret['renamedInTemplate'];
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
@@ -57,7 +57,7 @@ export interface SecretSummary {
   };
   /** Whether its status belongs to the current generation. */
   readonly isCurrent: boolean;
-  readonly refreshPolicy: ExternalSecret['refreshPolicy'];
+  readonly refreshPolicy: SyncedSecret['refreshPolicy'];
   readonly refreshInterval: string;
   readonly owner?: ResourceName;
   /** Whether only Flux has set what it reads. */

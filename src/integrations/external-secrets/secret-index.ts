@@ -3,7 +3,7 @@
 import { MultiMap } from '../../core/multi-map.ts';
 import type { ObjectName, VaultPath } from '../../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
-import type { ExternalSecret, GeneratedValue, SecretOwner, Store } from '../../ports/secret-sync.ts';
+import type { GeneratedValue, SecretOwner, Store, SyncedSecret } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import type { EngineLogin } from './engine-logins.ts';
@@ -12,7 +12,7 @@ import type { SecretSummary, StoreRef } from './external-secret.ts';
 import { mayFind } from './find.ts';
 import type { LayoutLookup } from './key-paths.ts';
 import type { SecretView } from './secret-view.ts';
-import { couldMean, viewSecret } from './secret-view.ts';
+import { mayReferTo, viewSecret } from './secret-view.ts';
 import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
 import { layoutInOwnVault, pointsAtMount } from './stores.ts';
 
@@ -46,7 +46,7 @@ export class SecretIndex {
   /** Likewise with Flux's label. */
   readonly #watchedTargets = new MultiMap();
   readonly #withFind = new Set<string>();
-  #all: readonly ExternalSecret[] | undefined;
+  #all: readonly SyncedSecret[] | undefined;
 
   constructor(identity: VaultIdentity) {
     this.#identity = identity;
@@ -164,12 +164,12 @@ export class SecretIndex {
     });
   }
 
-  find(name: ObjectName): ExternalSecret | undefined {
+  find(name: ObjectName): SyncedSecret | undefined {
     this.#refresh();
     return this.#views.get(formatObjectName(name))?.secret;
   }
 
-  all(): readonly ExternalSecret[] {
+  all(): readonly SyncedSecret[] {
     this.#refresh();
     this.#all ??= [...this.#views.values()].map((view) => view.secret).toSorted(byName);
     return this.#all;
@@ -200,7 +200,7 @@ export class SecretIndex {
     };
   }
 
-  readersOf(path: VaultPath): readonly ExternalSecret[] {
+  readersOf(path: VaultPath): readonly SyncedSecret[] {
     this.#refresh();
     const keys = new Set(this.#byPath.get(path));
     for (const key of this.#withFind) {
@@ -209,7 +209,7 @@ export class SecretIndex {
     return [...keys].flatMap((key) => this.#views.get(key)?.secret ?? []).toSorted(byName);
   }
 
-  readersOfRole(role: StaticRole): readonly ExternalSecret[] {
+  readersOfRole(role: StaticRole): readonly SyncedSecret[] {
     const path = credentialsPath(role);
     return this.all().filter(
       ({ staticRoles }) => staticRoles?.some((each) => credentialsPath(each) === path) === true,
@@ -224,7 +224,7 @@ export class SecretIndex {
         [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = this.#stores.get(storeKey(reference.store, name.namespace));
           if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
-          return couldMean(reference, store, { mount: this.#identity.mount, path });
+          return mayReferTo(reference, store, { mount: this.#identity.mount, path });
         }),
       )
       .map(({ name }) => name)

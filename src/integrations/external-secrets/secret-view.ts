@@ -1,6 +1,6 @@
 import type { VaultPath } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
-import type { ExternalSecret, SecretRead } from '../../ports/secret-sync.ts';
+import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import { findTurns } from './dual-login.ts';
 import type { EngineLogin } from './engine-logins.ts';
@@ -16,7 +16,7 @@ import { finalReason, unprovableReasons, unsyncableReason } from './sync-rules.t
 
 /** An ExternalSecret as the port returns it, and what is needed to find the readers of a path. */
 export interface SecretView {
-  readonly secret: ExternalSecret;
+  readonly secret: SyncedSecret;
   readonly finds: readonly FindSearch[];
   /**
    * How many references into the bot's mount have a path that Chatelaine does not accept (look-alike letters, `?`, …).
@@ -45,12 +45,12 @@ export function viewSecret(
     else if (path === undefined) unsupportedPaths += 1;
   }
   if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
-  const turns = findTurns(summary, layoutOf, mount);
+  const dualLogin = findTurns(summary, layoutOf, mount);
   return {
     secret: {
       ...toExternalSecret(summary, reads, mount),
       ...rolesOf(logins),
-      ...(turns && { turns }),
+      ...(dualLogin && { dualLogin }),
       ...passwordDecoding(summary, layoutOf),
     },
     finds,
@@ -61,7 +61,7 @@ export function viewSecret(
 function passwordDecoding(
   { name, references }: SecretSummary,
   layoutOf: LayoutLookup,
-): Pick<ExternalSecret, 'decodesPassword'> {
+): Pick<SyncedSecret, 'decodesPassword'> {
   const isDecoded = references.some(
     (each) =>
       each.how !== 'find' &&
@@ -79,7 +79,7 @@ function staticLogin(reference: Reference, layout: VaultLayout | undefined): rea
 }
 
 /** Each once. Most ExternalSecrets have none. */
-function rolesOf(logins: readonly EngineLogin[]): Pick<ExternalSecret, 'staticRoles' | 'dynamicRoles'> {
+function rolesOf(logins: readonly EngineLogin[]): Pick<SyncedSecret, 'staticRoles' | 'dynamicRoles'> {
   if (logins.length === 0) return {};
   const of = (kind: EngineLogin['kind']): readonly EngineLogin['role'][] => {
     const roles = logins.filter((each) => each.kind === kind).map(({ role }) => role);
@@ -96,7 +96,7 @@ function rolesOf(logins: readonly EngineLogin[]): Pick<ExternalSecret, 'staticRo
  * Whether a reference could mean a path of the bot's mount, whichever address its store has. One without a known store
  * of Vault may write the key in any of the usual ways. Threat: a path that is deleted while somebody still reads it.
  */
-export function couldMean(
+export function mayReferTo(
   reference: Reference,
   store: StoreSummary | undefined,
   { mount, path }: { readonly mount: string; readonly path: VaultPath },
@@ -137,11 +137,7 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   };
 }
 
-function toExternalSecret(
-  summary: SecretSummary,
-  reads: readonly SecretRead[],
-  mount: string,
-): ExternalSecret {
+function toExternalSecret(summary: SecretSummary, reads: readonly SecretRead[], mount: string): SyncedSecret {
   const unsyncable = unsyncableReason(summary);
   return {
     namespace: summary.name.namespace,
@@ -172,7 +168,7 @@ function templateFields({
   isCurrent,
   creationPolicy,
   ready,
-}: SecretSummary): Pick<ExternalSecret, 'template'> {
+}: SecretSummary): Pick<SyncedSecret, 'template'> {
   if (templateProperties === undefined || !['Owner', 'Orphan'].includes(creationPolicy)) return {};
   const isSynced = ready.status === 'True' && ready.reason === 'SecretSynced';
   return { template: { takes: templateProperties, settled: isCurrent && isSynced } };

@@ -1,7 +1,7 @@
 /** The reasons why an ExternalSecret can't deliver a new value verifiably. */
 
 import { parseDuration } from '../../core/time.ts';
-import type { FinalReason, SecretRead } from '../../ports/secret-sync.ts';
+import type { SecretRead, UpdateBlocker } from '../../ports/secret-sync.ts';
 import type { SecretSummary } from './external-secret.ts';
 
 /**
@@ -25,7 +25,7 @@ export function unsyncableReason(summary: SecretSummary): string | undefined {
 }
 
 /** Why its Secret stays as it is for good, whatever is in Vault. */
-export function finalReason(summary: SecretSummary): FinalReason | undefined {
+export function finalReason(summary: SecretSummary): UpdateBlocker | undefined {
   const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
   if (creationPolicy === 'None')
     return { why: 'it makes no Secret', fix: 'set spec.target.creationPolicy to Owner' };

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { copyOf, intern, listOf } from '../../clients/kubernetes/fields.ts';
 import { templateActions } from '../../core/text.ts';
-import type { ExternalSecret } from '../../ports/secret-sync.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import { anyName } from '../../ports/secret-sync.ts';
 import { templateTexts } from './generated-values.ts';
 
@@ -42,7 +42,7 @@ export function namesDecodedIn(
 /** Finds entries such as `ENCRYPTION_KEY: "{{ .token }}"`. */
 export function namesRenamedIn(
   template: SecretTemplate | undefined,
-): NonNullable<ExternalSecret['renamedInTemplate']> {
+): NonNullable<SyncedSecret['renamedInTemplate']> {
   return Object.entries(template?.data ?? {})
     .slice(0, maxReferences)
     .flatMap(([key, text]) => {

@@ -3,11 +3,11 @@ import { listAll, ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { resumeCommand } from '../../ports/cluster.ts';
-import type { Finding, Inspector } from '../../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { Flux, FluxStatus, Kustomization } from '../../ports/flux.ts';
 import { findApplyingKustomization } from '../../ports/flux.ts';
@@ -22,7 +22,7 @@ export interface FluxInspection {
 const fluxFindings = findingsFor('Flux');
 
 /** Inspects whether Flux applies the bot and everything else, and leaves the bot's changes alone. */
-export function createFluxInspector(inspection: FluxInspection): Inspector {
+export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
   return {
     area: 'Flux',
     async inspect(call) {
@@ -40,7 +40,7 @@ export function createFluxInspector(inspection: FluxInspection): Inspector {
         const reverting = await inspectReverting(inspection.send, call);
         return [...checkOwnKustomization(sight, inspection.namespace), ...checkOthers(sight), ...reverting];
       } catch (error) {
-        if (!isFault(error) || call.signal.aborted) throw error;
+        if (!isKnownError(error) || call.signal.aborted) throw error;
         return [fluxFindings.fromError('unknown', error)];
       }
     },

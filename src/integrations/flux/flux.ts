@@ -10,7 +10,7 @@ import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call, Clock } from '../../core/call.ts';
-import { isFault, isTransient } from '../../core/errors.ts';
+import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { ApplyOutcome, CommitToApply, Flux, Kustomization } from '../../ports/flux.ts';
@@ -88,7 +88,7 @@ export class ApplyWatch {
   /** The wait survives a brief outage of the API server, and somebody else asking Flux at the same time. */
   #tolerate(error: unknown): 'waiting' {
     if (this.#call.signal.aborted) return 'waiting';
-    if (!isTransient(error) && !isFault(error, 'kubernetes-conflict')) throw error;
+    if (!isTransient(error) && !isKnownError(error, 'kubernetes-conflict')) throw error;
     this.#waitingFor = `Kubernetes was asked, and ${error.wrong}`;
     return 'waiting';
   }
@@ -191,7 +191,7 @@ export class ApplyWatch {
       this.#knownDescendants.set(commit, contains);
       return contains;
     } catch (error) {
-      if (!isFault(error) || this.#call.signal.aborted) throw error;
+      if (!isKnownError(error) || this.#call.signal.aborted) throw error;
       return false;
     }
   }

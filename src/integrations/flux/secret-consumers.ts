@@ -6,7 +6,7 @@ import { bounded, boundedText, Conditions, listOf } from '../../clients/kubernet
 import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import type { FluxKind, RolloutOutcome, RolloutTicket } from '../../ports/workloads.ts';
+import type { FluxKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
 import { explained } from './objects.ts';
 
 /*
@@ -139,7 +139,7 @@ function progressOf(
  * proves it. A HelmRelease can't be asked, since the bot may only read it: that it has other values than before proves it.
  */
 export function evaluateFlux(
-  { workload, values }: Pick<RolloutTicket, 'workload' | 'values'>,
+  { workload, values }: Pick<RolloutBaseline, 'workload' | 'values'>,
   progress: FluxProgress,
 ): RolloutOutcome | undefined {
   const { suspended, isAnswered, ready } = progress;

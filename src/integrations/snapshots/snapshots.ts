@@ -5,7 +5,7 @@ import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf } from '../../clients/kubernetes/fields.ts';
 import type { Call, Clock } from '../../core/call.ts';
-import { ChatelaineError, isFault, isTransient } from '../../core/errors.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
@@ -117,7 +117,7 @@ export class SnapshotGuard {
         why: `the admission policy ${policy} is not in force: a Job that it forbids would have been made`,
       };
     } catch (error) {
-      if (!isFault(error, 'kubernetes-refused-by-policy')) throw error;
+      if (!isKnownError(error, 'kubernetes-refused-by-policy')) throw error;
       const refusedBy = error.candidates?.[0];
       if (refusedBy?.endsWith(`-${policy}`)) return { state: 'enforced' };
       return {
@@ -129,7 +129,7 @@ export class SnapshotGuard {
 }
 
 function untestable(error: unknown, call: Call): PolicyStatus {
-  if (!isFault(error) || call.signal.aborted) throw error;
+  if (!isKnownError(error) || call.signal.aborted) throw error;
   return { state: 'unknown', why: `the admission policy could not be tested: ${error.wrong}` };
 }
 
@@ -297,8 +297,8 @@ async function createJob(
   const created = await api
     .createJob({ kind: 'Job', namespace }, body, call)
     .catch(async (error: unknown) => {
-      if (isFault(error, 'kubernetes-denied')) throw deniedOrQuotaFault(error, namespace);
-      if (!isFault(error, 'kubernetes-conflict')) throw error;
+      if (isKnownError(error, 'kubernetes-denied')) throw deniedOrQuotaFault(error, namespace);
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
       return api.get(
         { kind: 'Job', namespace, name: body.metadata.name },
         'looking at the Job that was made',
@@ -348,7 +348,7 @@ async function fetchJob(
   try {
     return SnapshotJob.safeParse(await api.get(where, `waiting for the Job ${job}`, call)).data;
   } catch (error) {
-    if (isFault(error, 'kubernetes-missing')) return 'gone';
+    if (isKnownError(error, 'kubernetes-missing')) return 'gone';
     if (call.signal.aborted || isTransient(error)) return undefined;
     throw error;
   }

@@ -8,7 +8,7 @@ import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { plural } from '../../core/text.ts';
-import type { RolloutOutcome, RolloutTicket, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
+import type { RolloutBaseline, RolloutOutcome, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
 import { isFluxKind } from '../../ports/workloads.ts';
 import type { DeliveryContext } from '../delivery-context.ts';
 import { ignoreUnreachable } from '../delivery-context.ts';
@@ -21,7 +21,7 @@ export async function restart(
   workload: WorkloadName,
   mark: string,
   call: Call,
-): Promise<RolloutTicket> {
+): Promise<RolloutBaseline> {
   const { kind, namespace, name } = workload;
   const doing = `${kind === 'Kustomization' ? 'asking Flux to reconcile' : 'restarting'} ${kind} ${formatObjectName(workload)}`;
   if (kind === 'CronJob' || kind === 'HelmRelease') throw notRestartable(kind, doing);
@@ -52,7 +52,7 @@ export async function watchRollout(
   { api }: DeliveryContext,
   workload: WorkloadName,
   call: Call,
-): Promise<RolloutTicket> {
+): Promise<RolloutBaseline> {
   const { kind, namespace, name } = workload;
   const { uid, rollout, flux } = await fetchWorkload(api, workload, call);
   const ticket = { workload: { kind, namespace, name }, uid };
@@ -63,7 +63,7 @@ export async function watchRollout(
 
 export async function awaitRollout(
   context: DeliveryContext,
-  ticket: RolloutTicket,
+  ticket: RolloutBaseline,
   call: Call,
 ): Promise<RolloutOutcome> {
   const { workload } = ticket;
@@ -77,12 +77,12 @@ export async function awaitRollout(
 
 class RolloutWatch {
   readonly #context: DeliveryContext;
-  readonly #ticket: RolloutTicket;
+  readonly #ticket: RolloutBaseline;
   readonly #call: Call;
   #workload: WorkloadSummary | undefined;
   #lastReadAt: number;
 
-  constructor(context: DeliveryContext, ticket: RolloutTicket, call: Call) {
+  constructor(context: DeliveryContext, ticket: RolloutBaseline, call: Call) {
     this.#context = context;
     this.#ticket = ticket;
     this.#call = call;

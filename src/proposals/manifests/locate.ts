@@ -1,7 +1,7 @@
 /** Finds the file that defines an existing object. */
 
 import { join } from 'node:path/posix';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, ResourceName } from '../../core/names.ts';
 import { cleanPath } from './built-paths.ts';
@@ -63,7 +63,7 @@ export async function locate(
     try {
       return { survey, found: requireObject(survey, name) };
     } catch (error) {
-      if (!isFault(error, 'manifest-missing')) throw error;
+      if (!isKnownError(error, 'manifest-missing')) throw error;
       missing ??= error;
     }
   }
@@ -154,7 +154,7 @@ export async function findManifest(
       sharedWith: await sharedWith(snapshot, survey, found.file),
     };
   } catch (error) {
-    if (!isFault(error, 'manifest-missing')) throw error;
+    if (!isKnownError(error, 'manifest-missing')) throw error;
   }
   const path = kind === 'Secret' ? await findEncryptedFile(snapshot, target) : undefined;
   return path === undefined ? undefined : { kind: 'File', target, path, secret: target.name };

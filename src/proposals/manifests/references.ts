@@ -1,7 +1,7 @@
 /** Searches the whole repository for references to a Vault path or a file. */
 
 import { basename, dirname, join } from 'node:path/posix';
-import { isFault } from '../../core/errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { VaultPath } from '../../core/names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { parseKey } from './conventions.ts';
@@ -92,7 +92,7 @@ export async function readText(repository: RepositoryView, path: string): Promis
   try {
     return await repository.readFile(path);
   } catch (error) {
-    if (!isFault(error, 'forge-unexpected')) throw error;
+    if (!isKnownError(error, 'forge-unexpected')) throw error;
     return undefined;
   }
 }

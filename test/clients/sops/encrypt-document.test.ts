@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encryptDocument } from '../../../src/clients/sops/encrypt-document.ts';
 import { systemClock } from '../../../src/core/call.ts';
-import { isFault } from '../../../src/core/errors.ts';
+import { isKnownError } from '../../../src/core/errors.ts';
 import type { EncryptionRule } from '../../../src/ports/encrypter.ts';
 import { cases } from './arbitrary-document.ts';
 import { byValue } from './compare-documents.ts';
@@ -111,7 +111,7 @@ describe('a document that an encrypted file can’t represent', () => {
     const document = 'a:\n  - 1\n  # mark\nb: 2\n';
     const selection = { by: 'encrypted_comment_regex', pattern: 'mark' } as const;
     const fault: unknown = await encrypt(document, { selection }).catch((error: unknown) => error);
-    expect(isFault(fault, 'sops-document')).toBe(true);
+    expect(isKnownError(fault, 'sops-document')).toBe(true);
     expect((await roundTrip(document)).macHolds).toBe(true);
   });
 
@@ -138,7 +138,7 @@ describe('a document that an encrypted file can’t represent', () => {
     ['a file that is encrypted already', 'a: 1\nsops: {}\n', 'encrypted already'],
   ])('is refused without quoting it: %s', async (_, document, words) => {
     const fault: unknown = await encrypt(document).catch((error: unknown) => error);
-    expect(isFault(fault, 'sops-document')).toBe(true);
+    expect(isKnownError(fault, 'sops-document')).toBe(true);
     expect(String(fault)).toMatch(words);
   });
 });

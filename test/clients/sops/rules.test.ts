@@ -1,7 +1,7 @@
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { describe, expect, test } from 'vitest';
 import { chooseRule } from '../../../src/clients/sops/rules.ts';
-import { type ChatelaineError, isFault } from '../../../src/core/errors.ts';
+import { type ChatelaineError, isKnownError } from '../../../src/core/errors.ts';
 import type { EncryptionRule } from '../../../src/ports/encrypter.ts';
 
 const identity = await generateX25519Identity();
@@ -18,7 +18,7 @@ function faultOf(text: string, path?: string): ChatelaineError {
   try {
     choose(text, path);
   } catch (error) {
-    if (isFault(error)) return error;
+    if (isKnownError(error)) return error;
     throw error;
   }
   throw new Error('a rule was chosen');

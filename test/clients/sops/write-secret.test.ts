@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
 import { createEncrypter } from '../../../src/clients/sops/write-secret.ts';
-import { isFault } from '../../../src/core/errors.ts';
+import { isKnownError } from '../../../src/core/errors.ts';
 import { Namespace, PropertyName, ResourceName } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
 import type { EncryptionRule, PlainSecret } from '../../../src/ports/encrypter.ts';
@@ -165,7 +165,7 @@ describe('a Secret that would be exposed', () => {
     ],
   ] as const)('is refused by %s, with the name of the property', async (_, selection) => {
     const fault = await faultOf({}, { ...rule, selection });
-    expect(isFault(fault, 'sops-left-clear')).toBe(true);
+    expect(isKnownError(fault, 'sops-left-clear')).toBe(true);
     expect(String(fault)).toContain('stringData.identity');
     expect(
       hunt([{ name: 'value', value: secretText }], [{ at: 'fault', text: JSON.stringify(fault) }]),
@@ -191,7 +191,7 @@ describe('a Secret that would be exposed', () => {
     const file = await encrypter.encryptSecret({ ...secret, values: held }, rule);
     expect(file).not.toContain('AGE-SECRET');
     const fault = await faultOf({ labels: { owner: otherKey.identity } }, rule);
-    expect(isFault(fault, 'age-key-exposed')).toBe(true);
+    expect(isKnownError(fault, 'age-key-exposed')).toBe(true);
     expect(JSON.stringify(fault)).not.toContain(otherKey.identity);
   });
 });

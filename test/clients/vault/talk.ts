@@ -1,5 +1,5 @@
 import { connectVault } from '../../../src/clients/vault/connect.ts';
-import { isFault } from '../../../src/core/errors.ts';
+import { isKnownError } from '../../../src/core/errors.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { call, jellyfin, mount, values } from './names.ts';
 
@@ -17,4 +17,4 @@ const conflict: unknown = await adapter.vault
   .patch(jellyfin, values(), 7, call())
   .catch((error: unknown) => error);
 await adapter.close();
-console.log(`v${version} ${isFault(conflict) ? conflict.code : 'no fault'}`);
+console.log(`v${version} ${isKnownError(conflict) ? conflict.code : 'no fault'}`);

@@ -41,19 +41,19 @@ test.each<readonly [string, string, (house: House) => void]>([
   [
     'another secret is switched by the same word',
     'home/reports uses the same users or the same active in another way',
-    ({ cluster }) => cluster.add(externalSecret('home/reports', [], { turns: { path, logins: [] } })),
+    ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
     'the template does more than choose',
     'its template doesn’t choose between them by active alone',
-    ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, turns: { path, logins: [] } })),
+    ({ cluster }) => cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: [] } })),
   ],
   [
     'the name stays with the password of the other user',
     'its Secret would have the password of wallabag-b, but not the name',
     ({ cluster }) => {
       const fixed = [first, { ...second, text: first.text }] as const;
-      cluster.add(externalSecret(path, [], { staticRoles, turns: { path, logins: fixed } }));
+      cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: fixed } }));
     },
   ],
   [
@@ -61,7 +61,7 @@ test.each<readonly [string, string, (house: House) => void]>([
     'home/wallabag would stay with wallabag-a: its refreshPolicy is CreatedOnce',
     ({ cluster }) => {
       const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' };
-      cluster.add(externalSecret(path, [], { staticRoles, turns: { path, logins }, final }));
+      cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins }, final }));
     },
   ],
   [
@@ -94,8 +94,8 @@ test('a role of the two is never rotated while apps have it, through whichever s
 
 test('is asked for by name where the secret has values, too', async () => {
   const house = openHouseWith();
-  const turns = { path, logins };
-  house.cluster.add(externalSecret(path, ['media/sonarr#token'], { staticRoles, turns }));
+  const dualLogin = { path, logins };
+  house.cluster.add(externalSecret(path, ['media/sonarr#token'], { staticRoles, dualLogin }));
   for (const verb of ['rotate', 'undo']) {
     expect(wordsOf(await house.ask(`secret ${verb} home/wallabag`))).toContain(
       `/secret ${verb} home/wallabag --overlap`,

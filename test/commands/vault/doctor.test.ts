@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import {
   type Area,
+  type DoctorCheck,
   type Finding,
   findingsFor,
-  type Inspector,
-  inspectAll,
   listSome,
+  runChecks,
 } from '../../../src/ports/doctor.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { mediaPerson, openHouse, shell, shownText, stranger } from '../../support/house.ts';
@@ -14,7 +14,7 @@ const vault = findingsFor('Vault');
 const kubernetes = findingsFor('Kubernetes');
 const configuration = findingsFor('Configuration');
 
-function finding(...found: readonly Finding[]): Inspector {
+function finding(...found: readonly Finding[]): DoctorCheck {
   return { area: found[0]?.area ?? 'Configuration', inspect: async () => found };
 }
 
@@ -79,13 +79,13 @@ describe('vault doctor', () => {
 
 describe('inspecting', () => {
   const call = { signal: new AbortController().signal, requestId: 'r' };
-  const broken = (area: Area, error: unknown): Inspector => ({
+  const broken = (area: Area, error: unknown): DoctorCheck => ({
     area,
     inspect: () => Promise.reject(error),
   });
 
   test('continues with the others if one fails, and reveals nothing of its error', async () => {
-    const found = await inspectAll(
+    const found = await runChecks(
       [
         broken('Slack', new Error('xoxb-secret')),
         finding(bad),
@@ -107,14 +107,14 @@ describe('inspecting', () => {
 
   test('aborts an inspector that never ends', async () => {
     let ended = false;
-    const never: Inspector = {
+    const never: DoctorCheck = {
       area: 'Vault',
       inspect: ({ signal }) => {
         signal.addEventListener('abort', () => (ended = true));
         return new Promise(() => undefined);
       },
     };
-    const found = await inspectAll([never, finding(doubt)], call, 20);
+    const found = await runChecks([never, finding(doubt)], call, 20);
     expect(found[0]).toEqual(doubt);
     expect(found[1]).toMatchObject({ area: 'Vault', state: 'unknown' });
     expect(ended).toBe(true);
@@ -122,7 +122,7 @@ describe('inspecting', () => {
 
   test('ends with its call', async () => {
     const signal = AbortSignal.abort(fault('stopping'));
-    await expect(inspectAll([finding(bad)], { ...call, signal })).rejects.toThrow('stopping');
+    await expect(runChecks([finding(bad)], { ...call, signal })).rejects.toThrow('stopping');
   });
 });
 

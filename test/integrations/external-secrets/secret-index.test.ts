@@ -9,7 +9,7 @@ import {
 } from '../../../src/core/names.ts';
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
 import { readGenerator, readStore } from '../../../src/integrations/external-secrets/stores.ts';
-import type { ExternalSecret } from '../../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
 
 const path = (text: string) => VaultPath.parse(text);
@@ -63,7 +63,7 @@ describe('what a generator reads of Vault’s database engine', () => {
   };
   const role = { mount: VaultMount.parse('database'), name: RoleName.parse('reports') };
 
-  test.each<[from: string, server: string | undefined, expected: Partial<ExternalSecret> | undefined]>([
+  test.each<[from: string, server: string | undefined, expected: Partial<SyncedSecret> | undefined]>([
     ['/database/creds/reports', undefined, { dynamicRoles: [role] }],
     ['database/static-creds/reports', undefined, { staticRoles: [role] }],
     ['database/creds/reports', 'http://other:8200', undefined],
@@ -252,7 +252,7 @@ describe('two logins take turns', () => {
   const turnsOf = (summary: ReturnType<typeof secretSummary>) => {
     const all = index(summary);
     all.putStore(store('engine', { path: 'database', version: 'v1' }));
-    return all.find(name('home/app'))?.turns;
+    return all.find(name('home/app'))?.dualLogin;
   };
   const roles = ['a', 'b'].map((key) => ({ key, role: { mount: 'database', name: `app-${key}` } }));
 

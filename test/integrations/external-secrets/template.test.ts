@@ -1,14 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { Namespace, ResourceName } from '../../../src/core/names.ts';
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
-import type { ExternalSecret } from '../../../src/ports/secret-sync.ts';
+import type { SyncedSecret } from '../../../src/ports/secret-sync.ts';
 import { identity, secretSummary, store } from '../manifests.ts';
 
 /** What the port shows of the template of an ExternalSecret that takes all of a path. */
 function seen(
   target: object,
   { generation = 1, status = {} }: { generation?: number; status?: object } = {},
-): ExternalSecret['template'] {
+): SyncedSecret['template'] {
   const index = new SecretIndex(identity);
   index.putStore(store('vault', { path: 'kv' }));
   const spec = { target, dataFrom: [{ extract: { key: 'media/plex' } }] };

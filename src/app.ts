@@ -31,7 +31,7 @@ import type { Metrics, ReplicaState } from './metrics.ts';
 import { createMetrics } from './metrics.ts';
 import { permissionsFrom } from './permissions/permissions.ts';
 import type { GitHost } from './ports/git-host.ts';
-import type { KeptRequest, OperationSurface } from './ports/surface.ts';
+import type { StoredRequest, OperationSurface } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
 import { applyOperation } from './proposals/apply.ts';
 import { approvalOfFirstValues } from './proposals/approval.ts';
@@ -165,7 +165,7 @@ interface AssembleOptions {
   /** Whose keys sign its work. Only the bot goes on with what other replicas left. */
   readonly signer: Signer;
   /** Answers requests that they left. */
-  readonly answer?: (request: KeptRequest) => Promise<void>;
+  readonly answer?: (request: StoredRequest) => Promise<void>;
   /** Number of open connections to Slack. Absent in a terminal. */
   readonly connectionCount?: () => number;
 }

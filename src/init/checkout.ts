@@ -13,7 +13,6 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { ChatelaineError } from '../core/errors.ts';
-import type { Generator } from '../integrations/external-secrets/stores.ts';
 
 /** A clone of the cluster's repository, on this machine. */
 export interface Checkout {

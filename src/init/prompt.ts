@@ -5,7 +5,6 @@ import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
 import { z } from 'zod';
 import { secretSource } from '../config/schema.ts';
-import type { Answer } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { oneLine } from '../core/text.ts';

@@ -50,7 +50,7 @@ import { handleSetValues, setByHand, setOperation } from './secrets/set.ts';
 import { sync } from './secrets/sync.ts';
 import type { ValueHandler } from './secrets/value-request.ts';
 import { PendingValues } from './secrets/value-request.ts';
-import { slackCardsOnly } from './slack/cards.ts';
+import { slackCardsOnly } from './slack/card-surface.ts';
 import type { SlackAdapter } from './slack/connect.ts';
 import { connectSlack } from './slack/connect.ts';
 import { startConfiguredWatch } from './watch.ts';

@@ -1,17 +1,12 @@
 import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
 import { z } from 'zod';
-import { plainText, type Text } from '../core/card.ts';
-import {
-  applicabilityOf,
-  type Command,
-  type FormField,
-  fieldsOf,
-  type RawArguments,
-  type RawValue,
-} from '../dispatcher/command.ts';
-import type { FormView } from './receive.ts';
-import { renderPlain, renderText } from './render.ts';
+import type { Text } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
+import type { Command, FormField, RawArguments, RawValue } from '../dispatcher/command.ts';
+import { applicabilityOf, fieldsOf } from '../dispatcher/command.ts';
+import { renderPlain, renderText } from './mrkdwn.ts';
+import type { FormView } from './payloads.ts';
 
 export interface Form {
   readonly command: Command;

@@ -1,17 +1,13 @@
 import { z } from 'zod';
 import type { Log } from '../core/log.ts';
-import { type DoctorCheck, type Finding, findingsFor, listSome } from '../ports/doctor.ts';
-import {
-  createSlackCall,
-  eventScopes,
-  type Fetch,
-  isUnknownPerson,
-  methodScopes,
-  type SlackCall,
-  type SlackError,
-  toSlackError,
-} from './post.ts';
-import { createBoltLogger } from './socket.ts';
+import type { DoctorCheck, Finding } from '../ports/doctor.ts';
+import { findingsFor, listSome } from '../ports/doctor.ts';
+import type { Fetch, SlackCall } from './api-client.ts';
+import { createSlackCall, eventScopes, methodScopes } from './api-client.ts';
+import type { SlackError } from './api-errors.ts';
+import { toSlackError } from './api-errors.ts';
+import { createBoltLogger } from './bolt-logger.ts';
+import { isUnknownPerson } from './membership-check.ts';
 
 export interface SlackInspection {
   /** Absent if it can't be read, which the findings about the configuration report. */

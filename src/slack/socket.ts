@@ -1,9 +1,8 @@
-import { type Logger, LogLevel, type SocketModeReceiver } from '@slack/bolt';
-import { z } from 'zod';
-import { type Clock, waitAtMost } from '../core/call.ts';
-import { ChatelaineError, describeUnknown } from '../core/errors.ts';
+import type { SocketModeReceiver } from '@slack/bolt';
+import type { Clock } from '../core/call.ts';
+import { waitAtMost } from '../core/call.ts';
 import type { Log } from '../core/log.ts';
-import { type SlackCall, SlackError, slackFault, toSlackError } from './post.ts';
+import { SlackError, toSlackError } from './api-errors.ts';
 
 export interface SuperviseOptions {
   readonly name: string;
@@ -208,115 +207,4 @@ function isDisconnectWarning(data: unknown): boolean {
   } catch {
     return false;
   }
-}
-
-/** The bot's account and workspace, from `auth.test`. */
-export interface Identity {
-  /** Undefined until Slack has answered. */
-  teamId(): string | undefined;
-  botUserId(): string | undefined;
-  botId(): string | undefined;
-  problem(): string | undefined;
-  /**
-   * Asks Slack once. If there is no answer, it keeps asking in the background, so that the bot can start
-   * while Slack is down. Throws slack-refused if Slack refuses the token, or if the token belongs to a
-   * workspace other than the configured one.
-   */
-  load(signal: AbortSignal): Promise<void>;
-}
-
-const AuthTest = z.object({ team_id: z.string(), user_id: z.string(), bot_id: z.string().optional() });
-
-const maxRetryPauseMs = 30_000;
-
-export function createIdentity(options: {
-  readonly call: SlackCall;
-  /** The workspace in the configuration. */
-  readonly expected: string | undefined;
-  readonly clock: Clock;
-  readonly log: Log;
-}): Identity {
-  let known: z.infer<typeof AuthTest> | undefined;
-  let problem: string | undefined;
-
-  async function fetchIdentity(): Promise<void> {
-    const identity = AuthTest.parse(await options.call('auth.test', {}));
-    if (options.expected !== undefined && identity.team_id !== options.expected) {
-      throw wrongWorkspace(identity.team_id, options.expected);
-    }
-    known = identity;
-    problem = undefined;
-  }
-
-  async function retryInBackground(signal: AbortSignal): Promise<void> {
-    for (let attempt = 0; known === undefined && !signal.aborted; attempt += 1) {
-      await options.clock.sleep(Math.min(maxRetryPauseMs, 500 * 2 ** attempt), signal).catch(() => undefined);
-      if (signal.aborted) return;
-      await fetchIdentity().catch((error: unknown) => {
-        problem = describe(error);
-        options.log.warn({ attempt, reason: problem }, 'Slack identity not known yet');
-      });
-    }
-  }
-
-  return {
-    teamId: () => known?.team_id,
-    botUserId: () => known?.user_id,
-    botId: () => known?.bot_id,
-    problem: () => problem,
-    async load(signal) {
-      try {
-        await fetchIdentity();
-      } catch (error) {
-        if (error instanceof ChatelaineError) throw error;
-        const why = toSlackError(error);
-        if (why.kind === 'refused')
-          throw slackFault(why, 'logging in to Slack', 'Nothing is received from Slack.');
-        problem = describe(error);
-        options.log.warn({ reason: problem }, 'Slack identity not known yet');
-        void retryInBackground(signal);
-      }
-    },
-  };
-}
-
-function wrongWorkspace(identity: string, expected: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'slack-refused',
-    doing: 'logging in to Slack',
-    wrong: `the token is of the workspace ${identity.slice(0, 30)}, the configuration says ${expected}`,
-    state: 'Nothing is received from Slack.',
-    next: 'Use the token of the right workspace, or fix the configuration.',
-  });
-}
-
-function describe(error: unknown): string {
-  return error instanceof ChatelaineError ? error.message : `auth.test: ${toSlackError(error).code}`;
-}
-
-/**
- * Bolt's logger on top of ours, at info and above. Threat: at debug, Bolt and its clients log whole payloads,
- * with modal values and headers; above that, they put error texts and URLs after a colon or a bracket. Only
- * the fixed words before these pass, and nothing that looks like a token.
- */
-export function createBoltLogger(log: Log): Logger {
-  const at =
-    (level: 'info' | 'warn' | 'error') =>
-    (...message: unknown[]): void =>
-      log[level]({ reason: staticWords(message[0]) }, 'bolt');
-  return {
-    debug: () => undefined,
-    info: at('info'),
-    warn: at('warn'),
-    error: at('error'),
-    setLevel: () => undefined,
-    getLevel: () => LogLevel.INFO,
-    setName: () => undefined,
-  };
-}
-
-function staticWords(message: unknown): string {
-  if (typeof message !== 'string') return describeUnknown(message);
-  const words = /^[A-Za-z][A-Za-z' -]{0,100}/.exec(message)?.[0].trim() ?? '';
-  return words === '' || /xox|xapp/i.test(words) ? 'unlisted' : words;
 }

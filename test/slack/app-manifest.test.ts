@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { commands } from '../../commands/index.ts';
 import { homelab } from '../../playground/slack/seed.ts';
-import { commandOfShortcut } from '../../src/slack/answer.ts';
-import { eventScopes, methodScopes } from '../../src/slack/post.ts';
+import { commandOfShortcut } from '../../src/slack/answer-shortcut.ts';
+import { eventScopes, methodScopes } from '../../src/slack/api-client.ts';
 
 interface Manifest {
   display_information: { name: string; description: string; long_description: string };

@@ -1,9 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { createEditBudget, EditQueue } from '../../src/slack/cards.ts';
-import { SlackError } from '../../src/slack/post.ts';
-import { type ManualClock, manualClock } from './manual-clock.ts';
+import { SlackError } from '../../src/slack/api-errors.ts';
+import { EditQueue } from '../../src/slack/edit-queue.ts';
+import { createEditBudget } from '../../src/slack/edit-rate-limit.ts';
+import type { ManualClock } from './manual-clock.ts';
+import { manualClock } from './manual-clock.ts';
 
 interface Sent {
   readonly key: string;

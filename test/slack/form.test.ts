@@ -1,25 +1,19 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { type Clock, systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
 import { internalError } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { RawArguments } from '../../src/dispatcher/command.ts';
 import { buildForm, readForm, readMetadata } from '../../src/slack/form.ts';
-import { FormView } from '../../src/slack/receive.ts';
+import { FormView } from '../../src/slack/payloads.ts';
 import { anyCharacter } from '../support/any-character.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
 import { brokenViewLimits } from './block-kit-limits.ts';
 import { list, rotate } from './fake-dispatcher.ts';
-import {
-  ada,
-  type Bot,
-  closeAll,
-  dropSocketsOnceKept,
-  robin,
-  startBot,
-  visibleMessages,
-} from './start-bot.ts';
+import type { Bot } from './start-bot.ts';
+import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } from './start-bot.ts';
 
 afterEach(closeAll);
 

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { createMemberCheck, SlackError } from '../../src/slack/post.ts';
+import { SlackError } from '../../src/slack/api-errors.ts';
+import { createMemberCheck } from '../../src/slack/membership-check.ts';
 import { manualClock } from './manual-clock.ts';
 
 const member = {

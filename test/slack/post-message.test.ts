@@ -1,7 +1,9 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
-import { createNotifyPerson, createPoster, SlackError } from '../../src/slack/post.ts';
+import { SlackError } from '../../src/slack/api-errors.ts';
+import { createNotifyPerson } from '../../src/slack/notify-person.ts';
+import { createPoster } from '../../src/slack/post.ts';
 import { manualClock } from './manual-clock.ts';
 import { recordLog } from './start-bot.ts';
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { joinWords, readSlackText, splitWords } from '../../src/slack/render.ts';
+import { joinWords, readSlackText, splitWords } from '../../src/slack/tokenize-input.ts';
 import { anyCharacter } from '../support/any-character.ts';
 
 function words(text: string): readonly string[] {

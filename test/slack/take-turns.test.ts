@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { createTurnQueue } from '../../src/slack/receive.ts';
+import { createTurnQueue } from '../../src/slack/turn-queue.ts';
 
 test('work starts in order, one piece in each turn of the event loop, also after a pause', async () => {
   const waitForTurn = createTurnQueue();

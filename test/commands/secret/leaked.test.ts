@@ -1,11 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import type { PropertyName, RoleName, VaultMount, VaultPath } from '../../../src/core/names.ts';
-import { renderCard, splitWords } from '../../../src/slack/render.ts';
+import { renderCard } from '../../../src/slack/render.ts';
+import { splitWords } from '../../../src/slack/tokenize-input.ts';
 import { expire } from '../../crash/tales.ts';
 import { externalSecret, objectName, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
-import { canary, type House, mediaPerson, openHouse, shownText } from '../../support/house.ts';
-import { type CallPoint, Mortal } from '../../support/mortal.ts';
+import type { House } from '../../support/house.ts';
+import { canary, mediaPerson, openHouse, shownText } from '../../support/house.ts';
+import type { CallPoint } from '../../support/mortal.ts';
+import { Mortal } from '../../support/mortal.ts';
 import { wordsOf } from '../../support/read-card.ts';
 import { until } from '../../support/until.ts';
 

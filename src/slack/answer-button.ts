@@ -1,0 +1,85 @@
+/** Answers Slack's block actions: a pressed button or a changed form field. */
+
+import { fieldsOf, refusalForPastedKeys } from '../dispatcher/command.ts';
+import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
+import { Receipt } from './acknowledge.ts';
+import { answerLine } from './answer-command.ts';
+import { commandFromForm } from './answer-form.ts';
+import { slackFault, toSlackError } from './api-errors.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { isFirstDelivery } from './context.ts';
+import { createDeliveryId } from './deduplicate.ts';
+import { buildForm, fieldPrefix, parseFieldKey } from './form.ts';
+import type { BlockActions, FormView } from './payloads.ts';
+import { detailsAction, formActionPrefix, linkActionPrefix, renderDetails, unpackDetails } from './render.ts';
+import { reportErrors } from './reply.ts';
+
+/** A button on a card, or a choice in a form. The command runs with the rights of whoever pressed it. */
+export async function answerAction(
+  context: SlackContext,
+  payload: BlockActions,
+  receipt: Receipt,
+): Promise<void> {
+  const deliveryId = createDeliveryId({
+    trigger: payload.trigger_id,
+    team: payload.user.team_id ?? '',
+    user: payload.user.id,
+  });
+  const [action] = payload.actions;
+  if (action === undefined || !(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {
+    // Acknowledged right away: nothing is lost if this replica dies.
+    await receipt.acknowledge();
+    await updateForm(context, payload.view, action.action_id);
+  } else if (action.action_id.startsWith(linkActionPrefix)) {
+    await receipt.acknowledge();
+  } else if (action.value !== undefined) {
+    const opensForm = action.action_id.startsWith(formActionPrefix);
+    const interaction = { ...interactionFromAction(payload, deliveryId), receipt, opensForm };
+    if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
+    else await answerLine(context, interaction, [], currentButtonCommand(action.text?.text, action.value));
+  }
+}
+
+/** Whoever sees a card may see its details: they are in the message. */
+async function showDetails(context: SlackContext, interaction: Interaction, value: string): Promise<void> {
+  await interaction.receipt.acknowledge();
+  const text = unpackDetails(value);
+  if (text === undefined) return;
+  const view = renderDetails(text);
+  await reportErrors(context, interaction, async () => {
+    await context.call('views.open', { trigger_id: interaction.triggerId, view }).catch((error: unknown) => {
+      throw slackFault(toSlackError(error), 'showing the details', 'Nothing changed.');
+    });
+  });
+}
+
+/** Updates a form after a choice that others depend on. Properties of another secret are deselected. */
+async function updateForm(context: SlackContext, view: FormView, actionId: string): Promise<void> {
+  const found = commandFromForm(context, view);
+  if (found === undefined) return;
+  const { command, given, channel, thread } = found;
+  // The form holds a key that somebody pasted. Filling it in again would send it once more.
+  if (refusalForPastedKeys(given) !== undefined) return;
+  const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
+  const why = chosen?.kind === 'target' ? 'The properties are those of the secret chosen.' : '';
+  await context
+    .call('views.update', {
+      view_id: view.id,
+      hash: view.hash,
+      view: buildForm({ command, given, why, problems: {}, channel, thread }),
+    })
+    .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
+}
+
+function interactionFromAction(payload: BlockActions, deliveryId: string): Omit<Interaction, 'receipt'> {
+  return {
+    claimedUser: { user: payload.user.id, team: payload.user.team_id },
+    channel: payload.channel?.id,
+    thread: payload.container?.thread_ts,
+    triggerId: payload.trigger_id,
+    isAtHome: payload.view !== undefined,
+    responseUrl: payload.response_url,
+    deliveryId,
+  };
+}

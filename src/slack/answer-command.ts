@@ -1,0 +1,59 @@
+import { pastedKeyRefusal } from '../core/pasted-keys.ts';
+import { Receipt } from './acknowledge.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { isFirstDelivery } from './context.ts';
+import { createDeliveryId } from './deduplicate.ts';
+import { complete, openForm } from './open-form.ts';
+import type { SlashCommand } from './payloads.ts';
+import { replyPrivately, reportErrors } from './reply.ts';
+import { runCommand } from './run-command.ts';
+import { readSlackText, splitWords } from './tokenize-input.ts';
+
+/** Answers a slash command. `first` is the word that the slash command stands for. */
+export async function answerCommand(
+  context: SlackContext,
+  slash: SlashCommand,
+  first: string,
+  receipt: Receipt,
+): Promise<void> {
+  const { user_id: user, team_id: team } = slash;
+  const deliveryId = createDeliveryId({ trigger: slash.trigger_id, team, user });
+  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  const interaction: Interaction = {
+    claimedUser: { user, team },
+    channel: slash.channel_id,
+    triggerId: slash.trigger_id,
+    responseUrl: slash.response_url,
+    deliveryId,
+    receipt,
+  };
+  await answerLine(context, interaction, [first], readSlackText(slash.text));
+}
+
+/**
+ * Answers the text of a slash command or a button: checks who is asking, parses the text with that person's
+ * rights, then runs the command, opens a form for what is missing, or replies. Never throws.
+ */
+export async function answerLine(
+  context: SlackContext,
+  interaction: Interaction,
+  leadingWords: readonly string[],
+  line: string,
+): Promise<void> {
+  await reportErrors(context, interaction, async () => {
+    // Checked before splitting, because a line that can't be split may contain a key, too.
+    const refusal = pastedKeyRefusal(line);
+    if (refusal !== undefined) return replyPrivately(context, interaction, refusal);
+    const actor = await context.members.check(interaction.claimedUser);
+    const split = splitWords(line);
+    if ('refusal' in split) throw split.refusal;
+    const reading = context.dispatcher.parse([...leadingWords, ...split.words], actor, (index) =>
+      split.quoted.has(index - leadingWords.length),
+    );
+    if (reading.kind === 'answer') await replyPrivately(context, interaction, reading.card);
+    else if (reading.kind === 'ask') await openForm(context, interaction, reading, [...leadingWords, line]);
+    else if (interaction.opensForm === true)
+      await openForm(context, interaction, { ...complete, ...reading }, [line]);
+    else await runCommand(context, interaction, reading, actor);
+  });
+}

@@ -1,0 +1,89 @@
+/** Answers Slack's events: a mention, a direct message, or an opened Home tab. */
+
+import { pastedKeyRefusal } from '../core/pasted-keys.ts';
+import type { Command } from '../dispatcher/command.ts';
+import { Receipt } from './acknowledge.ts';
+import { answerLine } from './answer-command.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { isFirstDelivery } from './context.ts';
+import { createDeliveryId } from './deduplicate.ts';
+import { openHome } from './home-tab.ts';
+import type { Message } from './payloads.ts';
+import { EventCallback } from './payloads.ts';
+import { readSlackText } from './tokenize-input.ts';
+
+/*
+ * What Slack reports without anybody having used a command or a button: a mention of the bot, a direct message to it, and
+ * that somebody opened its Home tab. The bot is told of no other message.
+ */
+
+/** `slashCommands` maps a slash command to its first word. */
+export async function answerEvent(
+  context: SlackContext,
+  { event }: EventCallback,
+  slashCommands: Readonly<Record<string, string>>,
+  receipt: Receipt,
+): Promise<void> {
+  if (event?.type === 'app_home_opened') await openHome(context, event.user, receipt);
+  else if (event !== undefined) await answerMessage(context, event, slashCommands, receipt);
+}
+
+async function answerMessage(
+  context: SlackContext,
+  said: Message,
+  slashCommands: Readonly<Record<string, string>>,
+  receipt: Receipt,
+): Promise<void> {
+  const { user, ts } = said;
+  // The same in every replica, and however often Slack delivers it.
+  const deliveryId = createDeliveryId({ trigger: `${said.channel} ${ts}`, team: '', user });
+  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  const isDirect = said.type === 'message';
+  const interaction: Interaction = {
+    claimedUser: { user, team: said.user_team },
+    channel: isDirect ? undefined : said.channel,
+    thread: said.thread_ts,
+    message: isDirect ? undefined : ts,
+    triggerId: undefined,
+    responseUrl: undefined,
+    deliveryId,
+    receipt: {
+      // It runs also if Slack can't be told: nobody is shown a failure, and copies of it are dropped.
+      acknowledge: () => receipt.acknowledge().then(() => true),
+      isAnsweredWith(card) {
+        // The answer is on its way, which can take longer than Slack waits.
+        void receipt.acknowledge();
+        return receipt.isAnsweredWith(card);
+      },
+    },
+  };
+  const text = readSlackText(said.text);
+  if (pastedKeyRefusal(text) !== undefined) return answerLine(context, interaction, [], text);
+  const line = isDirect ? text : textAfterMention(text, context.botUserId());
+  const { words, rest } = readRequest(context.dispatcher.commands, line, slashCommands);
+  return answerLine(context, interaction, words, rest);
+}
+
+/** Threat: somebody who tells others about a command (“don’t ask @chatelaine secret remove …”), and runs it. */
+function textAfterMention(text: string, botUserId: string | undefined): string {
+  const mention = `@${botUserId}`;
+  const said = text.trim();
+  return said.startsWith(mention) ? said.slice(mention.length).replace(/^[\s:,]+/, '') : '';
+}
+
+/** The first words of a command, and the rest of the line. Whatever is none asks for help. */
+function readRequest(
+  commands: readonly Command[],
+  line: string,
+  slashCommands: Readonly<Record<string, string>>,
+): { readonly words: readonly string[]; readonly rest: string } {
+  // Copied from a card, a command comes as code.
+  const [, first = '', rest = ''] = /^\/?(\S*)([^]*)$/.exec(line.replaceAll('`', '').trim()) ?? [];
+  // Phones begin with a capital.
+  const word = first.toLowerCase();
+  const family = Object.hasOwn(slashCommands, `/${word}`) ? (slashCommands[`/${word}`] ?? word) : word;
+  if (commands.some(({ name }) => name.startsWith(`${family} `))) return { words: [family], rest };
+  const command = commands.find(({ name }) => name.split(' ')[1] === word);
+  if (command !== undefined) return { words: command.name.split(' '), rest };
+  return { words: ['help'], rest: word === 'help' ? rest : '' };
+}

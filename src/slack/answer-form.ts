@@ -1,0 +1,130 @@
+/** Answers a submitted form. */
+
+import { waitAtMost } from '../core/call.ts';
+import { errorCard, internalError, plainText } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import type { ParseResult } from '../dispatcher/command.ts';
+import { requestIdOf } from '../dispatcher/dispatcher.ts';
+import type { Acknowledgement } from './acknowledge.ts';
+import { Receipt, replaceForm } from './acknowledge.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { isFirstDelivery } from './context.ts';
+import { createDeliveryId } from './deduplicate.ts';
+import type { Form } from './form.ts';
+import { formCallbackId, readForm, readMetadata } from './form.ts';
+import { errorsAt } from './form-errors.ts';
+import type { FormView, ViewSubmission } from './payloads.ts';
+import { reportErrors } from './reply.ts';
+import { runCommand } from './run-command.ts';
+
+/**
+ * Reads a submitted form, acknowledges it and runs its command. Reading the fields needs no calls, so the
+ * acknowledgement can already say what is wrong. A form that is delivered twice is read twice but runs once.
+ */
+export async function answerSubmission(
+  context: SlackContext,
+  submission: ViewSubmission,
+  receipt: Receipt,
+): Promise<void> {
+  const { view, user } = submission;
+  const receivedAt = context.clock.monotonic();
+  const claimedUser = { user: user.id, team: user.team_id };
+  const triggerId = submission.trigger_id ?? `${view.id} ${view.hash ?? ''}`;
+  const deliveryId = createDeliveryId({ trigger: triggerId, team: user.team_id ?? '', user: user.id });
+  const read = await readSubmission(context, submission, deliveryId);
+  const { reading, actor } = read;
+  if (reading.kind !== 'ready') {
+    await receipt.acknowledge(acknowledgementFor(reading, view));
+    return;
+  }
+  if (actor === undefined || !(await isFirstDelivery(context, deliveryId, receipt))) return;
+  const interaction: Interaction = {
+    claimedUser,
+    channel: read.channel,
+    thread: read.thread,
+    triggerId: submission.trigger_id,
+    responseUrl: context.responseUrls.get(view.id),
+    deliveryId,
+    receipt,
+    form: view,
+    receivedAt,
+  };
+  await reportErrors(context, interaction, () => runCommand(context, interaction, reading, actor));
+}
+
+interface ReadSubmission {
+  readonly reading: ParseResult;
+  readonly actor?: Actor;
+  readonly channel?: string | undefined;
+  readonly thread?: string | undefined;
+}
+
+/** Slack waits three seconds for the acknowledgement, and the membership check comes first. */
+const memberCheckTimeoutMs = 2_000;
+
+async function readSubmission(
+  context: SlackContext,
+  submission: ViewSubmission,
+  deliveryId: string,
+): Promise<ReadSubmission> {
+  try {
+    const found =
+      submission.view.callback_id === formCallbackId ? commandFromForm(context, submission.view) : undefined;
+    if (found === undefined) throw unknownForm();
+    const claimedUser = { user: submission.user.id, team: submission.user.team_id };
+    const actor = await waitAtMost(context.clock, memberCheckTimeoutMs, context.members.check(claimedUser));
+    if (actor === undefined) throw memberCheckTimeout();
+    return {
+      reading: context.dispatcher.parseFields(found.command, found.given, actor),
+      actor,
+      channel: found.channel,
+      thread: found.thread,
+    };
+  } catch (error) {
+    const fault = isKnownError(error) ? error : internalError('reading the form');
+    return { reading: { kind: 'answer', card: errorCard(fault, requestIdOf(deliveryId)) } };
+  }
+}
+
+/** The command that a form belongs to, and the values of its fields. */
+export function commandFromForm(
+  context: SlackContext,
+  view: FormView,
+): Pick<Form, 'command' | 'given' | 'channel' | 'thread'> | undefined {
+  const metadata = readMetadata(view);
+  const command = context.dispatcher.commands.find(({ name }) => name === metadata?.command);
+  if (metadata === undefined || command === undefined) return undefined;
+  const { channel, thread } = metadata;
+  return { command, given: readForm(command, view), channel, thread };
+}
+
+export function unknownForm(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'unknown-command',
+    doing: 'reading the form',
+    wrong: 'this form is from an older version of Chatelaine',
+    state: 'Nothing was run.',
+    next: 'Type the command again for a new one.',
+  });
+}
+
+function memberCheckTimeout(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'slack-unreachable',
+    doing: 'checking who asks',
+    wrong: 'Slack didn’t confirm in time who you are',
+    state: 'Nothing was read or changed.',
+    next: 'Ask again in a moment. The same command works in a terminal, without Slack.',
+  });
+}
+
+function acknowledgementFor(
+  reading: Exclude<ParseResult, { kind: 'ready' }>,
+  view: FormView,
+): Acknowledgement {
+  if (reading.kind === 'answer') return replaceForm(reading.card);
+  const { problems, why } = reading;
+  const hasProblems = Object.keys(problems).length > 0;
+  return errorsAt(view, hasProblems ? problems : { '': plainText(why) }) ?? replaceForm(reading.card);
+}

@@ -1,0 +1,53 @@
+/** Answers a global shortcut or a message shortcut. */
+
+import { Receipt } from './acknowledge.ts';
+import { unknownForm } from './answer-form.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { isFirstDelivery } from './context.ts';
+import { createDeliveryId } from './deduplicate.ts';
+import { openForm } from './open-form.ts';
+import type { Shortcut } from './payloads.ts';
+import { replyPrivately, reportErrors } from './reply.ts';
+
+/** Opens the form of a command for a shortcut. A secret that its message names is filled in. */
+export async function answerShortcut(
+  context: SlackContext,
+  shortcut: Shortcut,
+  receipt: Receipt,
+): Promise<void> {
+  const { user, trigger_id: trigger, message } = shortcut;
+  const deliveryId = createDeliveryId({ trigger, team: user.team_id ?? '', user: user.id });
+  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  // Nothing is lost if this replica dies: no form opens, and whoever waits for it asks again.
+  await receipt.acknowledge();
+  const interaction: Interaction = {
+    claimedUser: { user: user.id, team: user.team_id },
+    channel: shortcut.channel?.id,
+    triggerId: trigger,
+    responseUrl: shortcut.response_url,
+    deliveryId,
+    receipt,
+  };
+  await reportErrors(context, interaction, async () => {
+    const { dispatcher, members } = context;
+    const words = commandOfShortcut(shortcut.callback_id);
+    const actor = await members.check(interaction.claimedUser);
+    const reading = dispatcher.parse(words, actor);
+    if (reading.kind === 'answer') return replyPrivately(context, interaction, reading.card);
+    // All of these commands need a target, so none of them runs at once.
+    if (reading.kind !== 'ask') throw unknownForm();
+    const quoted = (message?.attachments ?? []).flatMap(({ title, text, fallback }) => [
+      title,
+      text,
+      fallback,
+    ]);
+    const target = dispatcher.secretNamedIn([message?.text ?? '', ...quoted].join('\n'), actor);
+    const filled = target === undefined ? {} : { given: { ...reading.given, target }, why: '' };
+    await openForm(context, interaction, { ...reading, ...filled }, words);
+  });
+}
+
+/** `secret_rotate`, or `message_secret_rotate` for the one in a message's menu, is `secret rotate`. */
+export function commandOfShortcut(callbackId: string): readonly string[] {
+  return callbackId.replace(/^message_/, '').split('_');
+}

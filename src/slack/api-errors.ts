@@ -1,0 +1,80 @@
+/** Classifies failed Slack API calls. */
+
+import { ChatelaineError, isUnsentCode } from '../core/errors.ts';
+
+/** Classifies a library's error by its codes, never by its text. */
+export function toSlackError(error: unknown): SlackError {
+  if (error instanceof SlackError) return error;
+  const code = property(error, 'code');
+  if (code === 'slack_webapi_rate_limited_error') {
+    return new SlackError('limited', 'ratelimited', Number(property(error, 'retryAfter')) * 1000 || 1_000);
+  }
+  if (code === 'slack_webapi_platform_error')
+    return platformError(property(property(error, 'data'), 'error'));
+  if (code === 'slack_webapi_http_error') {
+    return new SlackError('unanswered', `http_${Number(property(error, 'statusCode')) || 0}`);
+  }
+  const cause = property(property(error, 'original'), 'cause');
+  const systemCode = safeCode(property(cause, 'code'), 'no_answer');
+  const isUnsent = isUnsentCode(systemCode, property(cause, 'syscall'));
+  return new SlackError(isUnsent ? 'unsent' : 'unanswered', systemCode);
+}
+
+/**
+ * Why a call failed, and whether it may be retried. limited: not done, wait; unsent: it never reached Slack;
+ * unanswered: it may have been done; refused: retrying won't help.
+ */
+export type SlackErrorKind = 'limited' | 'unsent' | 'unanswered' | 'refused';
+
+/** Keeps nothing of the library's error, which has headers, bodies and a `cause`. */
+export class SlackError extends Error {
+  override readonly name = 'SlackError';
+  readonly kind: SlackErrorKind;
+  /** Slack's own code (`not_in_channel`), or the system's (`ECONNREFUSED`). */
+  readonly code: string;
+  readonly retryAfterMs: number;
+
+  constructor(kind: SlackErrorKind, code: string, retryAfterMs = 0) {
+    super(`Slack: ${code}`);
+    this.kind = kind;
+    this.code = code;
+    this.retryAfterMs = retryAfterMs;
+  }
+}
+
+function property(value: unknown, key: string): unknown {
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>)[key] : undefined;
+}
+
+/** Errors inside Slack: the call may still have been carried out. */
+const serverErrorCodes = new Set([
+  'internal_error',
+  'fatal_error',
+  'service_unavailable',
+  'request_timeout',
+  'team_added_to_org',
+  'accesslimited',
+]);
+
+function platformError(error: unknown): SlackError {
+  const code = safeCode(error, 'not_json');
+  if (code === 'ratelimited' || code === 'rate_limited') return new SlackError('limited', code, 1_000);
+  return new SlackError(serverErrorCodes.has(code) || code === 'not_json' ? 'unanswered' : 'refused', code);
+}
+
+/** If a body isn't JSON, web-api puts all of it where the code should be. Only a single word may pass. */
+function safeCode(code: unknown, otherwise: string): string {
+  return typeof code === 'string' && /^\w{1,60}$/.test(code) ? code : otherwise;
+}
+
+/** Puts a Slack error into words for people. `state` says how things are now. */
+export function slackFault(slackError: SlackError, doing: string, state: string): ChatelaineError {
+  const refused = slackError.kind === 'refused';
+  return new ChatelaineError({
+    code: refused ? 'slack-refused' : 'slack-unreachable',
+    doing,
+    wrong: refused ? `Slack refused it (${slackError.code})` : `Slack doesn’t answer (${slackError.code})`,
+    state,
+    next: refused ? 'Check the app’s installation and its scopes.' : 'Ask again once Slack is back.',
+  });
+}

@@ -1,0 +1,246 @@
+import { z } from 'zod';
+import type { Call, Clock } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import type { Log } from '../core/log.ts';
+import type { MessageRef, OperationSurface, ReplyTarget } from '../ports/surface.ts';
+import type { SlackCall } from './api-client.ts';
+import { SlackError, slackFault, toSlackError } from './api-errors.ts';
+import { EditQueue } from './edit-queue.ts';
+import { createEditBudget } from './edit-rate-limit.ts';
+import type { Posted, PostedCard, Poster } from './post.ts';
+import { noPreviewsOrMentions, sendCard } from './post.ts';
+
+export interface CardSurface extends OperationSurface {
+  /** Resolves when no edit is pending. */
+  drained(): Promise<void>;
+  /** Number of cards with a pending edit. */
+  pending(): number;
+}
+
+/** The bot can't post in the channel. The person still gets the card as a direct message. */
+const noAccessCodes = new Set([
+  'not_in_channel',
+  'channel_not_found',
+  'is_archived',
+  'restricted_action',
+  'restricted_action_read_only_channel',
+  'no_permission',
+  'messages_tab_disabled',
+]);
+
+export interface Elsewhere {
+  readonly channel: string;
+  readonly user: string;
+  /** Why Slack refused the card. */
+  readonly code: string;
+}
+
+/** Said in the channel where somebody asked and would see nothing. */
+export function elsewhereCard({ channel, code }: Elsewhere, botUser: string | undefined): Card {
+  // Nobody can be invited into a conversation of two, and an archived channel takes no messages.
+  const canInvite =
+    ['not_in_channel', 'channel_not_found'].includes(code) &&
+    !channel.startsWith('D') &&
+    botUser !== undefined;
+  return {
+    state: 'info',
+    title: 'The answer is in your direct messages with me',
+    lines: canInvite
+      ? [
+          [
+            'To have it here next time, add ',
+            { person: { id: botUser, name: 'Chatelaine', surface: 'slack' } },
+            ' to this channel.',
+          ],
+        ]
+      : [],
+  };
+}
+
+/** `thread`: the message above it, if it is a reply itself. */
+const SlackMessageRef = z.object({
+  channel: z.string().min(1),
+  ts: z.string().min(1),
+  thread: z.string().min(1).optional(),
+});
+
+function editKey({ channel, ts }: Posted): string {
+  return JSON.stringify({ channel, ts });
+}
+
+/** Posts the cards of operations and edits them in place. All edits share one rate limit. */
+export function createCardSurface(options: {
+  readonly call: SlackCall;
+  readonly poster: Poster;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly editsPerMinute: number;
+  /** Told when a card went to the person, since the bot can't post where they asked. */
+  readonly onElsewhere?: (asked: Elsewhere) => void;
+}): CardSurface {
+  const { call, poster, clock, log } = options;
+  const queue = new EditQueue({
+    budget: createEditBudget(options.editsPerMinute, () => clock.monotonic()),
+    clock,
+    log,
+    async send(key, card) {
+      const { channel, ts } = JSON.parse(key) as Posted;
+      await sendCard(card, (message) =>
+        call('chat.update', { channel, ts, ...message, ...noPreviewsOrMentions }),
+      );
+    },
+  });
+  const post = async (
+    { channel, user, message, thread = message }: SlackReplyTarget,
+    card: Card,
+    { signal }: Call,
+    name: string | undefined,
+  ): Promise<PostedCard> => {
+    if (channel === undefined) {
+      if (user === undefined) throw foreignTarget();
+      return poster.postToPerson(user, card, signal, { name, thread });
+    }
+    return poster.post(channel, card, signal, { name, thread }).catch(async (error: unknown) => {
+      const { code } = toSlackError(error);
+      if (user === undefined || !noAccessCodes.has(code)) throw error;
+      const posted = await poster.postToPerson(user, card, signal, { name });
+      options.onElsewhere?.({ channel, user, code });
+      return posted;
+    });
+  };
+  return {
+    async show(target, card, call, name) {
+      try {
+        const place = readReplyTarget(target);
+        const { isOutdated, ...shown } = await post(place, card, call, name);
+        const key = editKey(shown);
+        // It was posted before, and shows an earlier card. Whoever shows a last one closes its journal once this resolves.
+        if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
+        else if (isOutdated)
+          await waitForEdit(queue.finish(key, card, { isStillWanted: () => !call.signal.aborted }), call);
+        return shown;
+      } catch (error) {
+        if (error instanceof ChatelaineError) throw error;
+        throw slackFault(
+          toSlackError(error),
+          'showing the card in Slack',
+          'The work goes on without a card.',
+        );
+      }
+    },
+    async update(shown, card, change, call) {
+      const ref = SlackMessageRef.safeParse(shown);
+      if (!ref.success) throw foreignTarget();
+      const key = editKey(ref.data);
+      if (change.final) await waitForEdit(queue.finish(key, card, change), call);
+      else queue.update(key, card, change);
+    },
+    async remove(shown) {
+      const ref = SlackMessageRef.safeParse(shown);
+      if (!ref.success) throw foreignTarget();
+      const { channel, ts } = ref.data;
+      await call('chat.delete', { channel, ts }).catch((error: unknown) => {
+        if (toSlackError(error).code === 'message_not_found') return;
+        throw slackFault(
+          toSlackError(error),
+          'removing a card from Slack',
+          'It says that work goes on which another card shows.',
+        );
+      });
+    },
+    async reply(shown, card, { signal }, name) {
+      const ref = SlackMessageRef.safeParse(shown);
+      if (!ref.success) throw foreignTarget();
+      const { channel, ts, thread = ts } = ref.data;
+      await poster.post(channel, card, signal, { thread, name }).catch((error: unknown) => {
+        throw slackFault(
+          toSlackError(error),
+          'adding to a thread in Slack',
+          'The message above it stays as it is.',
+        );
+      });
+    },
+    drained: () => queue.drained(),
+    pending: () => queue.size,
+  };
+}
+
+/**
+ * Drops the cards of work that was started in a terminal and resumed here, as there is nowhere to show them.
+ * The log has the result.
+ */
+export function slackCardsOnly(surface: OperationSurface): OperationSurface {
+  const nowhere: MessageRef = { surface: 'none' };
+  const isElsewhere = (message: MessageRef): boolean =>
+    ['none', 'terminal'].includes(message['surface'] ?? '');
+  return {
+    show: (target, card, call, name) =>
+      target['surface'] === 'slack' ? surface.show(target, card, call, name) : Promise.resolve(nowhere),
+    update: (message, card, change, call) =>
+      isElsewhere(message) ? Promise.resolve() : surface.update(message, card, change, call),
+    remove: (message, call) => (isElsewhere(message) ? Promise.resolve() : surface.remove(message, call)),
+    reply: (message, card, call, name) =>
+      isElsewhere(message) ? Promise.resolve() : surface.reply(message, card, call, name),
+  };
+}
+
+/** A reply target as stored in journals. */
+const SlackReplyTarget = z.object({
+  surface: z.literal('slack'),
+  /** Absent if the request didn't come from a channel: the person gets the card directly. */
+  channel: z.string().min(1).optional(),
+  /** Absent for alerts. */
+  user: z.string().min(1).optional(),
+  /** The thread in which somebody asked. */
+  thread: z.string().min(1).optional(),
+  /** The message that asked, if it stands in the channel itself: it gets a thread. */
+  message: z.string().min(1).optional(),
+});
+
+type SlackReplyTarget = z.infer<typeof SlackReplyTarget>;
+
+function readReplyTarget(target: ReplyTarget): SlackReplyTarget {
+  const read = SlackReplyTarget.safeParse(target);
+  if (read.success) return read.data;
+  throw foreignTarget();
+}
+
+function foreignTarget(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'slack-refused',
+    doing: 'showing a card in Slack',
+    wrong: 'this card doesn’t belong to Slack',
+    state: 'The work goes on without a card.',
+    next: '`/secret status` shows where things stand.',
+  });
+}
+
+/** Waits until Slack has accepted a final state. If the caller gives up, the edit stays queued. */
+async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void> {
+  const doing = 'showing the last state in Slack';
+  let stop: (() => void) | undefined;
+  const aborted = new Promise<never>((_, reject) => {
+    stop = () =>
+      reject(
+        new ChatelaineError({
+          code: 'slack-unreachable',
+          doing,
+          wrong: 'Slack hasn’t accepted the last update yet',
+          state: 'The work has ended, but its card is out of date.',
+          next: 'It is updated as soon as Slack accepts it.',
+        }),
+      );
+    if (signal.aborted) stop();
+    else signal.addEventListener('abort', stop, { once: true });
+  });
+  try {
+    await Promise.race([edit, aborted]);
+  } catch (error) {
+    if (error instanceof ChatelaineError) throw error;
+    throw slackFault(error as SlackError, doing, 'The work has ended, but its card is out of date.');
+  } finally {
+    if (stop !== undefined) signal.removeEventListener('abort', stop);
+    edit.catch(() => undefined);
+  }
+}

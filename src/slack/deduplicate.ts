@@ -1,0 +1,47 @@
+/** Recognises requests that Slack delivers more than once. */
+
+import { createHash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
+import type { Clock } from '../core/call.ts';
+
+export interface Deliveries {
+  /** Returns true only the first time. */
+  markSeen(id: string): boolean;
+}
+
+/**
+ * Longer than a signed request stays valid (five minutes before and after now), and longer than Slack keeps
+ * redelivering.
+ */
+const deliveryMemoryMs = 15 * 60_000;
+
+/** Recognises repeated deliveries: Slack may repeat a request, and a signed one can be replayed. */
+export function createDeliveries(clock: Clock): Deliveries {
+  const seen = new LRUCache<string, true>({
+    max: 20_000,
+    ttl: deliveryMemoryMs,
+    ttlResolution: 0,
+    perf: { now: () => clock.monotonic() },
+  });
+  return {
+    markSeen(id) {
+      if (seen.has(id)) return false;
+      seen.set(id, true);
+      return true;
+    },
+  };
+}
+
+/**
+ * The same for every delivery of one action, in every replica. It is a hash because it goes into journals,
+ * and a trigger id lets whoever has it open a modal.
+ */
+export function createDeliveryId(action: {
+  readonly trigger: string;
+  readonly team: string;
+  readonly user: string;
+}): string {
+  return createHash('sha256')
+    .update(JSON.stringify([action.trigger, action.team, action.user]))
+    .digest('hex');
+}

@@ -1,0 +1,70 @@
+/** Limits how often the bot edits its Slack messages. */
+
+/** The rate limit for edits, shared by all cards. It adapts to Slack's refusals. */
+export interface EditBudget {
+  /** Milliseconds until an edit may be sent. `last`: may use what is reserved for final states. */
+  msUntilFree(last: boolean): number;
+  /** Only one after a failure, to find out whether Slack is back. */
+  maxConcurrent(): number;
+  take(): void;
+  /** Slack answered 429: all edits wait for that time, and the rate goes down. */
+  rateLimited(retryAfterMs: number): void;
+  /** Slack didn't answer: all edits wait, longer each time. */
+  unanswered(): void;
+  /** Slack accepted an edit: the rate recovers. */
+  accepted(): void;
+}
+
+const minPerMinute = 6;
+
+/** How late edits can be, at most, once Slack is back. */
+const maxPauseMs = 10_000;
+
+/**
+ * A token bucket. A quarter of a minute's edits can go at once, and half of these are reserved for final
+ * states. At 40 a minute, even the first minute with its burst stays within Slack's 50.
+ */
+export function createEditBudget(perMinute: number, now: () => number): EditBudget {
+  const capacity = Math.max(2, Math.floor(perMinute / 4));
+  const reserved = Math.floor(capacity / 2);
+  let rate = perMinute;
+  let tokens = capacity;
+  let refilledAt = now();
+  let pausedUntil = 0;
+  let failures = 0;
+
+  function refill(): void {
+    const at = now();
+    tokens = Math.min(capacity, tokens + ((at - refilledAt) * rate) / 60_000);
+    refilledAt = at;
+  }
+
+  return {
+    msUntilFree(last) {
+      refill();
+      const missing = (last ? 1 : 1 + reserved) - tokens;
+      // One more millisecond: a wait that was rounded down would end too early, again and again.
+      const forToken = missing <= 0 ? 0 : Math.ceil((missing * 60_000) / rate) + 1;
+      return Math.max(forToken, Math.ceil(pausedUntil - now()), 0);
+    },
+    maxConcurrent: () => (failures > 0 ? 1 : 4),
+    take() {
+      refill();
+      tokens -= 1;
+    },
+    rateLimited(retryAfterMs) {
+      pausedUntil = Math.max(pausedUntil, now() + retryAfterMs);
+      rate = Math.max(minPerMinute, rate * 0.75);
+      refill();
+      tokens = Math.min(tokens, 1);
+    },
+    unanswered() {
+      pausedUntil = Math.max(pausedUntil, now() + Math.min(maxPauseMs, 500 * 2 ** failures));
+      failures = Math.min(failures + 1, 10);
+    },
+    accepted() {
+      failures = 0;
+      rate = Math.min(perMinute, rate + perMinute / 40);
+    },
+  };
+}

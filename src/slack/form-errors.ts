@@ -1,0 +1,39 @@
+/** Shows validation errors at the fields of an open form. */
+
+import { z } from 'zod';
+import type { Acknowledgement } from './acknowledge.ts';
+import { parseFieldKey } from './form.ts';
+import { renderPlain } from './mrkdwn.ts';
+import type { FormView } from './payloads.ts';
+
+/**
+ * Keeps the form open, with problems by field; those of none are at the first field. Slack itself keeps what was entered, so
+ * none of it is sent or stored once more. Undefined if the form has no fields.
+ */
+export function errorsAt(
+  view: FormView,
+  problems: Readonly<Record<string, string>>,
+): Acknowledgement | undefined {
+  const blocks = inputBlockIds(view);
+  const errors: Record<string, string> = {};
+  for (const [key, problem] of Object.entries(problems)) {
+    const block = blocks.find((id) => parseFieldKey(id) === key) ?? blocks[0];
+    if (block !== undefined) errors[block] ??= errorText(problem);
+  }
+  return Object.keys(errors).length === 0 ? undefined : { response_action: 'errors', errors };
+}
+
+const InputBlock = z.object({ type: z.literal('input'), block_id: z.string() });
+
+/** Slack rejects errors for blocks that the view doesn't have, and shows the person an error of its own. */
+function inputBlockIds(view: FormView): readonly string[] {
+  return view.blocks
+    .map((block) => InputBlock.safeParse(block))
+    .filter((read) => read.success)
+    .map(({ data }) => data.block_id);
+}
+
+function errorText(problem: string): string {
+  const text = renderPlain(problem, 300);
+  return text === '' ? 'This is not right yet.' : text;
+}

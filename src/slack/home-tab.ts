@@ -1,0 +1,56 @@
+/** Publishes each user's page in the app's Home tab. */
+
+import type { Call } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { errorCard, internalError } from '../core/card.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import { requestIdOf } from '../dispatcher/dispatcher.ts';
+import { Receipt } from './acknowledge.ts';
+import { toSlackError } from './api-errors.ts';
+import type { SlackContext } from './context.ts';
+import { renderHome } from './render.ts';
+
+/** Saved before it is acknowledged: if this replica dies, the leader makes the page. */
+export async function openHome(context: SlackContext, person: string, receipt: Receipt): Promise<void> {
+  const call: Call = { signal: context.signal, requestId: requestIdOf(person) };
+  await context.dispatcher.homes.opened(person, call).catch((error: unknown) => {
+    context.log.warn({ reason: describeUnknown(error) }, 'an open home page is not kept up to date');
+  });
+  await receipt.acknowledge();
+  await publishHome(context, { person }, call);
+}
+
+/** Makes the pages anew that are open, where something has changed. */
+export async function refreshHomes(context: SlackContext, call: Call): Promise<void> {
+  for (const home of await context.dispatcher.homes.seenLately(call)) {
+    if (!call.signal.aborted) await publishHome(context, home, call);
+  }
+}
+
+/** `since`: when they opened it. Then an unchanged page isn't sent again, unless another replica may have sent an older one. */
+async function publishHome(
+  context: SlackContext,
+  { person, since }: { readonly person: string; readonly since?: string },
+  call: Call,
+): Promise<void> {
+  const cards = await homeCards(context, person, call);
+  const shown = JSON.stringify([since, cards]);
+  if (since !== undefined && context.shownHomes.get(person) === shown) return;
+  const view = renderHome(cards, new Date(context.clock.now()).toISOString());
+  try {
+    await context.call('views.publish', { user_id: person, view });
+    context.shownHomes.set(person, shown);
+  } catch (error) {
+    context.log.info({ actor: person, code: toSlackError(error).code }, 'home page not shown');
+  }
+}
+
+async function homeCards(context: SlackContext, person: string, call: Call): Promise<readonly Card[]> {
+  try {
+    const actor = await context.members.check({ user: person });
+    return await context.dispatcher.homes.cards(actor, { ...call, actor });
+  } catch (error) {
+    if (!isKnownError(error)) context.log.error({ reason: describeUnknown(error) }, 'home page not made');
+    return [errorCard(isKnownError(error) ? error : internalError('making your page'), call.requestId)];
+  }
+}

@@ -1,0 +1,163 @@
+/** Routes each kind of Slack request from Bolt to its handler. */
+
+import type { App } from '@slack/bolt';
+import type { z } from 'zod';
+import { waitAtMost } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { describeUnknown } from '../core/errors.ts';
+import type { Log } from '../core/log.ts';
+import type { Acknowledgement } from './acknowledge.ts';
+import { Receipt, replaceForm, replyOnlyToThem } from './acknowledge.ts';
+import { answerAction } from './answer-button.ts';
+import { answerCommand } from './answer-command.ts';
+import { answerEvent } from './answer-event.ts';
+import { answerSubmission } from './answer-form.ts';
+import { findChoices } from './answer-select.ts';
+import { answerShortcut } from './answer-shortcut.ts';
+import type { SlackContext } from './context.ts';
+import { fieldPrefix } from './form.ts';
+import {
+  BlockActions,
+  BlockSuggestion,
+  EventCallback,
+  Shortcut,
+  SlashCommand,
+  ViewSubmission,
+} from './payloads.ts';
+import { detailsAction, formActionPrefix, linkActionPrefix, runActionPrefix } from './render.ts';
+import type { WorkTracker } from './work-tracker.ts';
+
+export interface ListenOptions {
+  readonly slackContext: SlackContext;
+  readonly log: Log;
+  /** Maps a slash command to its first word. */
+  readonly commands: Readonly<Record<string, string>>;
+  /** Requests that are not acknowledged yet. */
+  readonly unacknowledged: WorkTracker;
+  readonly work: WorkTracker;
+}
+
+/** The arguments of Bolt's listeners that we use. Bodies are parsed by our own schemas. */
+interface Request {
+  readonly body: unknown;
+  readonly context: Record<string, unknown>;
+  readonly ack: Acknowledge;
+}
+
+type Acknowledge = (response?: unknown) => Promise<void>;
+
+interface HandleOptions {
+  /** A card as the acknowledgement's body. */
+  readonly render?: (card: Card) => Acknowledgement;
+  /** Slack delivers it again until it is acknowledged, and tells nobody: it is never refused as too slow. */
+  readonly isRepeated?: boolean;
+}
+
+/**
+ * After three seconds Slack tells the person that the app didn't respond, and people retype a command that
+ * seems to have failed.
+ */
+const acknowledgeWithinMs = 2_300;
+
+/** Registers the listeners. Each request is acknowledged once it is stored, or refused in time. */
+export function listen(app: App, options: ListenOptions): void {
+  const { slackContext, log } = options;
+  const { clock } = slackContext;
+
+  /** Never throws, because Bolt would log the raw error. */
+  function handle<Schema extends z.ZodType>(
+    schema: Schema,
+    work: (body: z.infer<Schema>, receipt: Receipt) => Promise<void>,
+    { render, isRepeated = false }: HandleOptions = {},
+  ): (request: Request) => Promise<void> {
+    return async ({ body, context, ack }) => {
+      const receipt = new Receipt(async (response) => {
+        try {
+          await (response === undefined ? ack() : ack(response));
+        } catch (error) {
+          log.warn({ reason: describeUnknown(error) }, 'acknowledgement not sent');
+          throw error;
+        }
+      }, render);
+      const read = schema.safeParse(body);
+      if (!read.success || context['replayed'] === true) {
+        log.warn({ outcome: read.success ? 'replayed' : 'unreadable' }, 'request dropped');
+        await receipt.acknowledge();
+        return;
+      }
+      const handled = logErrors(Promise.resolve().then(() => work(read.data, receipt)));
+      const tellSlack = async (): Promise<void> => {
+        const done = handled.then(() => true);
+        if (isRepeated) await done;
+        if (isRepeated || (await waitAtMost(clock, acknowledgeWithinMs, done)) === true)
+          await receipt.acknowledge();
+        else await receipt.refuse(tooSlowCard);
+      };
+      void options.unacknowledged.track(tellSlack());
+      await options.work.track(handled);
+    };
+  }
+
+  async function logErrors(work: Promise<void>): Promise<void> {
+    try {
+      await work;
+    } catch (error) {
+      log.error({ reason: describeUnknown(error) }, 'request failed');
+    }
+  }
+
+  const onCommand = handle(
+    SlashCommand,
+    (slash, receipt) => {
+      const first = options.commands[slash.command] ?? slash.command.replace(/^\//, '');
+      return answerCommand(slackContext, slash, first, receipt);
+    },
+    { render: replyOnlyToThem },
+  );
+  const onAction = handle(BlockActions, (pressed, receipt) => answerAction(slackContext, pressed, receipt));
+  const onSubmission = handle(
+    ViewSubmission,
+    (sent, receipt) => answerSubmission(slackContext, sent, receipt),
+    { render: replaceForm },
+  );
+  const onShortcut = handle(Shortcut, (used, receipt) => answerShortcut(slackContext, used, receipt));
+  const onEvent = handle(
+    EventCallback,
+    (reported, receipt) => answerEvent(slackContext, reported, options.commands, receipt),
+    { isRepeated: true },
+  );
+
+  /** Here the acknowledgement is the answer. */
+  async function onChoices({ body, context, ack }: Request): Promise<void> {
+    const read = BlockSuggestion.safeParse(body);
+    const isUsable = read.success && context['replayed'] !== true;
+    if (!isUsable) log.warn({ outcome: read.success ? 'replayed' : 'unreadable' }, 'request dropped');
+    const answer = async (): Promise<void> =>
+      isUsable ? ack(await findChoices(slackContext, read.data)) : ack();
+    await options.work.track(logErrors(options.unacknowledged.track(answer())));
+  }
+
+  app.command(/.*/, (request) => onCommand(request as Request));
+  app.action(
+    new RegExp(
+      `^(${runActionPrefix}|${formActionPrefix}|${linkActionPrefix}|${detailsAction}$|${fieldPrefix})`,
+    ),
+    (request) => onAction(request as Request),
+  );
+  app.options(new RegExp(`^${fieldPrefix}`), (request) => onChoices(request as unknown as Request));
+  app.view({ type: 'view_submission' }, (request) => onSubmission(request as unknown as Request));
+  app.shortcut(/.*/, (request) => onShortcut(request as unknown as Request));
+  app.event(/.*/, ({ body, context }) =>
+    onEvent({ body, context, ack: context['acknowledge'] as Acknowledge }),
+  );
+  app.error(async (error) => {
+    log.error({ reason: describeUnknown(error) }, 'Bolt failed to process a request');
+  });
+}
+
+/** The request was not stored in time, so no part of it may run. */
+const tooSlowCard: Card = {
+  state: 'failure',
+  title: 'Nothing was started: Slack or the cluster is too slow',
+  lines: ['Nothing was changed. Ask again in a moment.'],
+};

@@ -1,0 +1,139 @@
+/** Checks that the user behind a request is a full member of the Slack workspace. */
+
+import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
+import type { Clock } from '../core/call.ts';
+import { waitAtMost } from '../core/call.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import type { SlackCall } from './api-client.ts';
+import { SlackError, toSlackError } from './api-errors.ts';
+
+export interface MemberCheck {
+  /** Throws not-permitted for anybody but a full member, slack-unreachable if Slack doesn't say who it is. */
+  check(claimed: ClaimedUser): Promise<Actor>;
+}
+
+/** The person behind a request, according to its payload. */
+export interface ClaimedUser {
+  readonly user: string;
+  /** The person's own team, if the payload has it. The payload's `team` is where it happened. */
+  readonly team?: string | undefined;
+}
+
+/** One action causes several requests: a command, its form, and one for each letter typed into a select. */
+const memberCacheMs = 10_000;
+
+/** How long a known member is still served while Slack doesn't answer. */
+const memberFallbackMs = 5 * 60_000;
+
+/** A form has to be acknowledged within three seconds, so we don't wait for a slow answer. */
+const slowAnswerMs = 1_000;
+
+/**
+ * The answer of `users.info`. The flags that rule somebody out must be present and false, because an absent
+ * field proves nothing. Only `is_stranger` may be absent.
+ */
+const UserInfo = z.object({
+  user: z.object({
+    id: z.string(),
+    team_id: z.string(),
+    deleted: z.literal(false),
+    is_bot: z.literal(false),
+    is_restricted: z.literal(false),
+    is_ultra_restricted: z.literal(false),
+    is_stranger: z.literal(false).optional(),
+    name: z.string().optional(),
+    real_name: z.string().optional(),
+    profile: z.object({ display_name: z.string().optional() }).optional(),
+    enterprise_user: z.object({ teams: z.array(z.string()).optional() }).optional(),
+  }),
+});
+
+/**
+ * Serves only full members of our own team: external people in a shared channel can press buttons, and Bolt
+ * doesn't check who they are. Fails closed. Refusals are not cached, so a guest who becomes a member is let
+ * in.
+ */
+export function createMemberCheck(options: {
+  readonly call: SlackCall;
+  readonly teamId: () => string | undefined;
+  readonly clock: Clock;
+}): MemberCheck {
+  const members = new LRUCache<string, { readonly actor: Actor; readonly at: number }>({
+    max: 5_000,
+    ttl: memberFallbackMs,
+    ttlResolution: 0,
+    perf: { now: () => options.clock.monotonic() },
+  });
+  const pending = new Map<string, Promise<Actor>>();
+
+  async function fetchMember(user: string, teamId: string): Promise<Actor> {
+    const info = UserInfo.safeParse(await options.call('users.info', { user }).catch(unknownPerson));
+    if (!info.success || info.data.user.id !== user || !belongsTo(info.data, teamId)) {
+      members.delete(user);
+      throw notMember();
+    }
+    const { name, real_name, profile } = info.data.user;
+    const shown = [profile?.display_name, real_name, name].find((each) => each !== undefined && each !== '');
+    const actor: Actor = { id: user, name: shown ?? user, surface: 'slack' };
+    members.set(user, { actor, at: options.clock.monotonic() });
+    return actor;
+  }
+
+  return {
+    async check({ user, team }) {
+      const teamId = options.teamId();
+      if (teamId === undefined) throw slackDidNotSay('which workspace this is');
+      if (team !== undefined && team !== teamId) throw notMember();
+      const known = members.get(user);
+      if (known !== undefined && options.clock.monotonic() - known.at < memberCacheMs) return known.actor;
+      const running = pending.get(user) ?? fetchMember(user, teamId).finally(() => pending.delete(user));
+      pending.set(user, running);
+      if (known === undefined) return running;
+      return waitAtMost(options.clock, slowAnswerMs, running).then(
+        (actor) => actor ?? known.actor,
+        (error: unknown) => {
+          if (isKnownError(error, 'slack-unreachable')) return known.actor;
+          throw error;
+        },
+      );
+    },
+  };
+}
+
+/** An unknown id is not a member. Any other error leaves the question open. */
+function unknownPerson(error: unknown): undefined {
+  const slackError = toSlackError(error);
+  if (isUnknownPerson(slackError)) return undefined;
+  throw slackDidNotSay(`who you are (${slackError.code})`);
+}
+
+export function isUnknownPerson({ code }: SlackError): boolean {
+  return ['user_not_found', 'user_not_visible', 'users_not_found'].includes(code);
+}
+
+function slackDidNotSay(what: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'slack-unreachable',
+    doing: 'checking who asks',
+    wrong: `Slack didn’t confirm ${what}`,
+    state: 'Nothing was read or changed.',
+    next: 'Ask again in a moment. The same command works in a terminal, without Slack.',
+  });
+}
+
+/** On Enterprise Grid a person is in several workspaces, and `team_id` is only one of them. */
+function belongsTo({ user }: z.infer<typeof UserInfo>, teamId: string): boolean {
+  return user.team_id === teamId || (user.enterprise_user?.teams ?? []).includes(teamId);
+}
+
+function notMember(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'not-permitted',
+    doing: 'checking who asks',
+    wrong: 'only full members of this workspace can use Chatelaine',
+    state: 'Nothing was read or changed.',
+    next: 'Guests, bots and people from other workspaces have to ask one of them.',
+  });
+}

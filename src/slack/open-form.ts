@@ -1,0 +1,47 @@
+/** Opens the form that asks for a command's missing arguments. */
+
+import { z } from 'zod';
+import type { ParseResult } from '../dispatcher/command.ts';
+import { toSlackError } from './api-errors.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { buildForm } from './form.ts';
+import { replyPrivately } from './reply.ts';
+
+type Ask = Pick<Extract<ParseResult, { kind: 'ask' }>, 'command' | 'given' | 'why' | 'problems' | 'card'>;
+
+/** The rest of a form in which nothing is missing. */
+export const complete: Omit<Ask, 'command' | 'given'> = {
+  why: '',
+  problems: {},
+  card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing changed.'] },
+};
+
+const OpenedView = z.object({ view: z.object({ id: z.string() }) });
+
+/**
+ * Opens a form for what is missing. Everything it needs is already known, so it opens complete. A trigger id
+ * works once and for three seconds, and a message has none: then the person gets a card with a button that opens it.
+ */
+export async function openForm(
+  context: SlackContext,
+  interaction: Interaction,
+  ask: Ask,
+  asked: readonly string[],
+): Promise<void> {
+  const { command, given, why, problems } = ask;
+  const { channel, thread } = interaction;
+  const view = buildForm({ command, given, why, problems, channel, thread });
+  try {
+    if (interaction.triggerId === undefined) throw new Error('no trigger');
+    const opened = OpenedView.safeParse(
+      await context.call('views.open', { trigger_id: interaction.triggerId, view }),
+    );
+    if (opened.success && interaction.responseUrl !== undefined) {
+      context.responseUrls.set(opened.data.view.id, interaction.responseUrl);
+    }
+  } catch (error) {
+    context.log.info({ code: toSlackError(error).code, command: command.name }, 'form not opened');
+    const actions = [{ label: 'Fill in the form', command: asked.join(' ').trim(), opensForm: true }];
+    await replyPrivately(context, interaction, { ...ask.card, actions });
+  }
+}

@@ -1,0 +1,147 @@
+/** Schemas for the parts of Slack's payloads that the bot uses. */
+
+import { z } from 'zod';
+
+/*
+ * The parts of Slack's payloads that we use. Ids must match their format, because they go into calls,
+ * journals and hashes. Everything else may have been chosen by a person, and is treated as text.
+ */
+const UserId = z.string().regex(/^[UW][A-Z0-9]{1,30}$/);
+
+const ChannelId = z.string().regex(/^[A-Z][A-Z0-9]{1,30}$/);
+
+const TeamId = z.string().regex(/^[TE][A-Z0-9]{1,30}$/);
+
+const TriggerId = z.string().min(1).max(300);
+
+const ResponseUrl = z.string().max(2_000);
+
+/** Identifies a message in its channel. */
+const Timestamp = z.string().regex(/^\d{1,12}\.\d{1,8}$/);
+
+export const SlashCommand = z.object({
+  command: z.string().min(1).max(100),
+  text: z.string().default(''),
+  user_id: UserId,
+  team_id: TeamId,
+  channel_id: ChannelId,
+  trigger_id: TriggerId,
+  response_url: ResponseUrl.optional(),
+});
+
+export type SlashCommand = z.infer<typeof SlashCommand>;
+
+/**
+ * `team_id` is the person's own workspace. The payload's `team` is where it happened: never use that for
+ * authorization.
+ */
+const Person = z.object({ id: UserId, team_id: TeamId.optional() });
+
+/** The current values of a form, by block id and action id. */
+const StateValues = z.record(z.string(), z.record(z.string(), z.unknown()));
+
+export const FormView = z.object({
+  id: z.string().max(100),
+  callback_id: z.string().max(255).default(''),
+  private_metadata: z.string().max(3_000).default(''),
+  hash: z.string().max(200).optional(),
+  state: z.object({ values: StateValues }).default({ values: {} }),
+  blocks: z.array(z.unknown()).default([]),
+});
+
+export type FormView = z.infer<typeof FormView>;
+
+export const BlockActions = z.object({
+  type: z.literal('block_actions'),
+  user: Person,
+  channel: z.object({ id: ChannelId }).optional(),
+  container: z.object({ thread_ts: Timestamp.optional() }).optional(),
+  trigger_id: TriggerId,
+  response_url: ResponseUrl.optional(),
+  actions: z
+    .array(
+      z.object({
+        action_id: z.string(),
+        value: z.string().max(2_000).optional(),
+        text: z.object({ text: z.string() }).optional(),
+      }),
+    )
+    .min(1),
+  view: FormView.optional(),
+});
+
+export type BlockActions = z.infer<typeof BlockActions>;
+
+export const BlockSuggestion = z.object({
+  type: z.literal('block_suggestion'),
+  user: Person,
+  action_id: z.string().max(255),
+  value: z.string().max(3_000).default(''),
+  view: FormView,
+});
+
+export type BlockSuggestion = z.infer<typeof BlockSuggestion>;
+
+export const ViewSubmission = z.object({
+  type: z.literal('view_submission'),
+  user: Person,
+  trigger_id: TriggerId.optional(),
+  view: FormView,
+});
+
+export type ViewSubmission = z.infer<typeof ViewSubmission>;
+
+/** What an alert says is in its attachments. */
+const Quoted = z.string().max(40_000).catch('');
+
+export const Shortcut = z.object({
+  type: z.enum(['shortcut', 'message_action']),
+  callback_id: z.string().max(255),
+  user: Person,
+  trigger_id: TriggerId,
+  /** Only a message shortcut has the rest. */
+  channel: z.object({ id: ChannelId }).optional(),
+  response_url: ResponseUrl.optional(),
+  message: z
+    .object({
+      text: Quoted,
+      attachments: z.array(z.object({ title: Quoted, text: Quoted, fallback: Quoted })).catch([]),
+    })
+    .optional(),
+});
+
+export type Shortcut = z.infer<typeof Shortcut>;
+
+/**
+ * What a person writes to the bot. Threat: an answer to another bot, or to itself, that never ends; and an edit, for which
+ * Slack reports a mention once more.
+ */
+const messageFields = {
+  user: UserId,
+  /** The person's own workspace, in a channel that several share. */
+  user_team: TeamId.optional(),
+  channel: ChannelId,
+  text: z.string().default(''),
+  ts: Timestamp,
+  thread_ts: Timestamp.optional(),
+  subtype: z.literal('file_share').optional(),
+  bot_id: z.undefined().optional(),
+  edited: z.undefined().optional(),
+};
+
+const Message = z.union([
+  z.object({ type: z.literal('app_mention'), ...messageFields }),
+  z.object({ type: z.literal('message'), channel_type: z.literal('im'), ...messageFields }),
+]);
+
+export type Message = z.infer<typeof Message>;
+
+const HomeOpened = z.object({ type: z.literal('app_home_opened'), user: UserId, tab: z.literal('home') });
+
+/** Whatever else happens in a direct message is none of our business: `event` is undefined then. */
+export const EventCallback = z.object({
+  type: z.literal('event_callback'),
+  event: z.union([Message, HomeOpened]).optional().catch(undefined),
+});
+
+export type EventCallback = z.infer<typeof EventCallback>;

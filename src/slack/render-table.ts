@@ -1,0 +1,102 @@
+/** Renders a table as aligned lines in Slack code blocks. */
+
+import type { Table } from '../core/card.ts';
+import { ellipsis, escape, toOneLine } from './mrkdwn.ts';
+
+/** Length of a code block's fences and of the line about missing rows. */
+const frame = '```\n\n```'.length + 24;
+
+/**
+ * A table as aligned lines in code blocks, each at most `maxBlock` characters long, and all together at most
+ * `maxTotal`. The last line counts the rows that don't fit: "… 12 more".
+ */
+export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: number }): readonly string[] {
+  const rows = [table.columns, ...rowsThatMayFit(table, limits.maxTotal)].map((row) => row.map(cleanCell));
+  const widths = fitColumns(rows);
+  const blocks: string[] = [];
+  let current = '';
+  let total = 0;
+  for (const [index, row] of rows.entries()) {
+    // Aligned one by one, because of thousands of rows only a few hundred fit.
+    const line = escape(alignRow(row, widths));
+    if (total + line.length + frame > limits.maxTotal) {
+      blocks.push(fence(`${current}${ellipsis} ${table.rows.length + 1 - index} more`));
+      return blocks;
+    }
+    if (current.length + line.length + frame > limits.maxBlock) {
+      blocks.push(fence(current.trimEnd()));
+      total += '```\n\n```'.length;
+      current = '';
+    }
+    current += `${line}\n`;
+    total += line.length + 1;
+  }
+  const missing = table.rows.length + 1 - rows.length;
+  if (missing > 0) current += `${ellipsis} ${missing} more`;
+  return [...blocks, fence(table.rows.length === 0 ? `${current}(none)` : current.trimEnd())];
+}
+
+/**
+ * Of ten thousand rows only a few hundred fit, so the others aren't looked at. A column is never narrower
+ * than its minimum.
+ */
+function rowsThatMayFit({ rows }: Table, maxTotal: number): readonly (readonly string[])[] {
+  const fitting: (readonly string[])[] = [];
+  let length = 0;
+  for (const row of rows) {
+    fitting.push(row);
+    for (const cell of row) length += Math.min(cell.trim().length, minColumnWidth);
+    if (length > maxTotal) break;
+  }
+  return fitting;
+}
+
+function cleanCell(cell: string): string {
+  return toOneLine(cell).trim().replaceAll('`', 'ˋ');
+}
+
+/** Slack wraps longer lines of a code block on a laptop's screen. */
+const maxWidth = 76;
+
+const gap = '  ';
+
+const minColumnWidth = 6;
+
+/** Starts from natural widths, and narrows the widest column until a line fits. */
+function fitColumns(rows: readonly (readonly string[])[]): readonly number[] {
+  const widths: number[] = [];
+  for (const row of rows) {
+    for (const [index, cell] of row.entries())
+      widths[index] = Math.max(widths[index] ?? 0, Array.from(cell).length);
+  }
+  const room = Math.max(maxWidth - gap.length * (widths.length - 1), 0);
+  for (let over = sum(widths) - room; over > 0; over -= 1) {
+    const widest = Math.max(...widths);
+    if (widest <= minColumnWidth) break;
+    widths[widths.indexOf(widest)] = widest - 1;
+  }
+  return widths;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, each) => total + each, 0);
+}
+
+function alignRow(row: readonly string[], widths: readonly number[]): string {
+  const cells = row.map((cell, index) => pad(cell, widths[index] ?? minColumnWidth));
+  return cut(Array.from(cells.join(gap).trimEnd()), maxWidth);
+}
+
+function pad(cell: string, width: number): string {
+  const characters = Array.from(cell);
+  return cut(characters, width) + ' '.repeat(Math.max(0, width - characters.length));
+}
+
+function cut(characters: readonly string[], width: number): string {
+  if (characters.length <= width) return characters.join('');
+  return [...characters.slice(0, Math.max(0, width - 1)), ellipsis].join('');
+}
+
+function fence(content: string): string {
+  return `\`\`\`\n${content}\n\`\`\``;
+}

@@ -1,0 +1,75 @@
+/** Replies privately to the user who made a request. */
+
+import { waitAtMost } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { errorCard, internalError, plainText } from '../core/card.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import { requestIdOf } from '../dispatcher/dispatcher.ts';
+import { windowOf } from './acknowledge.ts';
+import type { Interaction, SlackContext } from './context.ts';
+
+/** Reports errors to the person: ours in their own words, anything else as an internal error. */
+export async function reportErrors(
+  context: SlackContext,
+  interaction: Interaction,
+  handle: () => Promise<void>,
+): Promise<void> {
+  try {
+    await handle();
+  } catch (error) {
+    const fault = isKnownError(error) ? error : internalError('answering');
+    context.log[isKnownError(error) ? 'info' : 'error'](
+      {
+        requestId: requestIdOf(interaction.deliveryId),
+        actor: interaction.claimedUser.user,
+        code: fault.code,
+        reason: describeUnknown(error),
+      },
+      'request refused',
+    );
+    if (isKnownError(error, 'slack-unreachable') && (await isAnsweredElsewhere(context, interaction))) return;
+    await replyPrivately(context, interaction, errorCard(fault, requestIdOf(interaction.deliveryId)));
+  }
+}
+
+const refusalTimeoutMs = 1_000;
+
+/** Slack may deliver a request to two replicas. What failed here for a moment may have worked there. */
+async function isAnsweredElsewhere(
+  { dispatcher, clock }: SlackContext,
+  { claimedUser: { user }, deliveryId }: Interaction,
+): Promise<boolean> {
+  const actor = { id: user, name: user, surface: 'slack' } as const;
+  const refusing = dispatcher.refuse({ actor, replyTo: { surface: 'slack', user }, deliveryId });
+  const isOurs = await waitAtMost(
+    clock,
+    refusalTimeoutMs,
+    refusing.catch(() => true),
+  );
+  return isOurs === false;
+}
+
+export async function replyPrivately(
+  context: SlackContext,
+  interaction: Interaction,
+  card: Card,
+): Promise<void> {
+  const { claimedUser, channel, thread, responseUrl, deliveryId, receipt } = interaction;
+  // Two replicas that have the same answer to the same request tell it once.
+  const name = `${deliveryId} ${plainText(card.title)}`;
+  if (!receipt.isAnsweredWith(card) || (await isShownAtHome(context, interaction, card))) return;
+  await context.notify({ user: claimedUser.user, channel, thread, responseUrl, name }, card, context.signal);
+}
+
+/** False if it was asked elsewhere, or too long ago for a window: then it comes as a message. */
+async function isShownAtHome(
+  { call }: SlackContext,
+  { isAtHome = false, triggerId }: Interaction,
+  card: Card,
+): Promise<boolean> {
+  if (!isAtHome || triggerId === undefined) return false;
+  return call('views.open', { trigger_id: triggerId, view: windowOf(card, 'Chatelaine') }).then(
+    () => true,
+    () => false,
+  );
+}

@@ -1,0 +1,207 @@
+/** Runs a command from Slack so that another bot pod can take it over. */
+
+import { waitAtMost } from '../core/call.ts';
+import type { Answer, Card } from '../core/card.ts';
+import { errorCard, sentence } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import type { DispatchRequest, ParseResult } from '../dispatcher/command.ts';
+import { isJournaled } from '../dispatcher/command.ts';
+import { notBegun, refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';
+import { typedCommand } from '../dispatcher/help.ts';
+import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
+import type { Acknowledgement } from './acknowledge.ts';
+import { replaceForm } from './acknowledge.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { placeKey } from './context.ts';
+import { errorsAt } from './form-errors.ts';
+import type { FormView } from './payloads.ts';
+import { replyPrivately } from './reply.ts';
+
+type Ready = Extract<ParseResult, { kind: 'ready' }>;
+
+/**
+ * Stores the request, acknowledges it and runs the command. If this replica dies after the acknowledgement,
+ * another one answers; if it dies before, Slack tells the person.
+ */
+export async function runCommand(
+  context: SlackContext,
+  interaction: Interaction,
+  ready: Ready,
+  actor: Actor,
+): Promise<void> {
+  const { channel, responseUrl } = interaction;
+  if (channel !== undefined && responseUrl !== undefined)
+    context.responseUrls.set(placeKey({ channel, user: actor.id }), responseUrl);
+  const request = {
+    command: ready.command,
+    given: ready.given,
+    actor,
+    replyTo: replyTargetOf(interaction),
+    deliveryId: interaction.deliveryId,
+    signal: context.signal,
+  };
+  let kept: StoredRequest | undefined;
+  try {
+    kept = await context.dispatcher.receive(request);
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    const card = refusedCard(request, error, requestIdOf(interaction.deliveryId));
+    return replyPrivately(context, interaction, card);
+  }
+  const { form, receipt } = interaction;
+  const patience = patienceFor(context, interaction);
+  if (kept === undefined) {
+    // Another replica has it, and what that one says of a form must come first: this closes it.
+    if (patience > 0) await context.clock.sleep(patience, context.signal).catch(() => undefined);
+    await receipt.acknowledge();
+  } else if (form !== undefined && patience > 0) {
+    await context.waitForTurn();
+    await runSubmitted(context, { ...interaction, form }, request, kept);
+  } else if (await receipt.acknowledge()) {
+    await context.waitForTurn();
+    const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, kept) });
+    await showAnswer(context, interaction, kept, card);
+  } else {
+    await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, unacknowledgedCard(request));
+  }
+}
+
+/** None for a request without a journal: another replica may be running a copy of it. */
+function unacknowledgedCard(request: DispatchRequest): Card | undefined {
+  const { command, deliveryId } = request;
+  return isJournaled(command) ? refusedCard(request, notBegun(command), requestIdOf(deliveryId)) : undefined;
+}
+
+/**
+ * For an answer that comes as a message, whatever Slack was told. Threat: a request that this replica kept and could not
+ * acknowledge, while another acknowledged a copy of it: Slack then says nothing, and only this one can.
+ */
+const noReceipt: Interaction['receipt'] = { acknowledge: async () => true, isAnsweredWith: () => true };
+
+/** Slack waits three seconds, and what was refused is first forgotten. */
+const formPatienceMs = 1_800;
+
+/** How much longer a form can stay open. */
+function patienceFor({ clock }: SlackContext, { receivedAt }: Interaction): number {
+  return receivedAt === undefined ? 0 : Math.max(0, receivedAt + formPatienceMs - clock.monotonic());
+}
+
+/**
+ * Acknowledges a form, which closes it, only when its command is about to change something, so that a refusal is shown in the
+ * form and nothing has to be entered again. A refusal that takes longer comes with a button that opens the form as it was.
+ */
+async function runSubmitted(
+  context: SlackContext,
+  interaction: Interaction & { readonly form: FormView },
+  request: DispatchRequest,
+  kept: StoredRequest,
+): Promise<void> {
+  const { receipt, form } = interaction;
+  let isClosed = false;
+  const close = (): Promise<boolean> => {
+    isClosed = true;
+    return receipt.acknowledge();
+  };
+  const signal = signalOf(context, kept);
+  const running = context.dispatcher.run({ ...request, signal, mayBegin: close });
+  const early = await waitAtMost(context.clock, patienceFor(context, interaction), running);
+  // After an abort another replica has the last word.
+  if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
+    // First, or another replica would run later what the person thinks was refused.
+    await closeKept(context, kept);
+    const isShown = await receipt.acknowledge(refusalIn(form, request, early.refusal));
+    // Any later, a replica that has a copy may have closed the form.
+    if (isShown && patienceFor(context, interaction) > 0) return;
+  }
+  const isAcknowledged = await close();
+  const card = lateCard(request, await running, isAcknowledged);
+  await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, card);
+}
+
+/** The answer to a form, as a message. */
+function lateCard(
+  request: DispatchRequest,
+  { card, refusal }: Answer,
+  isAcknowledged: boolean,
+): Card | undefined {
+  if (card === undefined || refusal === undefined) return card;
+  // What has no journal, and was refused here, may have worked in another replica.
+  return isAcknowledged || isJournaled(request.command) ? withForm(card, request) : undefined;
+}
+
+/** Keeps the form open, with the refusal at the field that it is about. */
+function refusalIn(form: FormView, { command }: DispatchRequest, error: ChatelaineError): Acknowledgement {
+  const { wrong, next, argument = command.positional[0] ?? '' } = error;
+  const problem = `${sentence(wrong)} ${next}`.replaceAll('`', '');
+  return errorsAt(form, { [argument]: problem }) ?? replaceForm(errorCard(error));
+}
+
+function withForm(card: Card, { command, given }: DispatchRequest): Card {
+  const again = {
+    label: 'Back to the form',
+    command: typedCommand(command, given).slice(1),
+    opensForm: true,
+  };
+  return { ...card, actions: [...(card.actions ?? []), again] };
+}
+
+function replyTargetOf({ claimedUser, channel, thread, message }: Interaction): ReplyTarget {
+  return {
+    surface: 'slack',
+    user: claimedUser.user,
+    ...(channel === undefined ? {} : { channel }),
+    ...(thread === undefined ? {} : { thread }),
+    ...(message === undefined ? {} : { message }),
+  };
+}
+
+function signalOf(context: SlackContext, kept: StoredRequest): AbortSignal {
+  return AbortSignal.any([context.signal, kept.signal]);
+}
+
+/** Answers a request that was received by a replica that has since died. */
+export async function answerKept(context: SlackContext, kept: StoredRequest): Promise<void> {
+  const interaction: Interaction = {
+    claimedUser: { user: kept.actor.id },
+    channel: kept.replyTo['channel'],
+    thread: kept.replyTo['thread'],
+    triggerId: undefined,
+    responseUrl: undefined,
+    deliveryId: kept.requestId,
+    receipt: noReceipt,
+  };
+  const card = kept.answer ?? (await context.dispatcher.resume(kept, signalOf(context, kept))).card;
+  await showAnswer(context, interaction, kept, card);
+}
+
+/** Sends the answer to that person only. An operation shows its own card. */
+async function showAnswer(
+  context: SlackContext,
+  interaction: Interaction,
+  kept: StoredRequest,
+  card: Card | undefined,
+): Promise<void> {
+  // Whatever this answer says, another replica takes the request over.
+  if (context.signal.aborted) return;
+  try {
+    if (card !== undefined) {
+      await kept.keepAnswer(card);
+      await replyPrivately(context, interaction, card);
+    }
+  } catch (error) {
+    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
+    return;
+  }
+  await closeKept(context, kept);
+}
+
+/** What another replica has taken over is answered there, so nobody is told of it here. */
+async function closeKept(context: SlackContext, kept: StoredRequest): Promise<void> {
+  try {
+    // Slack may have been unreachable until this replica was stopped.
+    if (!context.signal.aborted) await kept.close();
+  } catch (error) {
+    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
+  }
+}

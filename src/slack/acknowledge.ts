@@ -16,10 +16,10 @@ export type Acknowledgement =
  * another replica answers it if this one dies. If that takes too long, the request is refused and never runs:
  * if this replica died, nobody would hear of it.
  */
-export class Receipt {
+export class Acknowledger {
   readonly #send: (body?: Acknowledgement) => Promise<void>;
   readonly #render: ((card: Card) => Acknowledgement) | undefined;
-  #told: Promise<boolean> | undefined;
+  #acknowledged: Promise<boolean> | undefined;
   #answer: Card | undefined;
   #isRefused = false;
   #body: Acknowledgement | undefined;
@@ -36,38 +36,38 @@ export class Receipt {
    * the person sees that, and nothing may run. Safe to repeat.
    */
   acknowledge(body?: Acknowledgement): Promise<boolean> {
-    if (this.#told === undefined) {
+    if (this.#acknowledged === undefined) {
       this.#body = body;
-      this.#told = this.#send(body).then(
+      this.#acknowledged = this.#send(body).then(
         () => true,
         () => false,
       );
     }
-    this.#outcome.resolve(this.#told);
-    return this.#told;
+    this.#outcome.resolve(this.#acknowledged);
+    return this.#acknowledged;
   }
 
   /** Waits for what Slack is told of the first delivery of the same request. */
-  async follow(first: Receipt | undefined): Promise<void> {
+  async follow(first: Acknowledger | undefined): Promise<void> {
     if (first === undefined) await this.acknowledge();
     else if (await first.#outcome.promise) await this.acknowledge(first.#body);
-    else this.#told ??= Promise.resolve(false);
+    else this.#acknowledged ??= Promise.resolve(false);
   }
 
   /** Records the answer that is about to be sent. False if the person was already told it took too long. */
-  isAnsweredWith(card: Card): boolean {
+  recordAnswer(card: Card): boolean {
     this.#answer = card;
     return !this.#isRefused;
   }
 
   /** Refuses the request as too slow, unless Slack was already told. An answer in flight is sent along. */
   async refuse(tooSlow: Card): Promise<void> {
-    if (this.#told !== undefined || (this.#answer !== undefined && this.#render === undefined)) {
+    if (this.#acknowledged !== undefined || (this.#answer !== undefined && this.#render === undefined)) {
       await this.acknowledge();
       return;
     }
     this.#isRefused = this.#answer === undefined;
-    this.#told = Promise.resolve(false);
+    this.#acknowledged = Promise.resolve(false);
     // Without an acknowledgement, Slack itself tells the person that the app didn't respond.
     if (this.#render !== undefined)
       await this.#send(this.#render(this.#answer ?? tooSlow)).catch(() => undefined);
@@ -77,10 +77,10 @@ export class Receipt {
 
 /** Replaces the form with a card, without its buttons: a modal has no message to reply to. */
 export function replaceForm(card: Card): Acknowledgement {
-  return { response_action: 'update', view: windowOf({ ...card, actions: [] }, 'Not run') };
+  return { response_action: 'update', view: toModal({ ...card, actions: [] }, 'Not run') };
 }
 
-export function windowOf(card: Card, title: string): ModalView {
+export function toModal(card: Card, title: string): ModalView {
   return {
     type: 'modal',
     title: { type: 'plain_text', text: title, emoji: false },
@@ -89,6 +89,6 @@ export function windowOf(card: Card, title: string): ModalView {
   };
 }
 
-export function replyOnlyToThem(card: Card): Acknowledgement {
+export function ephemeralResponse(card: Card): Acknowledgement {
   return { response_type: 'ephemeral', ...renderCard(card) };
 }

@@ -2,7 +2,7 @@
 
 import { fieldsOf, refusalForPastedKeys } from '../dispatcher/command.ts';
 import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import { answerLine } from './answer-command.ts';
 import { commandFromForm } from './answer-form.ts';
 import { slackFault, toSlackError } from './api-errors.ts';
@@ -18,7 +18,7 @@ import { reportErrors } from './reply.ts';
 export async function answerAction(
   context: SlackContext,
   payload: BlockActions,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
   const deliveryId = createDeliveryId({
     trigger: payload.trigger_id,
@@ -26,16 +26,16 @@ export async function answerAction(
     user: payload.user.id,
   });
   const [action] = payload.actions;
-  if (action === undefined || !(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (action === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {
     // Acknowledged right away: nothing is lost if this replica dies.
-    await receipt.acknowledge();
+    await acknowledger.acknowledge();
     await updateForm(context, payload.view, action.action_id);
   } else if (action.action_id.startsWith(linkActionPrefix)) {
-    await receipt.acknowledge();
+    await acknowledger.acknowledge();
   } else if (action.value !== undefined) {
     const opensForm = action.action_id.startsWith(formActionPrefix);
-    const interaction = { ...interactionFromAction(payload, deliveryId), receipt, opensForm };
+    const interaction = { ...interactionFromAction(payload, deliveryId), acknowledger, opensForm };
     if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
     else await answerLine(context, interaction, [], currentButtonCommand(action.text?.text, action.value));
   }
@@ -43,7 +43,7 @@ export async function answerAction(
 
 /** Whoever sees a card may see its details: they are in the message. */
 async function showDetails(context: SlackContext, interaction: Interaction, value: string): Promise<void> {
-  await interaction.receipt.acknowledge();
+  await interaction.acknowledger.acknowledge();
   const text = unpackDetails(value);
   if (text === undefined) return;
   const view = renderDetails(text);
@@ -72,7 +72,7 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
     .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
 }
 
-function interactionFromAction(payload: BlockActions, deliveryId: string): Omit<Interaction, 'receipt'> {
+function interactionFromAction(payload: BlockActions, deliveryId: string): Omit<Interaction, 'acknowledger'> {
   return {
     claimedUser: { user: payload.user.id, team: payload.user.team_id },
     channel: payload.channel?.id,

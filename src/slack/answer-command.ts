@@ -1,5 +1,5 @@
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
@@ -14,18 +14,18 @@ export async function answerCommand(
   context: SlackContext,
   slash: SlashCommand,
   first: string,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
   const { user_id: user, team_id: team } = slash;
   const deliveryId = createDeliveryId({ trigger: slash.trigger_id, team, user });
-  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const interaction: Interaction = {
     claimedUser: { user, team },
     channel: slash.channel_id,
     triggerId: slash.trigger_id,
     responseUrl: slash.response_url,
     deliveryId,
-    receipt,
+    acknowledger,
   };
   await answerLine(context, interaction, [first], readSlackText(slash.text));
 }

@@ -2,7 +2,7 @@
 
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import type { Command } from '../dispatcher/command.ts';
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import { answerLine } from './answer-command.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
@@ -22,22 +22,22 @@ export async function answerEvent(
   context: SlackContext,
   { event }: EventCallback,
   slashCommands: Readonly<Record<string, string>>,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
-  if (event?.type === 'app_home_opened') await openHome(context, event.user, receipt);
-  else if (event !== undefined) await answerMessage(context, event, slashCommands, receipt);
+  if (event?.type === 'app_home_opened') await openHome(context, event.user, acknowledger);
+  else if (event !== undefined) await answerMessage(context, event, slashCommands, acknowledger);
 }
 
 async function answerMessage(
   context: SlackContext,
   said: Message,
   slashCommands: Readonly<Record<string, string>>,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
   const { user, ts } = said;
   // The same in every replica, and however often Slack delivers it.
   const deliveryId = createDeliveryId({ trigger: `${said.channel} ${ts}`, team: '', user });
-  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const isDirect = said.type === 'message';
   const interaction: Interaction = {
     claimedUser: { user, team: said.user_team },
@@ -47,13 +47,13 @@ async function answerMessage(
     triggerId: undefined,
     responseUrl: undefined,
     deliveryId,
-    receipt: {
+    acknowledger: {
       // It runs also if Slack can't be told: nobody is shown a failure, and copies of it are dropped.
-      acknowledge: () => receipt.acknowledge().then(() => true),
-      isAnsweredWith(card) {
+      acknowledge: () => acknowledger.acknowledge().then(() => true),
+      recordAnswer(card) {
         // The answer is on its way, which can take longer than Slack waits.
-        void receipt.acknowledge();
-        return receipt.isAnsweredWith(card);
+        void acknowledger.acknowledge();
+        return acknowledger.recordAnswer(card);
       },
     },
   };

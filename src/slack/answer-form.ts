@@ -7,7 +7,7 @@ import type { Actor } from '../core/names.ts';
 import type { ParseResult } from '../dispatcher/command.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import type { Acknowledgement } from './acknowledge.ts';
-import { Receipt, replaceForm } from './acknowledge.ts';
+import { Acknowledger, replaceForm } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
@@ -25,7 +25,7 @@ import { runCommand } from './run-command.ts';
 export async function answerSubmission(
   context: SlackContext,
   submission: ViewSubmission,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
   const { view, user } = submission;
   const receivedAt = context.clock.monotonic();
@@ -35,10 +35,10 @@ export async function answerSubmission(
   const read = await readSubmission(context, submission, deliveryId);
   const { reading, actor } = read;
   if (reading.kind !== 'ready') {
-    await receipt.acknowledge(acknowledgementFor(reading, view));
+    await acknowledger.acknowledge(acknowledgementFor(reading, view));
     return;
   }
-  if (actor === undefined || !(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (actor === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const interaction: Interaction = {
     claimedUser,
     channel: read.channel,
@@ -46,7 +46,7 @@ export async function answerSubmission(
     triggerId: submission.trigger_id,
     responseUrl: context.responseUrls.get(view.id),
     deliveryId,
-    receipt,
+    acknowledger,
     form: view,
     receivedAt,
   };

@@ -1,6 +1,6 @@
 /** Answers a global shortcut or a message shortcut. */
 
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import { unknownForm } from './answer-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
@@ -13,20 +13,20 @@ import { replyPrivately, reportErrors } from './reply.ts';
 export async function answerShortcut(
   context: SlackContext,
   shortcut: Shortcut,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<void> {
   const { user, trigger_id: trigger, message } = shortcut;
   const deliveryId = createDeliveryId({ trigger, team: user.team_id ?? '', user: user.id });
-  if (!(await isFirstDelivery(context, deliveryId, receipt))) return;
+  if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   // Nothing is lost if this replica dies: no form opens, and whoever waits for it asks again.
-  await receipt.acknowledge();
+  await acknowledger.acknowledge();
   const interaction: Interaction = {
     claimedUser: { user: user.id, team: user.team_id },
     channel: shortcut.channel?.id,
     triggerId: trigger,
     responseUrl: shortcut.response_url,
     deliveryId,
-    receipt,
+    acknowledger,
   };
   await reportErrors(context, interaction, async () => {
     const { dispatcher, members } = context;

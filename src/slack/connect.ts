@@ -21,7 +21,7 @@ import { createNotifyPerson } from './notify-person.ts';
 import { createPoster } from './post.ts';
 import type { SlackMode } from './receive.ts';
 import { createSlackReceiver } from './receive.ts';
-import { answerKept } from './run-command.ts';
+import { resumeStoredRequest } from './run-command.ts';
 import { createTurnQueue } from './turn-queue.ts';
 import { createWorkTracker } from './work-tracker.ts';
 
@@ -138,7 +138,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       signal: shutdown.signal,
       responseUrls,
       waitForTurn: createTurnQueue(),
-      receipts: new LRUCache({ max: 1_000, ttl: 60_000 }),
+      acknowledgers: new LRUCache({ max: 1_000, ttl: 60_000 }),
       botUserId: () => identity.botUserId(),
       shownHomes: new LRUCache({ max: 100 }),
     };
@@ -160,7 +160,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       await receiver.start();
     },
     async answer(request) {
-      await answerKept(await untilAborted(started.promise, shutdown.signal), request);
+      await resumeStoredRequest(await untilAborted(started.promise, shutdown.signal), request);
     },
     async refreshHomes(call) {
       await refreshHomes(await untilAborted(started.promise, call.signal), call);

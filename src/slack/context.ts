@@ -4,7 +4,7 @@ import type { LRUCache } from 'lru-cache';
 import type { Clock } from '../core/call.ts';
 import type { Log } from '../core/log.ts';
 import type { Dispatcher } from '../dispatcher/command.ts';
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import type { SlackCall } from './api-client.ts';
 import type { Deliveries } from './deduplicate.ts';
 import type { ClaimedUser, MemberCheck } from './membership-check.ts';
@@ -35,7 +35,7 @@ export interface SlackContext {
   /** What the pages of people's Home tabs showed last, by person. */
   readonly shownHomes: LRUCache<string, string>;
   /** By delivery id, while Slack may deliver a request again. */
-  readonly receipts: LRUCache<string, Receipt>;
+  readonly acknowledgers: LRUCache<string, Acknowledger>;
 }
 
 /**
@@ -43,13 +43,13 @@ export interface SlackContext {
  * one. Threat: a copy that is acknowledged at once, and a replica that dies before it has kept or refused the first.
  */
 export async function isFirstDelivery(
-  { deliveries, receipts }: SlackContext,
+  { deliveries, acknowledgers }: SlackContext,
   deliveryId: string,
-  receipt: Receipt,
+  acknowledger: Acknowledger,
 ): Promise<boolean> {
   const isFirst = deliveries.markSeen(deliveryId);
-  if (isFirst) receipts.set(deliveryId, receipt);
-  else await receipt.follow(receipts.get(deliveryId));
+  if (isFirst) acknowledgers.set(deliveryId, acknowledger);
+  else await acknowledger.follow(acknowledgers.get(deliveryId));
   return isFirst;
 }
 
@@ -68,7 +68,7 @@ export interface Interaction {
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
   readonly deliveryId: string;
-  readonly receipt: Pick<Receipt, 'acknowledge' | 'isAnsweredWith'>;
+  readonly acknowledger: Pick<Acknowledger, 'acknowledge' | 'recordAnswer'>;
   /** The form that was submitted. */
   readonly form?: FormView;
   /** On the monotonic clock; only of a form. */

@@ -5,18 +5,22 @@ import type { Card } from '../core/card.ts';
 import { errorCard, internalError } from '../core/card.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
-import { Receipt } from './acknowledge.ts';
+import { Acknowledger } from './acknowledge.ts';
 import { toSlackError } from './api-errors.ts';
 import type { SlackContext } from './context.ts';
 import { renderHome } from './render.ts';
 
 /** Saved before it is acknowledged: if this replica dies, the leader makes the page. */
-export async function openHome(context: SlackContext, person: string, receipt: Receipt): Promise<void> {
+export async function openHome(
+  context: SlackContext,
+  person: string,
+  acknowledger: Acknowledger,
+): Promise<void> {
   const call: Call = { signal: context.signal, requestId: requestIdOf(person) };
   await context.dispatcher.homes.opened(person, call).catch((error: unknown) => {
     context.log.warn({ reason: describeUnknown(error) }, 'an open home page is not kept up to date');
   });
-  await receipt.acknowledge();
+  await acknowledger.acknowledge();
   await publishHome(context, { person }, call);
 }
 

@@ -7,7 +7,7 @@ import type { Card } from '../core/card.ts';
 import { describeUnknown } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Acknowledgement } from './acknowledge.ts';
-import { Receipt, replaceForm, replyOnlyToThem } from './acknowledge.ts';
+import { Acknowledger, ephemeralResponse, replaceForm } from './acknowledge.ts';
 import { answerAction } from './answer-button.ts';
 import { answerCommand } from './answer-command.ts';
 import { answerEvent } from './answer-event.ts';
@@ -67,11 +67,11 @@ export function listen(app: App, options: ListenOptions): void {
   /** Never throws, because Bolt would log the raw error. */
   function handle<Schema extends z.ZodType>(
     schema: Schema,
-    work: (body: z.infer<Schema>, receipt: Receipt) => Promise<void>,
+    work: (body: z.infer<Schema>, acknowledger: Acknowledger) => Promise<void>,
     { render, isRepeated = false }: HandleOptions = {},
   ): (request: Request) => Promise<void> {
     return async ({ body, context, ack }) => {
-      const receipt = new Receipt(async (response) => {
+      const acknowledger = new Acknowledger(async (response) => {
         try {
           await (response === undefined ? ack() : ack(response));
         } catch (error) {
@@ -82,16 +82,16 @@ export function listen(app: App, options: ListenOptions): void {
       const read = schema.safeParse(body);
       if (!read.success || context['replayed'] === true) {
         log.warn({ outcome: read.success ? 'replayed' : 'unreadable' }, 'request dropped');
-        await receipt.acknowledge();
+        await acknowledger.acknowledge();
         return;
       }
-      const handled = logErrors(Promise.resolve().then(() => work(read.data, receipt)));
+      const handled = logErrors(Promise.resolve().then(() => work(read.data, acknowledger)));
       const tellSlack = async (): Promise<void> => {
         const done = handled.then(() => true);
         if (isRepeated) await done;
         if (isRepeated || (await waitAtMost(clock, acknowledgeWithinMs, done)) === true)
-          await receipt.acknowledge();
-        else await receipt.refuse(tooSlowCard);
+          await acknowledger.acknowledge();
+        else await acknowledger.refuse(tooSlowCard);
       };
       void options.unacknowledged.track(tellSlack());
       await options.work.track(handled);
@@ -108,22 +108,26 @@ export function listen(app: App, options: ListenOptions): void {
 
   const onCommand = handle(
     SlashCommand,
-    (slash, receipt) => {
+    (slash, acknowledger) => {
       const first = options.commands[slash.command] ?? slash.command.replace(/^\//, '');
-      return answerCommand(slackContext, slash, first, receipt);
+      return answerCommand(slackContext, slash, first, acknowledger);
     },
-    { render: replyOnlyToThem },
+    { render: ephemeralResponse },
   );
-  const onAction = handle(BlockActions, (pressed, receipt) => answerAction(slackContext, pressed, receipt));
+  const onAction = handle(BlockActions, (pressed, acknowledger) =>
+    answerAction(slackContext, pressed, acknowledger),
+  );
   const onSubmission = handle(
     ViewSubmission,
-    (sent, receipt) => answerSubmission(slackContext, sent, receipt),
+    (sent, acknowledger) => answerSubmission(slackContext, sent, acknowledger),
     { render: replaceForm },
   );
-  const onShortcut = handle(Shortcut, (used, receipt) => answerShortcut(slackContext, used, receipt));
+  const onShortcut = handle(Shortcut, (used, acknowledger) =>
+    answerShortcut(slackContext, used, acknowledger),
+  );
   const onEvent = handle(
     EventCallback,
-    (reported, receipt) => answerEvent(slackContext, reported, options.commands, receipt),
+    (reported, acknowledger) => answerEvent(slackContext, reported, options.commands, acknowledger),
     { isRepeated: true },
   );
 

@@ -5,7 +5,7 @@ import type { Card } from '../core/card.ts';
 import { errorCard, internalError, plainText } from '../core/card.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
-import { windowOf } from './acknowledge.ts';
+import { toModal } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 
 /** Reports errors to the person: ours in their own words, anything else as an internal error. */
@@ -54,21 +54,21 @@ export async function replyPrivately(
   interaction: Interaction,
   card: Card,
 ): Promise<void> {
-  const { claimedUser, channel, thread, responseUrl, deliveryId, receipt } = interaction;
+  const { claimedUser, channel, thread, responseUrl, deliveryId, acknowledger } = interaction;
   // Two replicas that have the same answer to the same request tell it once.
   const name = `${deliveryId} ${plainText(card.title)}`;
-  if (!receipt.isAnsweredWith(card) || (await isShownAtHome(context, interaction, card))) return;
+  if (!acknowledger.recordAnswer(card) || (await tryShowModal(context, interaction, card))) return;
   await context.notify({ user: claimedUser.user, channel, thread, responseUrl, name }, card, context.signal);
 }
 
 /** False if it was asked elsewhere, or too long ago for a window: then it comes as a message. */
-async function isShownAtHome(
+async function tryShowModal(
   { call }: SlackContext,
   { isAtHome = false, triggerId }: Interaction,
   card: Card,
 ): Promise<boolean> {
   if (!isAtHome || triggerId === undefined) return false;
-  return call('views.open', { trigger_id: triggerId, view: windowOf(card, 'Chatelaine') }).then(
+  return call('views.open', { trigger_id: triggerId, view: toModal(card, 'Chatelaine') }).then(
     () => true,
     () => false,
   );

@@ -49,21 +49,26 @@ export async function runCommand(
     const card = refusedCard(request, error, requestIdOf(interaction.deliveryId));
     return replyPrivately(context, interaction, card);
   }
-  const { form, receipt } = interaction;
-  const patience = patienceFor(context, interaction);
+  const { form, acknowledger } = interaction;
+  const waitMs = timeLeftMs(context, interaction);
   if (kept === undefined) {
     // Another replica has it, and what that one says of a form must come first: this closes it.
-    if (patience > 0) await context.clock.sleep(patience, context.signal).catch(() => undefined);
-    await receipt.acknowledge();
-  } else if (form !== undefined && patience > 0) {
+    if (waitMs > 0) await context.clock.sleep(waitMs, context.signal).catch(() => undefined);
+    await acknowledger.acknowledge();
+  } else if (form !== undefined && waitMs > 0) {
     await context.waitForTurn();
     await runSubmitted(context, { ...interaction, form }, request, kept);
-  } else if (await receipt.acknowledge()) {
+  } else if (await acknowledger.acknowledge()) {
     await context.waitForTurn();
     const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, kept) });
     await showAnswer(context, interaction, kept, card);
   } else {
-    await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, unacknowledgedCard(request));
+    await showAnswer(
+      context,
+      { ...interaction, acknowledger: noAcknowledger },
+      kept,
+      unacknowledgedCard(request),
+    );
   }
 }
 
@@ -77,14 +82,17 @@ function unacknowledgedCard(request: DispatchRequest): Card | undefined {
  * For an answer that comes as a message, whatever Slack was told. Threat: a request that this replica kept and could not
  * acknowledge, while another acknowledged a copy of it: Slack then says nothing, and only this one can.
  */
-const noReceipt: Interaction['receipt'] = { acknowledge: async () => true, isAnsweredWith: () => true };
+const noAcknowledger: Interaction['acknowledger'] = {
+  acknowledge: async () => true,
+  recordAnswer: () => true,
+};
 
 /** Slack waits three seconds, and what was refused is first forgotten. */
-const formPatienceMs = 1_800;
+const formTimeoutMs = 1_800;
 
 /** How much longer a form can stay open. */
-function patienceFor({ clock }: SlackContext, { receivedAt }: Interaction): number {
-  return receivedAt === undefined ? 0 : Math.max(0, receivedAt + formPatienceMs - clock.monotonic());
+function timeLeftMs({ clock }: SlackContext, { receivedAt }: Interaction): number {
+  return receivedAt === undefined ? 0 : Math.max(0, receivedAt + formTimeoutMs - clock.monotonic());
 }
 
 /**
@@ -97,26 +105,26 @@ async function runSubmitted(
   request: DispatchRequest,
   kept: StoredRequest,
 ): Promise<void> {
-  const { receipt, form } = interaction;
+  const { acknowledger, form } = interaction;
   let isClosed = false;
   const close = (): Promise<boolean> => {
     isClosed = true;
-    return receipt.acknowledge();
+    return acknowledger.acknowledge();
   };
   const signal = signalOf(context, kept);
   const running = context.dispatcher.run({ ...request, signal, mayBegin: close });
-  const early = await waitAtMost(context.clock, patienceFor(context, interaction), running);
+  const early = await waitAtMost(context.clock, timeLeftMs(context, interaction), running);
   // After an abort another replica has the last word.
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
     // First, or another replica would run later what the person thinks was refused.
-    await closeKept(context, kept);
-    const isShown = await receipt.acknowledge(refusalIn(form, request, early.refusal));
+    await closeStoredRequest(context, kept);
+    const isShown = await acknowledger.acknowledge(refusalIn(form, request, early.refusal));
     // Any later, a replica that has a copy may have closed the form.
-    if (isShown && patienceFor(context, interaction) > 0) return;
+    if (isShown && timeLeftMs(context, interaction) > 0) return;
   }
   const isAcknowledged = await close();
   const card = lateCard(request, await running, isAcknowledged);
-  await showAnswer(context, { ...interaction, receipt: noReceipt }, kept, card);
+  await showAnswer(context, { ...interaction, acknowledger: noAcknowledger }, kept, card);
 }
 
 /** The answer to a form, as a message. */
@@ -161,7 +169,7 @@ function signalOf(context: SlackContext, kept: StoredRequest): AbortSignal {
 }
 
 /** Answers a request that was received by a replica that has since died. */
-export async function answerKept(context: SlackContext, kept: StoredRequest): Promise<void> {
+export async function resumeStoredRequest(context: SlackContext, kept: StoredRequest): Promise<void> {
   const interaction: Interaction = {
     claimedUser: { user: kept.actor.id },
     channel: kept.replyTo['channel'],
@@ -169,7 +177,7 @@ export async function answerKept(context: SlackContext, kept: StoredRequest): Pr
     triggerId: undefined,
     responseUrl: undefined,
     deliveryId: kept.requestId,
-    receipt: noReceipt,
+    acknowledger: noAcknowledger,
   };
   const card = kept.answer ?? (await context.dispatcher.resume(kept, signalOf(context, kept))).card;
   await showAnswer(context, interaction, kept, card);
@@ -193,11 +201,11 @@ async function showAnswer(
     if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
     return;
   }
-  await closeKept(context, kept);
+  await closeStoredRequest(context, kept);
 }
 
 /** What another replica has taken over is answered there, so nobody is told of it here. */
-async function closeKept(context: SlackContext, kept: StoredRequest): Promise<void> {
+async function closeStoredRequest(context: SlackContext, kept: StoredRequest): Promise<void> {
   try {
     // Slack may have been unreachable until this replica was stopped.
     if (!context.signal.aborted) await kept.close();

@@ -321,7 +321,7 @@ test('that Slack has given up on, and that another replica has taken over, is an
   const interaction = {
     claimedUser: { user: 'U0ADA0001' },
     deliveryId: 'one',
-    receipt: { acknowledge: async () => false, isAnsweredWith: () => true },
+    acknowledger: { acknowledge: async () => false, recordAnswer: () => true },
   } as unknown as Parameters<typeof runCommand>[1];
   const ready = { kind: 'ready', command: rotate, given: {} } as unknown as Parameters<typeof runCommand>[2];
   await runCommand(context, interaction, ready, { id: 'U0ADA0001', name: 'ada', surface: 'slack' });

@@ -31,7 +31,7 @@ import type { Metrics, ReplicaState } from './metrics.ts';
 import { createMetrics } from './metrics.ts';
 import { permissionsFrom } from './permissions/permissions.ts';
 import type { GitHost } from './ports/git-host.ts';
-import type { StoredRequest, OperationSurface } from './ports/surface.ts';
+import type { OperationSurface, StoredRequest } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
 import { applyOperation } from './proposals/apply.ts';
 import { approvalOfFirstValues } from './proposals/approval.ts';
@@ -210,8 +210,8 @@ async function assemble(
   const git = openGit(options);
   const kubernetes = await openKubernetes(options);
   vault.start();
-  const { cluster, flux, certificates, clock } = kubernetes;
-  const permissions = permissionsFrom(loaded.grants, cluster);
+  const { cluster, secretSync, workloads, databases, snapshots, flux, certificates, clock } = kubernetes;
+  const permissions = permissionsFrom(loaded.grants, secretSync);
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
@@ -220,6 +220,10 @@ async function assemble(
   const shared = {
     vault: vault.vault,
     cluster,
+    secretSync,
+    workloads,
+    databases,
+    snapshots,
     flux,
     certificates,
     gitHost: git?.gitHost,

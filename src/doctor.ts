@@ -171,7 +171,7 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
     createConfigurationInspector({
       configuration,
       namespaces: async (call) => kubernetes?.inventory.namespaces(call),
-      cluster: () => (kubernetes?.cluster.health().ready === true ? kubernetes.cluster : undefined),
+      secretSync: () => (kubernetes?.cluster.health().ready === true ? kubernetes.secretSync : undefined),
     }),
     ...(configuration.slack === undefined
       ? []
@@ -204,7 +204,7 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
-      : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.cluster))]),
+      : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.secretSync))]),
     ...(git === undefined ? [] : [git.inspector(webhookInspection(loaded, connectionCount !== undefined))]),
   ];
 }

@@ -126,7 +126,7 @@ export interface AlertOptions
     Pick<ReminderOptions, 'survey' | 'weekly'>,
     Pick<WatchFailuresOptions, 'awaitingValues' | 'missingProperties'>,
     Pick<AnnounceOptions, 'freezes'> {
-  readonly cluster: WatchSealsOptions['cluster'] & WatchFailuresOptions['cluster'];
+  readonly secretSync: WatchSealsOptions['secretSync'] & WatchFailuresOptions['secretSync'];
   readonly records: RecordStore;
   readonly role: () => Role;
   readonly isQuiet: () => boolean;
@@ -159,13 +159,14 @@ function alertOptions(
   return {
     vault: parts.vault.vault,
     cluster: parts.kubernetes.cluster,
+    secretSync: parts.kubernetes.secretSync,
     surface,
     place,
     mention: mention.map((id) => ({ id, name: id, surface: 'slack' })),
     freezes: parts.freezes,
     awaitingValues: (call) => secretsAwaitingValues(parts.gitops, call),
     missingProperties: async (name, call) => {
-      const secret = parts.kubernetes.cluster.externalSecret(name);
+      const secret = parts.kubernetes.secretSync.externalSecret(name);
       return secret === undefined ? [] : findMissingProperties(secret, parts.vault.vault, call);
     },
     weekly: alerts.reminders,
@@ -234,7 +235,7 @@ function snapshotOptions(
   configuration: LoadedConfiguration['configuration'],
   { kubernetes }: WatchParts,
 ): Pick<NonNullable<WatchOptions['alerts']>, 'snapshots'> {
-  const { snapshots } = kubernetes.cluster;
+  const { snapshots } = kubernetes;
   if (snapshots === undefined) return {};
   return {
     snapshots: {
@@ -265,6 +266,7 @@ function proposalOptions(
     surface,
     vault: vault.vault,
     cluster: kubernetes.cluster,
+    secretSync: kubernetes.secretSync,
     flux: kubernetes.flux,
     freezes,
     conflictMs,

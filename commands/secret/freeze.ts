@@ -1,12 +1,14 @@
 import { z } from 'zod';
-import { type Card, formatWords } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { formatWords } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { count } from '../../src/core/text.ts';
-import { type CommandContext, defineCommand } from '../../src/dispatcher/command.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
+import type { Freeze } from '../../src/freeze/freeze.ts';
 import {
-  type Freeze,
   freezeLine,
   maxFreezes,
   maxReasonLength,
@@ -76,10 +78,10 @@ export const freeze = defineCommand({
  */
 async function coveredBy(
   scope: FreezeScope,
-  { cluster, certificates, gitops, call }: CommandContext,
+  { cluster, secretSync, certificates, gitops, call }: CommandContext,
 ): Promise<string | undefined> {
   if (!cluster.health().ready) return undefined;
-  const secrets = cluster
+  const secrets = secretSync
     .externalSecrets()
     .filter((each) =>
       blocks(scope, [

@@ -3,20 +3,17 @@ import type { Card, Text } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { count, plural } from '../../src/core/text.ts';
-import {
-  type CommandContext,
-  defineCommand,
-  secretProperties,
-  secretTarget,
-} from '../../src/dispatcher/command.ts';
-import { type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { defineCommand, secretProperties, secretTarget } from '../../src/dispatcher/command.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import { findReplaceable } from '../../src/rotation/kv.ts';
 import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, policyCommand } from '../../src/secrets/location-question.ts';
+import type { Location } from '../../src/secrets/locations.ts';
 import {
   isConfirmedRotatable,
-  type Location,
   locations,
   locationsPatch,
   locationWords,
@@ -131,7 +128,7 @@ interface LocationChange extends Policy {
 
 /** Stores the location. If that would expose an encryption key to rotation, returns a question instead. */
 async function saveLocation(
-  { vault, cluster, call, permissions, actor }: CommandContext,
+  { vault, secretSync, workloads, call, permissions, actor }: CommandContext,
   { name: target, target: { namespace } }: Secret,
   { path, properties, location, every, auto, confirm }: LocationChange,
 ): Promise<Card | undefined> {
@@ -139,7 +136,7 @@ async function saveLocation(
   const { custom } = await vault.metadata(path, call);
   const stored = readLocations(custom, properties);
   const marked = properties.filter((name) => stored.get(name) === 'encryption-key');
-  const suspected = findSuspectedEncryptionKeys(cluster, path, properties).filter(
+  const suspected = findSuspectedEncryptionKeys({ secretSync, workloads }, path, properties).filter(
     (name) => (location === 'vault-only' || confirm === true) && !isConfirmedRotatable(custom, name),
   );
   const names = location === 'encryption-key' ? [] : [...new Set([...marked, ...suspected])];
@@ -192,7 +189,7 @@ async function rememberRoles(
 }
 
 async function rememberDays(
-  { vault, cluster, call, rotations, permissions, actor }: CommandContext,
+  { vault, secretSync, workloads, databases, call, rotations, permissions, actor }: CommandContext,
   { name, target }: Secret,
   path: VaultPath,
   { properties, every, auto = false }: RememberedDays,
@@ -211,7 +208,7 @@ async function rememberDays(
     lockedOut,
     protections,
   } = await findReplaceable(
-    { cluster, call },
+    { secretSync, workloads, databases, call },
     { target: name, path, custom: metadata.custom, tree, properties: candidates },
   );
   if (names.length === 0 || properties.length > 0)

@@ -1,12 +1,12 @@
 import { z } from 'zod';
 import { renewCertificate } from '../../src/certificates/renew.ts';
-import { type Answer, type Card } from '../../src/core/card.ts';
+import type { Answer, Card } from '../../src/core/card.ts';
 import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { errorFacts } from '../../src/core/result.ts';
 import { plural } from '../../src/core/text.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
 import {
-  type CommandContext,
   defineCommand,
   reasonArgument,
   secretProperties,
@@ -15,11 +15,14 @@ import {
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
-import { findSecretOrCertificate, type Secret, singlePath } from '../../src/permissions/visible-secrets.ts';
-import { credentialsPath, type StaticRole } from '../../src/ports/vault.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import { findSecretOrCertificate, singlePath } from '../../src/permissions/visible-secrets.ts';
+import type { StaticRole } from '../../src/ports/vault.ts';
+import { credentialsPath } from '../../src/ports/vault.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
-import { planSwitch, type SwitchRequest } from '../../src/rotation/dual-login.ts';
+import type { SwitchRequest } from '../../src/rotation/dual-login.ts';
+import { planSwitch } from '../../src/rotation/dual-login.ts';
 import { planUserRotation } from '../../src/rotation/dynamic-role.ts';
 import { planRotation } from '../../src/rotation/kv.ts';
 import { planRoleRotation } from '../../src/rotation/static-role.ts';
@@ -293,13 +296,17 @@ async function start(
 
 /** Asked only once: each answer is a command, whose result is stored with the secret. */
 function askLocation(
-  { cluster, vault }: CommandContext,
+  { secretSync, workloads, vault }: CommandContext,
   secret: Secret,
   fault: ChatelaineError,
   { properties, ...flags }: Omit<RotateArguments, 'target'>,
 ): Card {
   const unknown = z.array(PropertyName).parse(fault.candidates ?? properties);
-  const names = findSuspectedEncryptionKeys(cluster, singlePath(secret, vault.mount), unknown);
+  const names = findSuspectedEncryptionKeys(
+    { secretSync, workloads },
+    singlePath(secret, vault.mount),
+    unknown,
+  );
   if (names.length === 0) {
     const keys = properties.length > 0 ? properties : unknown;
     const line = typedCommand(rotate, { ...withoutUndefined(flags), target: secret.name, properties: keys });

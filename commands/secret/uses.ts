@@ -34,8 +34,8 @@ export const uses = defineCommand({
     const changes = await Promise.all(
       secret.paths.map(async (path) => {
         const named = properties.length > 0 ? properties : await context.vault.properties(path, context.call);
-        const change = { readers: context.cluster.readersOf(path), path, properties: named };
-        return { ...change, databases: await findDatabaseSide(context.cluster, change, context.call) };
+        const change = { readers: context.secretSync.readersOf(path), path, properties: named };
+        return { ...change, databases: await findDatabaseSide(context, change, context.call) };
       }),
     );
     const atStart = changes.flatMap(({ databases }) => startLines(databases));

@@ -1,5 +1,6 @@
 import { z } from 'zod';
-import { type Card, type Step, stepMark, type Text } from '../../src/core/card.ts';
+import type { Card, Step, Text } from '../../src/core/card.ts';
+import { stepMark } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { count, trimEndSlashes } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -17,10 +18,10 @@ export const readiness = defineCommand({
   writes: false,
   args: z.object({}),
   positional: [],
-  async handler({ vault, cluster, recovery, clock, call }) {
+  async handler({ vault, recovery, clock, call, ...ports }) {
     const [replicas, snapshots, confirmations] = await Promise.all([
       vault.replicas(call),
-      orReason(cluster.snapshots?.status(call) ?? 'the configuration names no CronJob that takes them'),
+      orReason(ports.snapshots?.status(call) ?? 'the configuration names no CronJob that takes them'),
       orReason(recovery.confirmations.list(call)),
     ]);
     const { shareHolders, maxAgeMs } = recovery;

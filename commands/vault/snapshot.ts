@@ -21,8 +21,7 @@ export const snapshot = defineCommand({
   allowedWhileFrozen: true,
   args: z.object({}),
   positional: [],
-  async handler({ cluster, actor, requestId, replyTo: place, operations }) {
-    const { snapshots } = cluster;
+  async handler({ snapshots, actor, requestId, replyTo: place, operations }) {
     if (snapshots === undefined) throw notConfigured();
     const operationCard = await operations.start({
       id: requestId,

@@ -28,7 +28,7 @@ export const status = defineCommand({
   args: z.object({}),
   positional: [],
   async handler(context) {
-    const { vault, cluster, permissions, actor, clock, call } = context;
+    const { vault, cluster, secretSync, permissions, actor, clock, call } = context;
     const [replicas, raft, { lines: frozen, freezes }] = await Promise.all([
       vault.replicas(call),
       vault.raft(call),
@@ -39,8 +39,8 @@ export const status = defineCommand({
       replicas,
       raft,
       session: vault.session(),
-      stores: ready ? cluster.stores() : [],
-      secrets: ready ? cluster.externalSecrets() : [],
+      stores: ready ? secretSync.stores() : [],
+      secrets: ready ? secretSync.externalSecrets() : [],
       lastSeen: staleCacheLines(cluster),
       now: clock.now(),
     };

@@ -4,8 +4,9 @@ import type { ObjectName, VaultPath } from '../core/names.ts';
 import { isOwnPath, reachesEveryPath } from '../permissions/permissions.ts';
 import { matchesPattern } from '../permissions/scope.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { Cluster } from '../ports/cluster.ts';
-import { type DoctorCheck, type Finding, findingsFor, listSome } from '../ports/doctor.ts';
+import type { DoctorCheck, Finding } from '../ports/doctor.ts';
+import { findingsFor, listSome } from '../ports/doctor.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Configuration } from './schema.ts';
 
 export interface ConfigurationInspection {
@@ -13,10 +14,10 @@ export interface ConfigurationInspection {
   /** The cluster's namespaces; undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
   /** Undefined if nothing is known of its ExternalSecrets. */
-  readonly cluster: () => SecretReaders | undefined;
+  readonly secretSync: () => SecretReaders | undefined;
 }
 
-type SecretReaders = Pick<Cluster, 'externalSecrets' | 'readersOf' | 'sourceNamespaces'>;
+type SecretReaders = Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'sourceNamespaces'>;
 
 const findings = findingsFor('Configuration');
 
@@ -24,7 +25,7 @@ const findings = findingsFor('Configuration');
 export function createConfigurationInspector({
   configuration,
   namespaces,
-  cluster,
+  secretSync,
 }: ConfigurationInspection): DoctorCheck {
   return {
     area: 'Configuration',
@@ -32,7 +33,7 @@ export function createConfigurationInspector({
       const found = [
         ...checkGrants(configuration),
         ...checkNamespaces(configuration, await namespaces(call)),
-        ...inspectReach(configuration, cluster()),
+        ...inspectReach(configuration, secretSync()),
         ...checkTransport(configuration),
         ...checkReplicas(configuration),
         ...checkApprovers(configuration),
@@ -147,9 +148,12 @@ function checkNamespaces(
   ];
 }
 
-function inspectReach(configuration: Configuration, cluster: SecretReaders | undefined): readonly Finding[] {
+function inspectReach(
+  configuration: Configuration,
+  secretSync: SecretReaders | undefined,
+): readonly Finding[] {
   try {
-    return checkReach(configuration, cluster);
+    return checkReach(configuration, secretSync);
   } catch (error) {
     if (!isKnownError(error, 'cache-not-ready')) throw error;
     return [findings.unknown('which paths the grants reach', error.wrong)];
@@ -157,20 +161,20 @@ function inspectReach(configuration: Configuration, cluster: SecretReaders | und
 }
 
 /** Grants for some namespaces that reach more paths than people would think, or fewer. */
-function checkReach({ grants }: Configuration, cluster: SecretReaders | undefined): readonly Finding[] {
+function checkReach({ grants }: Configuration, secretSync: SecretReaders | undefined): readonly Finding[] {
   return grants.flatMap((grant, index) => {
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
-    if (cluster === undefined || !isNarrow || !may.some((right) => pathRights.includes(right))) return [];
-    const read = cluster
+    if (secretSync === undefined || !isNarrow || !may.some((right) => pathRights.includes(right))) return [];
+    const read = secretSync
       .externalSecrets()
       .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
       .flatMap(pathsOf);
     // For thousands of paths: what could read each by another store is looked up only when somebody writes there.
     const readers = {
-      possibleReadersOf: (path: VaultPath) => cluster.readersOf(path),
+      possibleReadersOf: (path: VaultPath) => secretSync.readersOf(path),
       readersOfRole: () => [],
-      sourceNamespaces: (secret: ObjectName) => cluster.sourceNamespaces(secret),
+      sourceNamespaces: (secret: ObjectName) => secretSync.sourceNamespaces(secret),
     };
     const all = [...new Set(read)].toSorted();
     const own = new Set(all.filter((path) => isOwnPath(namespaces, path, readers)));

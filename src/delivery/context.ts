@@ -4,5 +4,15 @@ import type { RequestContext } from '../engine/operation.ts';
 
 export type PlanContext = Pick<
   RequestContext,
-  'actor' | 'call' | 'clock' | 'cluster' | 'permissions' | 'secrets' | 'settings' | 'vault'
+  | 'actor'
+  | 'call'
+  | 'clock'
+  | 'cluster'
+  | 'secretSync'
+  | 'workloads'
+  | 'databases'
+  | 'permissions'
+  | 'secrets'
+  | 'settings'
+  | 'vault'
 >;

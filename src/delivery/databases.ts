@@ -4,11 +4,10 @@ import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
-import type { StepContext } from '../engine/operation.ts';
-import type { Cluster } from '../ports/cluster.ts';
+import type { Ports, StepContext } from '../engine/operation.ts';
 import type { DatabaseUser, PasswordsSetAtStart, ValueChange } from '../ports/databases.ts';
 import { databaseKinds } from '../ports/databases.ts';
-import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
 
 /** What databases have to do with these properties. */
@@ -28,27 +27,27 @@ interface Carriers {
  * locks those out. So with readers in several namespaces, only those that Flux applied from Git are trusted.
  */
 export function readersForDatabases(
-  cluster: Pick<Cluster, 'readersOf' | 'sourceNamespaces'>,
+  secretSync: Pick<SecretSync, 'readersOf' | 'sourceNamespaces'>,
   { path, readers }: Pick<ValueChange, 'path' | 'readers'>,
 ): ValueChange['readers'] {
-  const namespaces = new Set(cluster.readersOf(path).map(({ namespace }) => namespace));
-  return readers.filter((reader) => namespaces.size === 1 || cluster.sourceNamespaces(reader).length > 0);
+  const namespaces = new Set(secretSync.readersOf(path).map(({ namespace }) => namespace));
+  return readers.filter((reader) => namespaces.size === 1 || secretSync.sourceNamespaces(reader).length > 0);
 }
 
 /** Any reader can be a reason to refuse; only the trusted ones carry a value. */
 export async function findDatabaseSide(
-  cluster: Pick<Cluster, 'databaseUsers' | 'passwordsSetAtStart' | 'readersOf' | 'sourceNamespaces'>,
+  { secretSync, databases }: Pick<Ports, 'secretSync' | 'databases'>,
   change: ValueChange,
   call: Call,
 ): Promise<DatabaseSide> {
   const find = async (readers: ValueChange['readers']): Promise<Carriers> => {
     const [users, atStart] = await Promise.all([
-      cluster.databaseUsers({ ...change, readers }, call),
-      cluster.passwordsSetAtStart({ ...change, readers }, call),
+      databases.databaseUsers({ ...change, readers }, call),
+      databases.passwordsSetAtStart({ ...change, readers }, call),
     ]);
     return { users, atStart };
   };
-  const trusted = readersForDatabases(cluster, change);
+  const trusted = readersForDatabases(secretSync, change);
   const all = await find(change.readers);
   return { ...all, carriers: trusted.length === change.readers.length ? all : await find(trusted) };
 }
@@ -269,7 +268,7 @@ export async function noteSeenSecrets(
     context.state.databaseUsers.map(async (each) => {
       if (anew === 'missing' && each.before !== undefined) return each;
       const seen = await retryWhileUnavailable(context.clock, call, () =>
-        context.cluster.seenSecret(each, call),
+        context.databases.seenSecret(each, call),
       );
       return { ...each, before: seen ?? noSecretSeen };
     }),
@@ -311,14 +310,14 @@ async function awaitPassword(
   context: StepContext<DatabasesState>,
   user: DatabaseUserProgress,
 ): Promise<Pick<DatabaseUserProgress, 'state' | 'why'>> {
-  const { cluster, state } = context;
+  const { databases, state } = context;
   const before = user.before === noSecretSeen ? undefined : user.before;
   if (user.mayBeSet === true) {
-    const early = await cluster.awaitPassword(user, before, context.within(unchangedMs));
+    const early = await databases.awaitPassword(user, before, context.within(unchangedMs));
     if (early.state === 'late' && early.isUnchanged === true) return maybeSetBefore(user);
     if (early.state !== 'late') return early;
   }
-  const outcome = await cluster.awaitPassword(user, before, context.within(state.syncMs));
+  const outcome = await databases.awaitPassword(user, before, context.within(state.syncMs));
   if (user.mayBeSet === true && outcome.state === 'late' && outcome.isUnchanged === true)
     return maybeSetBefore(user);
   return { state: outcome.state, ...('why' in outcome ? { why: outcome.why } : {}) };

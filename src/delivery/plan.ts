@@ -33,8 +33,8 @@ export interface DeliveryPlan {
 
 /** Finds all ExternalSecrets and workloads that these properties reach, and decides what to do with each. */
 export async function planDelivery(context: PlanContext, request: DeliveryRequest): Promise<DeliveryPlan> {
-  const { cluster, secrets, actor, settings } = context;
-  const readers = cluster
+  const { secretSync, secrets, actor, settings } = context;
+  const readers = secretSync
     .readersOf(request.path)
     .filter((each) => isAffected(each, request.path, request.properties));
   const consumers = secrets

@@ -46,7 +46,7 @@ export async function recordRolloutBaselines(
       if (!isOnlyWatched(consumer)) return consumer;
       try {
         const ticket = await retryWhileUnavailable(context.clock, call, () =>
-          context.cluster.watchRollout(workloadNameOf(consumer), call),
+          context.workloads.watchRollout(workloadNameOf(consumer), call),
         );
         return { ...consumer, state: 'waiting' as const, why: undefined, ticket: ticketState(ticket) };
       } catch (error) {
@@ -69,7 +69,7 @@ export async function takeOverFromReloader(context: StepContext<DeliveryState>):
       const { ticket, ...rest } = consumer;
       if (consumer.by !== 'reloader' || ticket === undefined || !isUnfinished(consumer)) return consumer;
       const next = await retryWhileUnavailable(context.clock, call, () =>
-        context.cluster.watchRollout(workloadNameOf(consumer), call),
+        context.workloads.watchRollout(workloadNameOf(consumer), call),
       ).catch((error: unknown) => {
         if (!isKnownError(error) || context.call.signal.aborted) throw error;
         return ticket;

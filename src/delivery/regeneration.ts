@@ -3,15 +3,14 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Permissions } from '../permissions/permissions.ts';
-import type { Cluster } from '../ports/cluster.ts';
-import type { GeneratedValue, SyncedSecret } from '../ports/secret-sync.ts';
+import type { GeneratedValue, SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import { describeGenerated } from '../ports/secret-sync.ts';
 import type { ReaderProgress } from './state.ts';
 
 interface RegenerationContext {
   readonly actor: Actor;
   readonly permissions: Permissions;
-  readonly cluster: Pick<Cluster, 'externalSecret'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecret'>;
 }
 
 export interface RegenerationRequest {
@@ -52,11 +51,11 @@ export function confirmRegeneration(
 }
 
 function conflictOf(
-  { cluster }: RegenerationContext,
+  { secretSync }: RegenerationContext,
   reader: ReaderProgress,
   { newCredentialsFor }: RegenerationRequest,
 ): Conflict | undefined {
-  const secret = reader.state === 'skipped' ? undefined : cluster.externalSecret(reader);
+  const secret = reader.state === 'skipped' ? undefined : secretSync.externalSecret(reader);
   const isRequested = ({ by }: GeneratedValue): boolean =>
     by === 'dynamic-role' && formatObjectName(reader) === newCredentialsFor;
   const values = secret?.generated?.filter((each) => !isRequested(each)) ?? [];

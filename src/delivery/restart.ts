@@ -111,10 +111,10 @@ async function restartOne(
       (await retryWhileUnavailable(
         context.clock,
         call,
-        () => context.cluster.restart(workloadNameOf(consumer), consumer.mark ?? context.id, call),
+        () => context.workloads.restart(workloadNameOf(consumer), consumer.mark ?? context.id, call),
         retryOnConflict,
       ));
-    const outcome = await context.cluster.awaitRollout(ticket, call);
+    const outcome = await context.workloads.awaitRollout(ticket, call);
     return { ...consumer, ...describeRollout(outcome), tookMs: took() };
   } catch (error) {
     if (context.call.signal.aborted) throw context.call.signal.reason as Error;

@@ -69,12 +69,12 @@ async function syncOne(
       retryWhileUnavailable(
         context.clock,
         call,
-        () => context.cluster.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
+        () => context.secretSync.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
         retryOnConflict,
       ),
     );
     update({ ...base, state: 'working' });
-    const outcome = await context.cluster.awaitSync(ticket, call);
+    const outcome = await context.secretSync.awaitSync(ticket, call);
     update({ ...base, ...describeSync(outcome), tookMs: took() });
   } catch (error) {
     if (context.call.signal.aborted) throw context.call.signal.reason as Error;

@@ -61,7 +61,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   const secretsFor = (actor: Actor): Secrets =>
     secretsVisibleTo({
       actor,
-      cluster: options.cluster,
+      secretSync: options.secretSync,
+      workloads: options.workloads,
       permissions: options.permissions,
       mount: options.vault.mount,
     });

@@ -22,7 +22,7 @@ import { readerOf } from '../rotation/inventory.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
 import type { Homes } from './command.ts';
 
-export interface HomeOptions extends Pick<Ports, 'vault' | 'cluster'> {
+export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
   readonly records: RecordStore;
   readonly permissions: Permissions;
   readonly freezes: Freezes;
@@ -58,16 +58,16 @@ export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #records: Records<OpenHomes>;
   readonly #replicas: Ask<Awaited<ReturnType<Ports['vault']['replicas']>>>;
-  readonly #failures: Ask<Awaited<ReturnType<Ports['cluster']['failures']>>>;
+  readonly #failures: Ask<Awaited<ReturnType<Ports['secretSync']['failures']>>>;
   readonly #proposals: Ask<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
-    const { vault, cluster, gitops, clock, records } = options;
+    const { vault, secretSync, gitops, clock, records } = options;
     this.#options = options;
     this.#records = records.of(openHomes);
     this.#replicas = shared(clock, (call) => vault.replicas(call));
     this.#failures = shared(clock, async (call) => {
-      const failures = await cluster.failures(call);
+      const failures = await secretSync.failures(call);
       const awaiting = failures.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
       return failures.filter((each) => !awaiting.has(formatObjectName(each)));
     });

@@ -1,5 +1,6 @@
 import type { z } from 'zod';
-import { type Call, type Clock, retryWhileUnavailable } from '../core/call.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, CardState } from '../core/card.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
@@ -8,10 +9,14 @@ import type { Touched } from '../permissions/scope.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster } from '../ports/cluster.ts';
+import type { Databases } from '../ports/databases.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost } from '../ports/git-host.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
+import type { Snapshots } from '../ports/snapshots.ts';
 import type { MessageRef, ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
+import type { Workloads } from '../ports/workloads.ts';
 import type { JournalEntry, JournalState } from './journal.ts';
 import { safeParseStored } from './unknown-fields.ts';
 
@@ -232,6 +237,11 @@ export interface Settings {
 export interface Ports {
   readonly vault: Vault;
   readonly cluster: Cluster;
+  readonly secretSync: SecretSync;
+  readonly workloads: Workloads;
+  readonly databases: Databases;
+  /** Absent if the configuration names no CronJob that takes Raft snapshots. */
+  readonly snapshots?: Snapshots | undefined;
   readonly flux: Flux;
   readonly certificates: Certificates;
   /** Absent if the configuration names none. */

@@ -274,7 +274,6 @@ class OperationRun {
 
   #stepContext(): StepContext<State> {
     const { clock, log, permissions } = this.#options;
-    const { vault, cluster, flux, certificates, gitHost } = this.#ports;
     const { takenOver, actor, requestId, replyTo } = this.#journal.entry;
     const current = (): State => structuredClone(this.#state);
     return {
@@ -287,11 +286,7 @@ class OperationRun {
       call: this.#call,
       clock,
       log,
-      vault,
-      cluster,
-      flux,
-      certificates,
-      gitHost,
+      ...portsOf(this.#ports),
       requestId,
       replyTo,
       messageRef: () => this.#firstCard.then(() => this.#journal.entry.messageRef),
@@ -562,4 +557,10 @@ export async function showFirstCard(
   } catch (error) {
     if (!call.signal.aborted) log.warn({ ...fields, reason: describeUnknown(error) }, 'card not shown');
   }
+}
+
+/** Copies only the ports, so that a step can't reach the engine's other options. */
+function portsOf(ports: Ports): Ports {
+  const { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost } = ports;
+  return { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost };
 }

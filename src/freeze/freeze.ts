@@ -394,32 +394,26 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'raft',
     'session',
   ],
-  cluster: [
-    'health',
+  // `policyStatus` is a dry run.
+  cluster: ['health', 'namespaces', 'policyStatus'],
+  secretSync: [
     'externalSecrets',
     'externalSecret',
     'secretOwners',
-    'namespaces',
     'readersOf',
     'readersOfRole',
     'possibleReadersOf',
     'sourceNamespaces',
-    'workloadsUsing',
     'stores',
     'failures',
-    // A dry run.
-    'policyStatus',
     'awaitSync',
-    'watchRollout',
-    'awaitRollout',
-    'databasesIn',
-    'databaseUsers',
-    'passwordsSetAtStart',
-    'seenSecret',
-    'awaitPassword',
     // Only has the store validated.
     'revalidateStore',
   ],
+  workloads: ['workloadsUsing', 'watchRollout', 'awaitRollout'],
+  databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
+  // Taking a snapshot changes no secret, so a freeze doesn't stop it.
+  snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
   flux: ['status'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
@@ -452,10 +446,14 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
         };
       },
     });
-  const { vault, cluster, flux, certificates, gitHost } = ports;
+  const { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost } = ports;
   return {
     vault: guard(vault, allowedWhileFrozen.vault),
     cluster: guard(cluster, allowedWhileFrozen.cluster),
+    secretSync: guard(secretSync, allowedWhileFrozen.secretSync),
+    workloads: guard(workloads, allowedWhileFrozen.workloads),
+    databases: guard(databases, allowedWhileFrozen.databases),
+    snapshots: snapshots && guard(snapshots, allowedWhileFrozen.snapshots),
     flux: guard(flux, allowedWhileFrozen.flux),
     certificates: guard(certificates, allowedWhileFrozen.certificates),
     gitHost: gitHost && guard(gitHost, allowedWhileFrozen.gitHost),

@@ -13,7 +13,7 @@ import type { Loop, Role } from '../engine/leader-election.ts';
 import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { SyncFailure } from '../ports/secret-sync.ts';
+import type { SecretSync, SyncFailure } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import {
   addRateLimitedEntry,
@@ -31,7 +31,8 @@ import {
 import { IncidentStore, reconcileStored } from './publisher.ts';
 
 export interface WatchFailuresOptions {
-  readonly cluster: Pick<Cluster, 'health' | 'failures'>;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'failures'>;
   readonly records: RecordStore;
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
@@ -194,7 +195,7 @@ export class FailureWatch {
   }
 
   async #findFailures(call: Call): Promise<readonly SyncFailure[]> {
-    const failures = await this.#options.cluster.failures(call);
+    const failures = await this.#options.secretSync.failures(call);
     const awaiting = failures.length === 0 ? undefined : await this.#options.awaitingValues?.(call);
     return failures.filter((each) => awaiting?.has(formatObjectName(each)) !== true);
   }

@@ -9,7 +9,7 @@ import { describeDuration } from '../core/time.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { Store, SyncedSecret } from '../ports/secret-sync.ts';
+import type { SecretSync, Store, SyncedSecret } from '../ports/secret-sync.ts';
 import { describeGenerated, notLiveReason } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
@@ -37,7 +37,8 @@ import {
 
 export interface WatchSealsOptions {
   readonly vault: Pick<Vault, 'replicas'>;
-  readonly cluster: Pick<Cluster, 'health'> & HealingCluster;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: HealingSync;
   readonly records: RecordStore;
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
@@ -159,13 +160,13 @@ export class SealWatch {
 
   /** Only during an incident, and not at every poll, because there may be ten thousand ExternalSecrets. */
   #due(): { readonly due?: ReturnType<typeof nextRefreshes> } {
-    const { cluster, clock } = this.#options;
+    const { cluster, secretSync, clock } = this.#options;
     const now = clock.monotonic();
     if (findOpenIncident(this.#incidents.state) === undefined || now - this.#lastDue < dueIntervalMs)
       return {};
     if (!cluster.health().ready) return {};
     this.#lastDue = now;
-    return { due: nextRefreshes(cluster.externalSecrets(), clock.now()) };
+    return { due: nextRefreshes(secretSync.externalSecrets(), clock.now()) };
   }
 }
 
@@ -222,16 +223,17 @@ function continueIncident(mine: SealState, ours: SealIncident, theirs: SealIncid
 }
 
 export interface HealOptions {
-  readonly cluster: HealingCluster;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: HealingSync;
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
   readonly healing?: Partial<HealingTimings>;
 }
 
-export type HealingCluster = Pick<
-  Cluster,
-  'health' | 'externalSecrets' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
+export type HealingSync = Pick<
+  SecretSync,
+  'externalSecrets' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
 >;
 
 export interface HealingTimings {
@@ -376,14 +378,14 @@ export class HealingRun {
 
   /** Stores that stopped being Ready after the incident began. */
   #failedStores(): readonly Store[] {
-    return this.#options.cluster
+    return this.#options.secretSync
       .stores()
       .filter(({ ready }) => ready.status === 'False' && this.#isFromIncident(ready.since));
   }
 
   /** ExternalSecrets that have failed since the incident began, and aren't proven yet. */
   #failedSecrets(): readonly SyncedSecret[] {
-    return this.#options.cluster
+    return this.#options.secretSync
       .externalSecrets()
       .filter(
         (secret) =>
@@ -411,7 +413,7 @@ export class HealingRun {
 
   async #askStore(store: Store, round: number, signal: AbortSignal): Promise<void> {
     await this.#withTimeout(signal, (call) =>
-      this.#options.cluster.revalidateStore(store, this.#mark(round), call),
+      this.#options.secretSync.revalidateStore(store, this.#mark(round), call),
     )
       .then(() => this.#storeErrors.delete(storeName(store)))
       .catch((error: unknown) => {
@@ -439,11 +441,11 @@ export class HealingRun {
   }
 
   async #syncSecret({ namespace, name }: SyncedSecret, round: number, signal: AbortSignal): Promise<void> {
-    const { cluster, log } = this.#options;
+    const { secretSync, log } = this.#options;
     const fullName = formatObjectName({ namespace, name });
     try {
       const outcome = await this.#withTimeout(signal, async (call) =>
-        cluster.awaitSync(await cluster.forceSync({ namespace, name }, this.#mark(round), call), call),
+        secretSync.awaitSync(await secretSync.forceSync({ namespace, name }, this.#mark(round), call), call),
       );
       const why = notLiveReason(outcome);
       if (outcome.state === 'failed' || outcome.state === 'late') this.#reasons.set(fullName, why ?? '');
@@ -483,7 +485,7 @@ export class HealingRun {
   #deletedNames(): readonly string[] {
     const { names } = this.#healing;
     if (names.length === 0) return [];
-    const existing = new Set(this.#options.cluster.externalSecrets().map(formatObjectName));
+    const existing = new Set(this.#options.secretSync.externalSecrets().map(formatObjectName));
     return names.filter((name) => !existing.has(name));
   }
 

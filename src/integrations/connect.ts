@@ -15,6 +15,9 @@ import type { Databases } from '../ports/databases.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { Leases } from '../ports/leases.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
+import type { Snapshots } from '../ports/snapshots.ts';
+import type { Workloads } from '../ports/workloads.ts';
 import { PolicyGuard } from './admission-guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
 import { createCertificatesInspector } from './cert-manager/doctor.ts';
@@ -74,6 +77,11 @@ export interface Timing {
 
 export interface KubernetesAdapter {
   readonly cluster: Cluster;
+  readonly secretSync: SecretSync;
+  readonly workloads: Workloads;
+  readonly databases: Databases;
+  /** Absent if the configuration names no CronJob that takes Raft snapshots. */
+  readonly snapshots?: Snapshots | undefined;
   readonly flux: Flux;
   readonly certificates: Certificates;
   readonly leases: Leases;
@@ -128,11 +136,14 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   cache.start();
   return {
     cluster: {
-      ...createCluster(context),
-      ...createDatabases(context),
+      health: () => cache.health(),
       namespaces: (call) => inventory.namespaces(call),
-      ...(snapshotContext === undefined ? {} : { snapshots: createSnapshots(snapshotContext) }),
+      policyStatus: (kind, call) => guard.check(kind, call),
     },
+    secretSync: createSecretSync(context),
+    workloads: createWorkloads(context),
+    databases: createDatabases(context),
+    snapshots: snapshotContext && createSnapshots(snapshotContext),
     flux,
     certificates,
     leases: createLeases(api, namespace),
@@ -193,18 +204,13 @@ function userAgentOf({ version, replica }: KubernetesOptions): string {
   return `chatelaine/${headerSafe(version)}${who}`;
 }
 
-function createCluster(context: DeliveryContext): Omit<Cluster, 'namespaces' | keyof Databases> {
-  const { cache, guard } = context;
+function createSecretSync(context: DeliveryContext): SecretSync {
+  const { cache } = context;
   const secrets = () => {
     cache.requireSecrets();
     return cache.secrets;
   };
-  const workloads = () => {
-    cache.requireWorkloads();
-    return cache.workloads;
-  };
   return {
-    health: () => cache.health(),
     externalSecrets: () => secrets().all(),
     externalSecret: (name) => secrets().find(name),
     secretOwners: (namespace) => secrets().ownersIn(namespace),
@@ -215,13 +221,21 @@ function createCluster(context: DeliveryContext): Omit<Cluster, 'namespaces' | k
     },
     possibleReadersOf: (path, through) => secrets().possibleReadersOf(path, through),
     sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
-    workloadsUsing: (namespace, secret) => workloads().using(namespace, secret),
     stores: () => secrets().stores(),
     failures: (call) => listFailures(context, call),
-    policyStatus: (kind, call) => guard.check(kind, call),
     forceSync: (target, mark, call) => forceSync(context, target, mark, call),
     awaitSync: (ticket, call) => awaitSync(context, ticket, call),
     revalidateStore: (store, mark, call) => revalidateStore(context, store, mark, call),
+  };
+}
+
+function createWorkloads(context: DeliveryContext): Workloads {
+  const { cache } = context;
+  return {
+    workloadsUsing(namespace, secret) {
+      cache.requireWorkloads();
+      return cache.workloads.using(namespace, secret);
+    },
     restart: (workload, mark, call) => restart(context, workload, mark, call),
     watchRollout: (workload, call) => watchRollout(context, workload, call),
     awaitRollout: (ticket, call) => awaitRollout(context, ticket, call),

@@ -1,8 +1,10 @@
 import { ChatelaineError } from '../core/errors.ts';
 import type { Actor, Namespace, ObjectName, VaultPath } from '../core/names.ts';
 import { plural } from '../core/text.ts';
-import { credentialsPath, type StaticRole } from '../ports/vault.ts';
-import { compilePattern, describeWrites, type FreezeScope, grantCovers } from './scope.ts';
+import type { StaticRole } from '../ports/vault.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import type { FreezeScope } from './scope.ts';
+import { compilePattern, describeWrites, grantCovers } from './scope.ts';
 
 /** One entry of `grants` in the configuration, with groups resolved to user ids. */
 export interface Grant {
@@ -50,13 +52,13 @@ export interface PathReaders {
   sourceNamespaces(secret: ObjectName): readonly Namespace[];
 }
 
-export function permissionsFrom(grants: readonly Grant[], cluster: PathReaders): Permissions {
+export function permissionsFrom(grants: readonly Grant[], secretSync: PathReaders): Permissions {
   // Compiled once: a list checks thousands of secrets.
   const rules = grants.map(compileGrant);
   const gives = (rule: Rule, right: Permission, { namespace }: Scope): boolean =>
     rule.grant.may.has(right) && inScope(rule.namespaces, namespace);
   const covers = (rule: Rule, right: Permission, scope: Scope): boolean =>
-    gives(rule, right, scope) && whyOutOfReach(rule, right, scope, cluster) === undefined;
+    gives(rule, right, scope) && whyOutOfReach(rule, right, scope, secretSync) === undefined;
   const allows: Permissions['allows'] = (actor, right, scope) =>
     rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, right, scope));
   const grantsOver = (right: Permission, scope: FreezeScope): readonly Grant[] =>
@@ -69,7 +71,7 @@ export function permissionsFrom(grants: readonly Grant[], cluster: PathReaders):
       if (allows(actor, right, scope)) return;
       // Whoever has the right in the namespace is told why it doesn't reach the path.
       const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, right, scope));
-      const reason = near && `: ${near.grant.key} ${whyOutOfReach(near, right, scope, cluster)}`;
+      const reason = near && `: ${near.grant.key} ${whyOutOfReach(near, right, scope, secretSync)}`;
       throw refusal(
         right,
         `${describeScope(scope)}${reason ?? ''}`,
@@ -115,7 +117,7 @@ function whyOutOfReach(
   rule: Rule,
   right: Permission,
   scope: Scope,
-  cluster: PathReaders,
+  secretSync: PathReaders,
 ): string | undefined {
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
@@ -123,8 +125,8 @@ function whyOutOfReach(
     return isNamed(rule, scope) ? undefined : 'has this right here, but its `paths` leave this one out';
   if (!writingRights.has(right)) return undefined;
   const readers =
-    role === undefined ? cluster.possibleReadersOf(path as VaultPath) : cluster.readersOfRole(role);
-  const reason = whyNotOwn(rule.namespaces, readers, cluster);
+    role === undefined ? secretSync.possibleReadersOf(path as VaultPath) : secretSync.readersOfRole(role);
+  const reason = whyNotOwn(rule.namespaces, readers, secretSync);
   return reason && `names no paths, and ${reason}`;
 }
 
@@ -152,20 +154,22 @@ const writingRights: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy
 function whyNotOwn(
   namespaces: readonly RegExp[],
   readers: readonly ObjectName[],
-  cluster: PathReaders,
+  secretSync: PathReaders,
 ): string | undefined {
   if (!readers.every(({ namespace }) => inScope(namespaces, namespace)))
     return 'other namespaces read this one, too';
   const isApproved = (reader: ObjectName): boolean =>
-    cluster.sourceNamespaces(reader).some((source) => !inScope(namespaces, source));
+    secretSync.sourceNamespaces(reader).some((source) => !inScope(namespaces, source));
   return readers.length > 0 && readers.every(isApproved)
     ? undefined
     : 'what reads this one was not applied by Flux from Git';
 }
 
 /** Whether a grant for these namespaces, without paths, lets people write to this path. */
-export function isOwnPath(namespaces: readonly string[], path: VaultPath, cluster: PathReaders): boolean {
-  return whyNotOwn(namespaces.map(compilePattern), cluster.possibleReadersOf(path), cluster) === undefined;
+export function isOwnPath(namespaces: readonly string[], path: VaultPath, secretSync: PathReaders): boolean {
+  return (
+    whyNotOwn(namespaces.map(compilePattern), secretSync.possibleReadersOf(path), secretSync) === undefined
+  );
 }
 
 function inScope(patterns: readonly RegExp[], name: string | undefined): boolean {

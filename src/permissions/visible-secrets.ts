@@ -4,16 +4,16 @@ import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.t
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { Certificate, Certificates } from '../ports/certificates.ts';
-import type { Cluster } from '../ports/cluster.ts';
-import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
-import type { Workload } from '../ports/workloads.ts';
+import type { Workload, Workloads } from '../ports/workloads.ts';
 import type { Permission, Permissions } from './permissions.ts';
 
 export interface SecretsOptions {
   readonly actor: Actor;
-  readonly cluster: Cluster;
+  readonly secretSync: SecretSync;
+  readonly workloads: Workloads;
   readonly permissions: Permissions;
   readonly mount: string;
 }
@@ -57,7 +57,7 @@ export interface Consumer {
 }
 
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
-  const { actor, cluster, permissions } = options;
+  const { actor, workloads, permissions } = options;
   const visible = (): readonly SyncedSecret[] => findVisible(options);
   return {
     all: (namespace) =>
@@ -72,7 +72,7 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
       for (const role of roles) permissions.require(actor, right, { namespace: found.namespace, role });
       return secretOf(options, found, paths);
     },
-    consumersOf: (readers) => readers.flatMap((reader) => consumersOf(cluster, reader)),
+    consumersOf: (readers) => readers.flatMap((reader) => consumersOf(workloads, reader)),
   };
 }
 
@@ -86,8 +86,8 @@ interface VisibleByActor {
 const lastVisible = new WeakMap<Permissions, VisibleByActor>();
 
 /** All that the actor may read, sorted. This can be cached: it depends only on the grants and the secrets. */
-function findVisible({ actor, cluster, permissions }: SecretsOptions): readonly SyncedSecret[] {
-  const all = cluster.externalSecrets();
+function findVisible({ actor, secretSync, permissions }: SecretsOptions): readonly SyncedSecret[] {
+  const all = secretSync.externalSecrets();
   const last = lastVisible.get(permissions);
   const { byActor } = last?.all === all ? last : { byActor: new Map<string, readonly SyncedSecret[]>() };
   lastVisible.set(permissions, { all, byActor });
@@ -157,7 +157,7 @@ function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret |
 }
 
 function findByFullName(
-  { actor, cluster, permissions }: SecretsOptions,
+  { actor, secretSync, permissions }: SecretsOptions,
   target: string,
   right: Permission,
   visible: readonly SyncedSecret[],
@@ -171,8 +171,9 @@ function findByFullName(
   const objectName = { namespace: namespace.data, name: name.data };
   const makes = (each: SyncedSecret): boolean =>
     each.namespace === objectName.namespace && each.targetSecret === objectName.name;
-  const found = cluster.externalSecret(objectName) ?? visible.find(makes);
-  if (found === undefined) throw noSuchSecret(target, similarNames(cluster, permissions, actor, objectName));
+  const found = secretSync.externalSecret(objectName) ?? visible.find(makes);
+  if (found === undefined)
+    throw noSuchSecret(target, similarNames(secretSync, permissions, actor, objectName));
   return found;
 }
 
@@ -200,12 +201,12 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
 
 /** Secrets of the same name in other namespaces, or else the most similar name. */
 function similarNames(
-  cluster: Cluster,
+  secretSync: SecretSync,
   permissions: Permissions,
   actor: Actor,
   name: ObjectName,
 ): readonly string[] {
-  const visible = cluster.externalSecrets().filter((each) => maySee(permissions, actor, each));
+  const visible = secretSync.externalSecrets().filter((each) => maySee(permissions, actor, each));
   const same = visible.filter((each) => each.name === name.name).map(formatObjectName);
   return same.length > 0 ? same : closestMatches(formatObjectName(name), visible.map(formatObjectName));
 }
@@ -267,17 +268,17 @@ function mayHold(secret: SyncedSecret, path: VaultPath, property: PropertyName):
 }
 
 function secretOf(
-  { cluster, mount }: SecretsOptions,
+  { secretSync, mount }: SecretsOptions,
   target: SyncedSecret,
   paths: readonly VaultPath[],
 ): Secret {
   const readers = new Map<string, SyncedSecret>();
   for (const path of paths) {
-    for (const reader of cluster.readersOf(path)) readers.set(formatObjectName(reader), reader);
+    for (const reader of secretSync.readersOf(path)) readers.set(formatObjectName(reader), reader);
   }
   const { staticRoles = [], dynamicRoles = [] } = target;
   for (const role of staticRoles) {
-    for (const reader of cluster.readersOfRole(role)) readers.set(formatObjectName(reader), reader);
+    for (const reader of secretSync.readersOfRole(role)) readers.set(formatObjectName(reader), reader);
   }
   // Each reader has users of its own.
   if (dynamicRoles.length > 0) readers.set(formatObjectName(target), target);
@@ -296,8 +297,8 @@ function secretOf(
   };
 }
 
-function consumersOf(cluster: Cluster, reader: SyncedSecret): readonly Consumer[] {
-  return cluster
+function consumersOf(workloads: Workloads, reader: SyncedSecret): readonly Consumer[] {
+  return workloads
     .workloadsUsing(reader.namespace, reader.targetSecret)
     .map((workload) => ({ workload, reader }));
 }

@@ -1,7 +1,61 @@
 /** The port for the operator that syncs Vault paths into Kubernetes Secrets. */
 
+import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
 import type { DynamicRole, StaticRole } from './vault.ts';
+
+/** The operator that copies values from Vault into Secrets. The bot never reads a Secret itself. */
+export interface SecretSync {
+  /** Every ExternalSecret that reads the bot's mount, from the cache: the same array until one changes. */
+  externalSecrets(): readonly SyncedSecret[];
+  /** One of them, from the cache. */
+  externalSecret(name: ObjectName): SyncedSecret | undefined;
+  /** Every ExternalSecret of a namespace with the Secret that it makes, for any store; from the cache. */
+  secretOwners(namespace: Namespace): readonly SecretOwner[];
+  /** Who reads a path here through External Secrets (data, dataFrom.extract, dataFrom.find), sorted. */
+  readersOf(path: VaultPath): readonly SyncedSecret[];
+  /** Who reads the password of a role of Vault's database engine. */
+  readersOfRole(role: StaticRole): readonly SyncedSecret[];
+  /**
+   * Proof that people have approved what an ExternalSecret reads: the namespaces of the GitRepositories
+   * through which Flux applies it from the configured repository. Empty if Flux doesn't, or if somebody has
+   * changed it in the cluster.
+   */
+  sourceNamespaces(secret: ObjectName): readonly Namespace[];
+  /**
+   * Every ExternalSecret whose reference could mean this path, whatever its store: the store may be the same
+   * Vault under another address, or missing. Finds more than readersOf, so check it before anything is
+   * deleted. With `other-stores`, only references through a store that isn't known to be the bot's Vault count.
+   */
+  possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[];
+  /** The stores that point at the bot's Vault mount. */
+  stores(): readonly Store[];
+
+  /**
+   * Every ExternalSecret that fails or whose Secret is missing, with the reason: those that read the bot's
+   * mount, and those whose store does not exist. Safe to repeat. Throws cache-not-ready,
+   * kubernetes-unreachable.
+   */
+  failures(call: Call): Promise<readonly SyncFailure[]>;
+
+  /**
+   * Annotates an ExternalSecret with `force-sync: <mark>`. Safe to repeat with the same mark.
+   * Throws would-regenerate if the sync would lose a generated value that isn't named in `regenerates`. Also throws
+   * policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   */
+  forceSync(target: SyncTarget, mark: string, call: Call): Promise<SyncTicket>;
+  /**
+   * Waits until the status answers the ticket, or until the call's signal ends the wait (state 'late').
+   */
+  awaitSync(ticket: SyncTicket, call: Call): Promise<SyncOutcome>;
+
+  /**
+   * Has External Secrets validate a store again now, by an annotation of the bot's own; by itself it retries
+   * a failed one every five minutes. Safe to repeat: with the same mark it does nothing.
+   * Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   */
+  revalidateStore(store: StoreName, mark: string, call: Call): Promise<void>;
+}
 
 export interface SyncedSecret extends ObjectName {
   readonly uid: string;

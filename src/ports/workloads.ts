@@ -1,6 +1,24 @@
 /** The port for workloads that use Secrets. */
 
+import type { Call } from '../core/call.ts';
 import type { ObjectName } from '../core/names.ts';
+import { Namespace, ResourceName } from '../core/names.ts';
+
+/** The workloads that use Secrets, and their restarts. */
+export interface Workloads {
+  /** Workloads that use a Secret, each listed once with all the ways it does. */
+  workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
+
+  /**
+   * Starts a rolling restart by a pod-template annotation of the bot's own, or has Flux reconcile a
+   * Kustomization. Safe to repeat with the same mark: no second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   */
+  restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
+  /** Returns a ticket for a rollout that Reloader or Flux starts. Take it before the Secret changes. */
+  watchRollout(workload: WorkloadName, call: Call): Promise<RolloutBaseline>;
+  /** Waits until the rollout is complete, or until the signal ends the wait (state 'late'). */
+  awaitRollout(ticket: RolloutBaseline, call: Call): Promise<RolloutOutcome>;
+}
 
 export interface WorkloadName extends ObjectName {
   readonly kind: WorkloadKind;

@@ -319,10 +319,10 @@ async function finishInVault(
 }
 
 /** An existing path may have other readers, which were not checked. */
-function isProven({ state, cluster }: StepContext<ApplyState>, path: VaultPath): boolean {
+function isProven({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
-  return progress.change === 'new' || cluster.readersOf(path).length <= readers.length;
+  return progress.change === 'new' || secretSync.readersOf(path).length <= readers.length;
 }
 
 type ApplyRequest = Pick<
@@ -390,12 +390,12 @@ function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused
   return context.save({ progress: { ...context.state.progress, live }, isUnused });
 }
 
-function isUnused({ state: { object, progress }, cluster }: StepContext<ApplyState>): boolean {
+function isUnused({ state: { object, progress }, cluster, workloads }: StepContext<ApplyState>): boolean {
   const { secret } = progress;
   return (
     secret !== undefined &&
     cluster.health().ready &&
-    cluster.workloadsUsing(object.namespace, secret).length === 0
+    workloads.workloadsUsing(object.namespace, secret).length === 0
   );
 }
 
@@ -459,7 +459,7 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
       : 'not-yet';
   }
   if (!context.cluster.health().ready) return 'not-yet';
-  const secret = context.cluster.externalSecret({ namespace, name });
+  const secret = context.secretSync.externalSecret({ namespace, name });
   if (secret === undefined) return { state: 'done', words: `${label} is gone` };
   const { properties } = context.state.progress;
   return properties.length === 0 ? 'not-yet' : checkPropertiesGone(secret, context.state);
@@ -491,7 +491,7 @@ async function checkExternalSecret(context: StepContext<ApplyState>, call: Call)
   const { object } = context.state;
   const { namespace, name } = object;
   const secret = context.cluster.health().ready
-    ? context.cluster.externalSecret({ namespace, name })
+    ? context.secretSync.externalSecret({ namespace, name })
     : undefined;
   if (secret === undefined || !readsNewProperties(secret, context.state)) return 'not-yet';
   if (context.state.readers.length === 0)
@@ -504,10 +504,13 @@ async function checkExternalSecret(context: StepContext<ApplyState>, call: Call)
 }
 
 /** The operator has set the password from this Secret, or says why it can't. */
-async function checkDatabase({ cluster, state }: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+async function checkDatabase(
+  { secretSync, databases, state }: StepContext<ApplyState>,
+  call: Call,
+): Promise<CheckResult> {
   const { path, progress } = state;
   if (path === undefined) return 'not-yet';
-  const users = await cluster.databaseUsers({ readers: cluster.readersOf(path), path }, call);
+  const users = await databases.databaseUsers({ readers: secretSync.readersOf(path), path }, call);
   const user = users.find(
     ({ namespace, password, final }) =>
       final === undefined &&
@@ -515,7 +518,7 @@ async function checkDatabase({ cluster, state }: StepContext<ApplyState>, call: 
       password.some((name) => progress.properties.includes(name)),
   );
   if (user === undefined) return 'not-yet';
-  const outcome = await cluster.awaitPassword(user, undefined, call);
+  const outcome = await databases.awaitPassword(user, undefined, call);
   if (outcome.state === 'set')
     return { state: 'done', words: `${user.operator} set it for ${user.server}’s user ${user.user}` };
   return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', words: outcome.why };

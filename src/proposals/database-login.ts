@@ -36,7 +36,15 @@ export interface Login {
 
 type LoginContext = Pick<
   ProposalContext,
-  'gitops' | 'permissions' | 'actor' | 'cluster' | 'certificates' | 'call'
+  | 'gitops'
+  | 'permissions'
+  | 'actor'
+  | 'cluster'
+  | 'secretSync'
+  | 'workloads'
+  | 'databases'
+  | 'certificates'
+  | 'call'
 >;
 
 /**
@@ -70,10 +78,10 @@ export async function planLogin(
     })
     .catch((error: unknown) => {
       if (!isKnownError(error, 'manifest-missing', 'manifest-not-editable')) throw error;
-      throw byHand(error, login, reader, context.cluster.externalSecret(target));
+      throw byHand(error, login, reader, context.secretSync.externalSecret(target));
     });
   if (adopted.files.some((each) => each.path === adopted.object.path))
-    assertEditKeepsValues(context.cluster.externalSecret(target), `adopting ${formatObjectName(target)}`);
+    assertEditKeepsValues(context.secretSync.externalSecret(target), `adopting ${formatObjectName(target)}`);
   const { secret } = adopted.object;
   return {
     files: [...new Map([...files, ...adopted.files].map((each) => [each.path, each])).values()],
@@ -182,7 +190,7 @@ export async function loginOfNew(
 
 /** The one that a person has named, with its namespace if that is another one, or the only one beside the secret. */
 export async function findCluster(
-  { cluster, call, permissions, actor }: LoginContext,
+  { databases, call, permissions, actor }: LoginContext,
   target: ObjectName,
   named: string | undefined,
 ): Promise<Database> {
@@ -190,7 +198,7 @@ export async function findCluster(
   const namespace = Namespace.safeParse(elsewhere ?? target.namespace).data ?? target.namespace;
   // Before any name of it is shown.
   permissions.require(actor, 'propose', { namespace });
-  const clusters = (await cluster.databasesIn(namespace, call)).filter(({ kind }) => kind === 'Cluster');
+  const clusters = (await databases.databasesIn(namespace, call)).filter(({ kind }) => kind === 'Cluster');
   const [only, another] = clusters.filter((each) => named === undefined || each.name === name);
   if (only !== undefined && another === undefined) return only;
   const names = clusters.map(formatObjectName).join(', ');

@@ -42,7 +42,7 @@ export async function planAddition(
   const properties = propertyNames(request.sources);
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
-  const readers = context.cluster.readersOf(path);
+  const readers = context.secretSync.readersOf(path);
   const sources = sourcesThatArrive(request.sources, { readers, path, doing: `adding to ${request.target}` });
   const userProvided = userProvidedNames(sources);
   // The requester will be asked for these values.
@@ -257,9 +257,9 @@ export function proposalText(
 
 /** The existing ExternalSecret that a request adds to; undefined if it asks for a new secret. */
 export function secretToExtend(
-  { cluster }: Pick<RequestContext, 'cluster'>,
+  { cluster, secretSync }: Pick<RequestContext, 'cluster' | 'secretSync'>,
   { target, category }: Pick<NewSecretRequest, 'target' | 'category'>,
 ): SyncedSecret | undefined {
   if (!isStoredInVault(category) || !cluster.health().ready) return undefined;
-  return cluster.externalSecret(parseTarget(target));
+  return secretSync.externalSecret(parseTarget(target));
 }

@@ -154,10 +154,10 @@ async function findLogin(
   request: AdoptionRequest,
   path: VaultPath,
 ): Promise<FoundLogin> {
-  const { cluster, call } = context;
+  const { secretSync, databases, call } = context;
   const { secret, property, user } = request;
-  const readers = readersForDatabases(cluster, { path, readers: cluster.readersOf(path) });
-  const taken = await cluster.databaseUsers({ readers, path, properties: [property] }, call);
+  const readers = readersForDatabases(secretSync, { path, readers: secretSync.readersOf(path) });
+  const taken = await databases.databaseUsers({ readers, path, properties: [property] }, call);
   const done = taken.find(({ password, final }) => final === undefined && password.includes(property));
   if (done !== undefined) {
     throw loginRefused(secret.name, {
@@ -185,11 +185,11 @@ function readsProperty({ reads }: SyncedSecret, path: VaultPath, property: Prope
 
 /** The user whose password comes from the Secret of one of these. */
 async function findDeclared(
-  { cluster, call }: Pick<ProposalContext, 'cluster' | 'call'>,
+  { databases, call }: Pick<ProposalContext, 'databases' | 'call'>,
   readers: readonly SyncedSecret[],
 ): Promise<FoundLogin | undefined> {
   for (const reader of readers) {
-    for (const database of await cluster.databasesIn(reader.namespace, call)) {
+    for (const database of await databases.databasesIn(reader.namespace, call)) {
       const declared = database.users.find(({ secret }) => secret === reader.targetSecret);
       if (declared !== undefined) return { reader, database, user: declared.user, isDeclared: true };
     }

@@ -1,43 +1,27 @@
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import {
-  BranchName,
-  formatObjectName,
-  Namespace,
-  type ObjectName,
-  ResourceName,
-  VaultPath,
-} from '../core/names.ts';
+import type { ObjectName } from '../core/names.ts';
+import { BranchName, formatObjectName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import { createRecipe, generate } from '../secrets/generate.ts';
+import type { NewValues } from '../secrets/sources.ts';
 import {
   createValues,
   describeValueSources,
-  type NewValues,
   propertyNames,
   userProvidedNames,
   ValueSource,
 } from '../secrets/sources.ts';
 import { destroyCommand } from './card.ts';
-import { type Login, loginOfNew, planLogin } from './database-login.ts';
-import {
-  type Category,
-  categories,
-  kindByCategory,
-  type Plan,
-  type RepositorySnapshot,
-} from './manifests/manifests.ts';
-import {
-  type ProposalContext,
-  type ProposalProgress,
-  type ProposalServices,
-  type ProposeState,
-  proposedObject,
-  requireProposalServices,
-} from './proposal.ts';
+import type { Login } from './database-login.ts';
+import { loginOfNew, planLogin } from './database-login.ts';
+import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
+import { categories, kindByCategory } from './manifests/manifests.ts';
+import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
+import { proposedObject, requireProposalServices } from './proposal.ts';
 import {
   assertNameIsFree,
   assertNamespaceExists,
@@ -99,6 +83,9 @@ export type PlanningContext = Pick<
   | 'permissions'
   | 'vault'
   | 'cluster'
+  | 'secretSync'
+  | 'workloads'
+  | 'databases'
   | 'flux'
   | 'certificates'
   | 'gitHost'

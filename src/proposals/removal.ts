@@ -56,7 +56,7 @@ export interface Removal {
  */
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
   const gitops = requireProposalServices(context.gitops);
-  const { actor, permissions, vault, cluster } = context;
+  const { actor, permissions, vault, cluster, secretSync, workloads } = context;
   const target = parseTarget(request.target);
   const ownPath = findOwnPath(context, gitops, { target, request });
   permissions.require(actor, 'remove', {
@@ -64,7 +64,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     path: ownPath,
   });
   if (ownPath !== undefined && request.properties.length > 0)
-    assertEditKeepsValues(cluster.externalSecret(target), `removing keys from ${request.target}`);
+    assertEditKeepsValues(secretSync.externalSecret(target), `removing keys from ${request.target}`);
   const base = await readBase(context, gitops, target);
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)
@@ -75,14 +75,14 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     ownPath !== undefined && isWhole && (await isReadInGit(base.snapshot, filePlan, ownPath))
       ? ownPath
       : undefined;
-  const workloads = cluster.health().ready
-    ? cluster.workloadsUsing(target.namespace, filePlan.object.secret)
+  const users = cluster.health().ready
+    ? workloads.workloadsUsing(target.namespace, filePlan.object.secret)
     : [];
   const plan = {
     ...filePlan,
     notes: [
       ...filePlan.notes,
-      ...workloadNotes(workloads, filePlan),
+      ...workloadNotes(users, filePlan),
       ...vaultNotes(request, isWhole ? path : ownPath),
     ],
   };
@@ -101,7 +101,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     ...stateForChange(context, { facts, commit: base.commit, progress }),
     text: proposalText(context, gitops, facts),
   };
-  return { state: { ...state, path }, workloads };
+  return { state: { ...state, path }, workloads: users };
 }
 
 interface ParsedRequest {
@@ -114,12 +114,12 @@ interface ParsedRequest {
  * show.
  */
 function findOwnPath(
-  { cluster }: RequestContext,
+  { cluster, secretSync }: RequestContext,
   gitops: ProposalServices,
   { target, request }: ParsedRequest,
 ): VaultPath | undefined {
   if (kindByCategory[request.category] !== 'ExternalSecret' || !cluster.health().ready) return undefined;
-  const secret = cluster.externalSecret(target);
+  const secret = secretSync.externalSecret(target);
   if (secret === undefined) return undefined;
   const configured = gitops.pathFor(target);
   if (request.properties.length > 0)
@@ -163,7 +163,7 @@ async function planFiles(
     throw refused(
       'only an ExternalSecret has properties to take out; a certificate or an encrypted file goes whole',
     );
-  const secret = path === undefined ? undefined : context.cluster.externalSecret(target);
+  const secret = path === undefined ? undefined : context.secretSync.externalSecret(target);
   if (path === undefined || secret === undefined)
     throw refused(`the cluster has no ExternalSecret ${formatObjectName(target)}, or can’t be reached`);
   return manifests.removeProperties(snapshot, {
@@ -248,9 +248,12 @@ function keptProgress(where: string, reason: string): StepProgress {
   return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
 }
 
-function reasonInCluster({ cluster }: StepContext<ApplyState>, path: VaultPath): string | undefined {
+function reasonInCluster(
+  { cluster, secretSync }: StepContext<ApplyState>,
+  path: VaultPath,
+): string | undefined {
   if (!cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
-  const readers = cluster.possibleReadersOf(path);
+  const readers = secretSync.possibleReadersOf(path);
   return readers.length > 0 ? `${readers.map(formatObjectName).join(', ')} names it` : undefined;
 }
 

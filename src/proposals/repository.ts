@@ -2,40 +2,33 @@ import { basename, dirname } from 'node:path/posix';
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import {
-  type CommitId,
-  formatObjectName,
-  type Namespace,
-  type ObjectName,
-  RepoPath,
-  type ResourceName,
-} from '../core/names.ts';
+import type { CommitId, Namespace, ObjectName, ResourceName } from '../core/names.ts';
+import { formatObjectName, RepoPath } from '../core/names.ts';
 import { closestMatch } from '../core/text.ts';
 import type { Context } from '../engine/operation.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
+import type { Flux, FluxStatus, Kustomization } from '../ports/flux.ts';
 import {
   buildersOf,
-  type Flux,
-  type FluxStatus,
   findApplyingKustomization,
   findCoverage,
   isBuiltFrom,
-  type Kustomization,
   usersOfSecret,
 } from '../ports/flux.ts';
 import type { GitHost } from '../ports/git-host.ts';
-import {
-  appliedObject,
-  type Category,
-  type CoveringKustomization,
-  type ManifestKind,
-  type ManifestName,
-  type Plan,
-  type PlannedObject,
-  type RepositorySnapshot,
-  type RepositoryView,
+import type {
+  Category,
+  CoveringKustomization,
+  ManifestKind,
+  ManifestName,
+  Plan,
+  PlannedObject,
+  RepositorySnapshot,
+  RepositoryView,
 } from './manifests/manifests.ts';
-import { type ProposalContext, type ProposalServices, requireGitHost } from './proposal.ts';
+import { appliedObject } from './manifests/manifests.ts';
+import type { ProposalContext, ProposalServices } from './proposal.ts';
+import { requireGitHost } from './proposal.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
 
 /**
@@ -211,7 +204,10 @@ function repositoryView(host: GitHost, commit: CommitId, call: Call): Repository
  * A Secret that two Kustomizations apply loses the keys of the first, and they overwrite each other from then on.
  */
 
-type CollisionContext = Pick<ProposalContext, 'actor' | 'call' | 'permissions' | 'cluster' | 'certificates'>;
+type CollisionContext = Pick<
+  ProposalContext,
+  'actor' | 'call' | 'permissions' | 'cluster' | 'secretSync' | 'workloads' | 'certificates'
+>;
 
 /** One that the repository is about to create counts as well. Throws manifest-refused. */
 export async function assertNamespaceExists(
@@ -297,11 +293,11 @@ async function isInCluster(
 
 /** A cluster without External Secrets can still have certificates and encrypted files. */
 function secretOwners(
-  { cluster }: Pick<CollisionContext, 'cluster'>,
+  { cluster, secretSync }: Pick<CollisionContext, 'cluster' | 'secretSync'>,
   kind: ManifestKind,
   namespace: Namespace,
 ) {
-  return kind === 'ExternalSecret' || cluster.health().ready ? cluster.secretOwners(namespace) : [];
+  return kind === 'ExternalSecret' || cluster.health().ready ? secretSync.secretOwners(namespace) : [];
 }
 
 /**
@@ -372,11 +368,11 @@ async function ownerOfSecret(
  * in it, and nobody has its values then.
  */
 export function takenOverNotes(
-  { cluster }: Pick<CollisionContext, 'cluster'>,
+  { cluster, workloads }: Pick<CollisionContext, 'cluster' | 'workloads'>,
   { kind, target: { namespace }, secret }: PlannedObject,
 ): readonly string[] {
   if (kind === 'Certificate' || (kind === 'Secret' && !cluster.health().ready)) return [];
-  const users = cluster.workloadsUsing(namespace, secret).filter(({ ready }) => ready > 0);
+  const users = workloads.workloadsUsing(namespace, secret).filter(({ ready }) => ready > 0);
   if (users.length === 0) return [];
   const names = users.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
   return [

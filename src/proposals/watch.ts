@@ -15,6 +15,7 @@ import { findBlockingFreeze } from '../freeze/freeze.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { existingProperties } from '../secrets/write.ts';
@@ -345,9 +346,9 @@ export class ProposalWatch {
 
   /** A value can only be entered for an ExternalSecret that is in the cluster. Has Flux apply it if it isn't. */
   async #isApplied({ id, object, ...record }: ProposalRecord, commit: CommitId): Promise<boolean> {
-    const { cluster, clock, log, applyMs } = this.#options;
+    const { cluster, secretSync, clock, log, applyMs } = this.#options;
     if (!cluster.health().ready) return false;
-    if (cluster.externalSecret(object) !== undefined) return this.#isListed(id, object);
+    if (secretSync.externalSecret(object) !== undefined) return this.#isListed(id, object);
     if (this.#applying.has(id) || (await this.#freezeOver({ id, object, ...record })) !== undefined)
       return false;
     const { requestId, actor } = record;
@@ -369,8 +370,8 @@ export class ProposalWatch {
    * If it never lists it, people are asked all the same.
    */
   #isListed(id: string, object: ProposalRecord['object']): boolean {
-    const { cluster, clock } = this.#options;
-    if (cluster.sourceNamespaces(object).length > 0) return true;
+    const { secretSync, clock } = this.#options;
+    if (secretSync.sourceNamespaces(object).length > 0) return true;
     const now = clock.monotonic();
     const since = this.#unlisted.get(id) ?? now;
     this.#unlisted.set(id, since);
@@ -560,7 +561,8 @@ export interface WatchProposalsOptions {
   readonly operations: Pick<Operations, 'start' | 'journalState'>;
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'properties'>;
-  readonly cluster: Pick<Cluster, 'health' | 'externalSecret' | 'sourceNamespaces'>;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecret' | 'sourceNamespaces'>;
   readonly flux: Flux;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly role: () => Role;

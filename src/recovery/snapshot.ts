@@ -131,8 +131,8 @@ async function createJob(context: StepContext<TakeSnapshotState>): Promise<void>
 }
 
 /** Missing if a replica with another configuration has taken over. */
-function requireSnapshots({ cluster }: Pick<StepContext<TakeSnapshotState>, 'cluster'>): Snapshots {
-  if (cluster.snapshots !== undefined) return cluster.snapshots;
+function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 'snapshots'>): Snapshots {
+  if (snapshots !== undefined) return snapshots;
   throw new ChatelaineError({
     code: 'config-invalid',
     doing: 'asking for a snapshot',

@@ -144,19 +144,21 @@ function allOf(secret: SyncedSecret): Selection {
 
 /** A scope is a namespace, a secret, a path, a workload, a pattern of these, or a person: all that their grants reach. */
 function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): readonly Selection[] {
-  const { secrets, cluster, permissions, vault } = context;
+  const { secrets, secretSync, workloads, permissions, vault } = context;
   const all = secrets.all();
   return scopes.flatMap((scope) => {
     const person = /^@?([UW][A-Z0-9]{7,20})$/.exec(scope)?.[1];
     if (person !== undefined) {
       const actor = { id: person, name: person, surface: 'slack' } as const;
-      const theirs = new Set(secretsVisibleTo({ actor, cluster, permissions, mount: vault.mount }).all());
+      const theirs = new Set(
+        secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount }).all(),
+      );
       return all.filter((each) => theirs.has(each)).map(allOf);
     }
     const isMeant = compilePattern(scope);
     const found = all.flatMap((secret): readonly Selection[] => {
-      const workloads = cluster.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
-      const names = [secret.namespace, formatObjectName(secret), ...workloads];
+      const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
+      const names = [secret.namespace, formatObjectName(secret), ...users];
       const everything = allOf(secret);
       if (names.some((name) => isMeant.test(name))) return [everything];
       const paths = everything.paths.filter(
@@ -320,13 +322,13 @@ async function planPath(
 
 /** Leaked values that can't be rotated because the newest version no longer has their keys. */
 function droppedKeys(
-  { cluster, vault }: Pick<RequestContext, 'cluster' | 'vault'>,
+  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
   { path, target }: PlannedPath,
   { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
 ): readonly ManualStep[] {
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
-  const inUse = cluster.readersOf(path).flatMap((reader) => {
+  const inUse = secretSync.readersOf(path).flatMap((reader) => {
     // A reader that has never synced is waiting for a first value, so it has no leaked one.
     if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
@@ -511,13 +513,13 @@ async function rotateNextRole(
 
 /** Whether Vault has set one since, and everything runs with that. */
 async function isPasswordReplaced(
-  { vault, cluster, secrets, call }: Pick<PlanContext, 'vault' | 'cluster' | 'secrets' | 'call'>,
+  { vault, secretSync, secrets, call }: Pick<PlanContext, 'vault' | 'secretSync' | 'secrets' | 'call'>,
   role: StaticRole,
   since: string,
 ): Promise<boolean> {
   const { lastRotation } = await vault.staticRole(role, call);
   if (Date.parse(lastRotation) < Date.parse(since)) return false;
-  const readers = cluster.readersOfRole(role);
+  const readers = secretSync.readersOfRole(role);
   const inTurn = readers.find(({ dualLogin }) => dualLogin !== undefined);
   const turn = inTurn && (await readActiveLogin({ vault, call }, inTurn));
   if (turn !== undefined && !isTurnProven(turn)) return false;
@@ -531,8 +533,14 @@ async function isPasswordReplaced(
   );
 }
 
-function secretsOfActor({ actor, cluster, permissions, vault }: StepContext<BatchState>): Secrets {
-  return secretsVisibleTo({ actor, cluster, permissions, mount: vault.mount });
+function secretsOfActor({
+  actor,
+  secretSync,
+  workloads,
+  permissions,
+  vault,
+}: StepContext<BatchState>): Secrets {
+  return secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
 }
 
 /** Runs the steps that one secret has by itself, with these places of Vault locked. Answers how it stands then. */

@@ -2,18 +2,14 @@
 
 import pLimit from 'p-limit';
 import { isKnownError, isTransient } from '../core/errors.ts';
-import { type VaultPath } from '../core/names.ts';
+import type { VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { KeyPath } from '../ports/vault.ts';
-import {
-  decideRetention,
-  type KeepReason,
-  type Retention,
-  type RetentionFacts,
-} from './version-retention.ts';
+import type { KeepReason, Retention, RetentionFacts } from './version-retention.ts';
+import { decideRetention } from './version-retention.ts';
 
-type Context = Pick<RequestContext, 'vault' | 'cluster' | 'call'>;
+type Context = Pick<RequestContext, 'vault' | 'cluster' | 'secretSync' | 'call'>;
 
 /**
  * Soft-deletes the versions, so a Vault admin can restore them. Returns why a leaked value is still readable,
@@ -23,13 +19,13 @@ export async function deleteLeakedVersions(
   context: Context,
   rotation: Pick<RetentionFacts, 'path' | 'written' | 'rotated' | 'verified'>,
 ): Promise<string | undefined> {
-  const { vault, cluster, call } = context;
+  const { vault, cluster, secretSync, call } = context;
   const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
   // Listing keys takes one request per version, so everything that can change is read afterwards.
   const metadata = await vault.metadata(path, call);
-  const readers = cluster.readersOf(path);
-  const otherReaders = cluster.possibleReadersOf(path, 'other-stores');
+  const readers = secretSync.readersOf(path);
+  const otherReaders = secretSync.possibleReadersOf(path, 'other-stores');
   const isClusterVisible = cluster.health().ready;
   const facts = { ...rotation, keys, metadata, readers, otherReaders, isClusterVisible };
   const { deletable, kept } = decideRetention(facts);

@@ -92,7 +92,7 @@ export async function planSwitch(
     });
   }
   const doing = `switching the login of ${target}`;
-  if (!isUndo) assertPasswordArrives(context.cluster.readersOfRole(next.role), doing);
+  if (!isUndo) assertPasswordArrives(context.secretSync.readersOfRole(next.role), doing);
   return {
     ...delivery,
     readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),

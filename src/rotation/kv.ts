@@ -147,13 +147,13 @@ export async function planRotation(context: VersionContext, request: RotationReq
   const hasFormat = request.recipeOptions.kind !== undefined;
   assertUnprotected(
     `rotating ${secret.name}`,
-    findProtections(context.cluster, { target: secret.name, path, custom, properties, existing, hasFormat }),
+    findProtections(context, { target: secret.name, path, custom, properties, existing, hasFormat }),
   );
   assertNotLockedOut(secret.name, databases, existing);
   const ours = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
   assertRotatable({ target: secret.name, properties: ours, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
-  const readers = context.cluster.readersOf(path);
+  const readers = context.secretSync.readersOf(path);
   const arrival = {
     doing: `rotating ${secret.name}`,
     isLengthChosen: request.recipeOptions.length !== undefined,
@@ -250,7 +250,7 @@ export interface Replaceable {
 }
 
 export async function findReplaceable(
-  { cluster, call }: Pick<VersionContext, 'cluster' | 'call'>,
+  context: Pick<VersionContext, 'secretSync' | 'workloads' | 'databases' | 'call'>,
   {
     target,
     path,
@@ -268,8 +268,8 @@ export async function findReplaceable(
     readonly location?: Location | undefined;
   },
 ): Promise<Replaceable> {
-  const change = { readers: cluster.readersOf(path), path, properties };
-  const databases = await findDatabaseSide(cluster, change, call);
+  const change = { readers: context.secretSync.readersOf(path), path, properties };
+  const databases = await findDatabaseSide(context, change, context.call);
   const locations = knownLocations(custom, properties, location);
   const lockedOut = properties.filter((name) => locksOut(name, databases));
   const stored = readLocations(custom, properties);
@@ -278,7 +278,7 @@ export async function findReplaceable(
   );
   const protections = new Map([
     ...unanswered.map((name) => [name, unansweredNestedKey(target, name)] as const),
-    ...findProtections(cluster, { target, path, custom, properties }),
+    ...findProtections(context, { target, path, custom, properties }),
     ...findStructuredKeys({ target, path, tree, readers: change.readers }, properties, 'rotate'),
   ]);
   const replaceable = properties.filter(

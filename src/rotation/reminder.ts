@@ -6,13 +6,15 @@ import type { Loop, Role } from '../engine/leader-election.ts';
 import { everyWhileLeading } from '../engine/leader-election.ts';
 import type { RecordKind, RecordStore, StoredRecord } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { MetadataInventory } from './inventory.ts';
 import { reminderCard } from './reminder-cards.ts';
 
 export interface ReminderOptions {
   readonly survey: MetadataInventory;
-  readonly cluster: Pick<Cluster, 'health' | 'externalSecrets'>;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
   readonly records: RecordStore;
   readonly surface: Surface;
   readonly place: ReplyTarget;
@@ -100,7 +102,7 @@ async function postWeeklyList(
   slot: string,
   call: Call,
 ): Promise<void> {
-  const report = await options.survey.overdue(options.cluster.externalSecrets(), call);
+  const report = await options.survey.overdue(options.secretSync.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
   const reminders = options.records.of(lastReminder);

@@ -12,7 +12,7 @@ import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
 
 export interface AutoRotationOptions
-  extends Pick<ReminderOptions, 'survey' | 'cluster' | 'records' | 'role' | 'clock' | 'log'> {
+  extends Pick<ReminderOptions, 'survey' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'> {
   readonly hours: DailyHours;
   /** Rotates them as if this person had asked for it, and reports it like any rotation. */
   readonly rotate: (due: readonly OverdueRotation[], by: string, night: string, call: Call) => Promise<void>;
@@ -56,7 +56,7 @@ export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
 
 /** What is to be rotated in a night; nothing if that was done, or can't be known yet. */
 async function claimDue(
-  { records, survey, cluster }: AutoRotationOptions,
+  { records, survey, cluster, secretSync }: AutoRotationOptions,
   night: string,
   call: Call,
 ): Promise<readonly OverdueRotation[]> {
@@ -65,7 +65,7 @@ async function claimDue(
   const last = await nights.get(call);
   // An unreadable record may be another release's claim on this night.
   if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
-  const { overdue, checked, unreadable } = await survey.overdue(cluster.externalSecrets(), call);
+  const { overdue, checked, unreadable } = await survey.overdue(secretSync.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if (checked === 0 && unreadable > 0) return [];
   const claimed = await nights.save(last, night, call);

@@ -77,7 +77,7 @@ export async function planRoleRotation(
   context: PlanContext,
   { secret, role, mode, reason, regenerate }: RoleRotationRequest,
 ): Promise<StaticRoleState> {
-  const { permissions, actor, vault, cluster, call } = context;
+  const { permissions, actor, vault, secretSync, call } = context;
   const target = secret.name;
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
   const { user, lastRotation } = await vault.staticRole(role, call);
@@ -86,9 +86,9 @@ export async function planRoleRotation(
   // What no app has changes no Secret.
   const delivery = turn !== undefined ? { ...planned, readers: [], consumers: [] } : planned;
   assertAllFollow({ doing: 'rotating', target }, delivery, mode !== 'none');
-  if (turn === undefined) assertNoneFails(target, cluster.readersOfRole(role));
+  if (turn === undefined) assertNoneFails(target, secretSync.readersOfRole(role));
   const doing = `rotating ${target}`;
-  assertPasswordArrives(cluster.readersOfRole(role), doing);
+  assertPasswordArrives(secretSync.readersOfRole(role), doing);
   return {
     ...delivery,
     readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
@@ -109,7 +109,7 @@ export function planRoleDelivery(
   role: StaticRole,
   rules: RestartRules,
 ): Promise<DeliveryPlan> {
-  return planDeliveryTo(context, context.cluster.readersOfRole(role), rules);
+  return planDeliveryTo(context, context.secretSync.readersOfRole(role), rules);
 }
 
 /** Of a login that Vault makes itself. */

@@ -55,7 +55,7 @@ export async function readActiveLogin(
 
 /** Throws not-rotatable, with what is missing, if the secret has no two logins that can take turns. */
 export async function requireActiveLogin(
-  context: Pick<PlanContext, 'vault' | 'call' | 'cluster'>,
+  context: Pick<PlanContext, 'vault' | 'call' | 'secretSync'>,
   { name, target }: Pick<Secret, 'name' | 'target'>,
 ): Promise<ActiveLogin> {
   const { dualLogin } = target;
@@ -87,12 +87,12 @@ export async function requireActiveLogin(
 
 /** Threat: who reads one of the passwords in another way is locked out when that one changes. */
 function assertReadAlike(
-  { cluster }: Pick<PlanContext, 'cluster'>,
+  { secretSync }: Pick<PlanContext, 'secretSync'>,
   target: string,
   dualLogin: DualLogin,
 ): void {
   const roles = dualLogin.logins.map(({ role }) => credentialsPath(role));
-  const other = cluster
+  const other = secretSync
     .externalSecrets()
     .filter(
       (each) =>
@@ -208,10 +208,10 @@ export async function noteChange(
  * that takes no turns. Throws not-rotatable if apps have it right now, whoever asks for it.
  */
 export async function findIdleTurn(
-  context: Pick<PlanContext, 'vault' | 'call' | 'cluster'>,
+  context: Pick<PlanContext, 'vault' | 'call' | 'secretSync'>,
   role: StaticRole,
 ): Promise<ActiveLogin | undefined> {
-  const target = context.cluster.readersOfRole(role).find(({ dualLogin }) => dualLogin !== undefined);
+  const target = context.secretSync.readersOfRole(role).find(({ dualLogin }) => dualLogin !== undefined);
   if (target === undefined) return undefined;
   const name = formatObjectName(target);
   const turn = await requireActiveLogin(context, { name, target });

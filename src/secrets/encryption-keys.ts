@@ -1,6 +1,6 @@
 /** Recognises keys that probably protect stored data, by their names and by the images of their workloads. */
 import type { PropertyName, VaultPath } from '../core/names.ts';
-import type { Cluster } from '../ports/cluster.ts';
+import type { Ports } from '../engine/operation.ts';
 
 interface Rule {
   /** Matched against the name in upper snake case. */
@@ -36,15 +36,15 @@ const rules: readonly Rule[] = [
 
 /** Those of these keys that look like encryption keys, under their names in Vault or in a Secret. */
 export function findSuspectedEncryptionKeys(
-  cluster: Pick<Cluster, 'readersOf' | 'workloadsUsing'>,
+  { secretSync, workloads }: Pick<Ports, 'secretSync' | 'workloads'>,
   path: VaultPath,
   names: readonly PropertyName[],
 ): readonly PropertyName[] {
-  const readers = cluster.readersOf(path);
+  const readers = secretSync.readersOf(path);
   const reads = readers.flatMap((reader) => reader.reads).filter((read) => read.path === path);
   const renames = readers.flatMap((reader) => reader.renamedInTemplate ?? []);
   const images = readers
-    .flatMap(({ namespace, targetSecret }) => cluster.workloadsUsing(namespace, targetSecret))
+    .flatMap(({ namespace, targetSecret }) => workloads.workloadsUsing(namespace, targetSecret))
     .flatMap((workload) => workload.images ?? []);
   return names.filter((name) => {
     const secretKeys = reads.flatMap((read) => (read.property === name ? (read.secretKey ?? []) : []));

@@ -59,12 +59,12 @@ export interface VersionPlan {
  * nothing. A property that Vault lacks is fine if an ExternalSecret reads it: only its value is missing.
  */
 export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
-  const { vault, cluster, settings, clock } = context;
+  const { vault, secretSync, settings, clock } = context;
   const { secret, path, mode, words, approved = [] } = request;
   const target = secret.name;
   const { metadata, tree } = await readPath(context, path);
   const existing = request.isRestore ? request.properties : findLeaves(tree).names;
-  const readers = cluster.readersOf(path);
+  const readers = secretSync.readersOf(path);
   const assertPlain = (names: readonly PropertyName[]): void => {
     if (request.isRestore) return;
     const structured = findStructuredKeys({ target, path, tree, readers }, names, words.verb);
@@ -89,7 +89,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     { target, words },
     affected.map((reader) => ({ reader, final: reasonForNoUpdates(reader, path, properties) })),
   );
-  const databases = await findDatabaseSide(cluster, { readers: affected, path, properties }, context.call);
+  const databases = await findDatabaseSide(context, { readers: affected, path, properties }, context.call);
   const delivery = await planDelivery(context, { path, properties, mode, databases });
   if (properties.some((name) => isSetInDatabase(name, databases))) {
     assertAllFollow({ target, doing: words.doing }, delivery, mode !== 'none');

@@ -1,10 +1,11 @@
 /** Finds the keys that no generated value may replace, whatever location the request claims for them. */
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
-import type { Cluster } from '../ports/cluster.ts';
+import type { Ports } from '../engine/operation.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, locations, readLocations } from './locations.ts';
-import { type CustomMetadata, hasUnreadableRecipe } from './metadata.ts';
+import type { CustomMetadata } from './metadata.ts';
+import { hasUnreadableRecipe } from './metadata.ts';
 
 /** Why a key is left alone, and what to do about it. */
 export type Protection = Pick<ChatelaineError, 'code' | 'wrong' | 'next'>;
@@ -22,11 +23,11 @@ export interface ProtectionQuery {
 }
 
 export function findProtections(
-  cluster: Pick<Cluster, 'readersOf' | 'workloadsUsing'>,
+  ports: Pick<Ports, 'secretSync' | 'workloads'>,
   { target, path, custom, properties, existing = properties, hasFormat = false }: ProtectionQuery,
 ): ReadonlyMap<PropertyName, Protection> {
   const stored = readLocations(custom, properties);
-  const suspected = findSuspectedEncryptionKeys(cluster, path, existing);
+  const suspected = findSuspectedEncryptionKeys(ports, path, existing);
   const protectionOf = (name: PropertyName): Protection | undefined => {
     const location = stored.get(name);
     if (location === 'encryption-key') return encryptionKey(target, name);

@@ -128,14 +128,14 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     words: planWords,
   });
   if (options.values !== undefined) assertNoQuotes(secret.name, databases, options.values);
-  const readers = context.cluster.readersOf(path);
+  const readers = context.secretSync.readersOf(path);
   for (const [key, value] of options.values ?? [])
     assertValueArrives(value, decodingsOf(readers, path, key, tree), `setting ${secret.name}`);
   const replaced = properties.filter((each) => existing.includes(each));
   if (options.isRestore !== true) assertReplaceable(custom, replaced, { ...options, target: secret.name });
   // A restore also replaces the keys inside objects.
   const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
-  const suspected = findSuspectedEncryptionKeys(context.cluster, path, changed);
+  const suspected = findSuspectedEncryptionKeys(context, path, changed);
   return {
     ...state,
     properties: properties.map((name) => chooseKey(tree, name)),
@@ -254,12 +254,12 @@ export type SetRequest = z.infer<typeof SetRequest>;
  * the right again.
  */
 export function handleSetValues(options: SetValuesOptions): ValueHandler {
-  const { pendingValues, operations, cluster, permissions, vault } = options;
+  const { pendingValues, operations, secretSync, workloads, permissions, vault } = options;
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
     const id = writingId(request);
     const setOptions = parseStored(SetRequest, request.state);
-    const secrets = secretsVisibleTo({ actor, cluster, permissions, mount: vault.mount });
+    const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
     const state = await planSet({ ...options, actor, call, secrets }, { ...setOptions, values });
     for (const approved of await options.approved(call)) {
       if (approved.target === state.target) await approved.assertNotPublished(values, call);

@@ -118,7 +118,7 @@ function unprovenLogin({ path, active: { key, role }, record }: ActiveLogin): Sy
 
 /** The databases that may lack a version that was never seen to run everywhere. */
 async function planDatabases(
-  { cluster, call }: PlanContext,
+  context: PlanContext,
   { readers }: Secret,
   {
     versions,
@@ -129,12 +129,13 @@ async function planDatabases(
     versions
       .filter(({ isProven }) => !isProven)
       .map(async ({ path, seenBefore }) =>
-        planDatabaseUsers(await findDatabaseSide(cluster, { readers, path }, call), isRestartForced).map(
-          (each) => {
-            const before = seenBefore.get(databaseUserKey(each));
-            return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };
-          },
-        ),
+        planDatabaseUsers(
+          await findDatabaseSide(context, { readers, path }, context.call),
+          isRestartForced,
+        ).map((each) => {
+          const before = seenBefore.get(databaseUserKey(each));
+          return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };
+        }),
       ),
   );
   return found.flat();

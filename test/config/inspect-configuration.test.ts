@@ -24,7 +24,7 @@ async function problemsIn(changes: object): Promise<readonly string[]> {
   const inspector = createConfigurationInspector({
     configuration,
     namespaces: async () => existing,
-    cluster: () => cluster,
+    secretSync: () => cluster,
   });
   const found = await inspector.inspect(call);
   for (const { state, fix } of found) expect(fix === undefined).toBe(state === 'ok' || state === 'unknown');
@@ -131,7 +131,7 @@ describe('the configuration’s inspector', () => {
     const inspector = createConfigurationInspector({
       configuration,
       namespaces: async () => existing,
-      cluster: () => shared,
+      secretSync: () => shared,
     });
     expect(await inspector.inspect(call)).toContainEqual(
       expect.objectContaining({
@@ -147,7 +147,7 @@ describe('the configuration’s inspector', () => {
     const blind = createConfigurationInspector({
       configuration,
       namespaces: async () => undefined,
-      cluster: () => undefined,
+      secretSync: () => undefined,
     });
     expect(await blind.inspect(call)).toContainEqual(
       expect.objectContaining({ state: 'unknown', what: 'whether the namespaces in the grants exist' }),

@@ -1,20 +1,23 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { systemClock } from '../../src/core/call.ts';
-import { type Answer, errorCard, internalError, plainText } from '../../src/core/card.ts';
+import type { Answer } from '../../src/core/card.ts';
+import { errorCard, internalError, plainText } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { type Command, type DispatchRequest, defineCommand } from '../../src/dispatcher/command.ts';
+import type { Command, DispatchRequest } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { createDispatcher, requestIdOf } from '../../src/dispatcher/dispatcher.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
 import { permissionsFrom } from '../../src/permissions/permissions.ts';
 import { Confirmations } from '../../src/recovery/readiness.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
-import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
+import { clusterPorts, externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 import { FakeFlux } from '../support/fake-flux.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeVault, fault } from '../support/fake-vault.ts';
-import { admin, canary, grant, type House, mediaPerson, openHouse, stranger } from '../support/house.ts';
+import type { House } from '../support/house.ts';
+import { admin, canary, grant, mediaPerson, openHouse, stranger } from '../support/house.ts';
 import { recordsIn } from '../support/records.ts';
 
 /** A command with the test's own handler. */
@@ -36,7 +39,7 @@ function dispatcherOf(command: Command, deadline?: number) {
   return createDispatcher({
     commands: [command],
     records: recordsIn(new FakeLeases()),
-    cluster: new FakeCluster(),
+    ...clusterPorts(new FakeCluster()),
     flux: new FakeFlux(),
     certificates: new FakeCertificates(),
     vault: new FakeVault(Date.now),

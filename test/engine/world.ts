@@ -14,15 +14,17 @@ import { createOperations } from '../../src/engine/operations.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
 import { permissionsFrom } from '../../src/permissions/permissions.ts';
 import type { Cluster } from '../../src/ports/cluster.ts';
+import type { Databases } from '../../src/ports/databases.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';
-import type { SyncTicket } from '../../src/ports/secret-sync.ts';
+import type { SecretSync, SyncTicket } from '../../src/ports/secret-sync.ts';
 import type { CardChange, OperationSurface, StoredRequest } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';
-import type { RolloutBaseline } from '../../src/ports/workloads.ts';
+import type { RolloutBaseline, Workloads } from '../../src/ports/workloads.ts';
 import type { RotateState } from '../../src/rotation/kv.ts';
 import { rotate } from '../../src/rotation/kv.ts';
 import { sync } from '../../src/secrets/sync.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
+import { clusterPorts } from '../support/fake-cluster.ts';
 import { FakeFlux } from '../support/fake-flux.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeVault } from '../support/fake-vault.ts';
@@ -131,7 +133,7 @@ export class Replica {
       records: recordsIn(leases),
       createGate: createGates({ freezes, permissions, clock: systemClock }),
       vault: this.#vault(),
-      cluster: this.#cluster(),
+      ...clusterPorts(this.#cluster()),
       flux: new FakeFlux(),
       certificates: new FakeCertificates(),
       surface: this.#surface(),
@@ -175,7 +177,7 @@ export class Replica {
     return intercept(vault, (method, _given, work) => this.#call(`vault ${method}`, work));
   }
 
-  #cluster(): Cluster {
+  #cluster(): Cluster & SecretSync & Workloads & Databases {
     const { marks, rollouts, effects } = this.#world;
     return {
       health: () => ({ ready: true, problems: [], externalSecrets: 2 }),

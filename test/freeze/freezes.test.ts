@@ -1,15 +1,13 @@
 import { describe, expect, test } from 'vitest';
-import { type Call, type Clock, systemClock } from '../../src/core/call.ts';
-import {
-  createGates,
-  type Freeze,
-  Freezes,
-  findBlockingFreeze,
-  maxFreezes,
-} from '../../src/freeze/freeze.ts';
+import type { Call, Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
+import type { Freeze } from '../../src/freeze/freeze.ts';
+import { createGates, Freezes, findBlockingFreeze, maxFreezes } from '../../src/freeze/freeze.ts';
 import { permissionsFrom } from '../../src/permissions/permissions.ts';
 import { FreezeScope } from '../../src/permissions/scope.ts';
+import { clusterPorts } from '../support/fake-cluster.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
+import { FakeSnapshots } from '../support/fake-snapshots.ts';
 import { fault } from '../support/fake-vault.ts';
 import { admin, openHouse } from '../support/house.ts';
 import { recordsIn, signed } from '../support/records.ts';
@@ -128,15 +126,19 @@ describe('freezes', () => {
   });
 });
 
-test('a method that is added to a port is stopped until somebody lists it as harmless', async () => {
-  const house = openHouse();
-  await house.ask('secret freeze --reason moving');
-  const permissions = permissionsFrom([], house.cluster);
-  const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
-    () => ['media'],
-    () => undefined,
-  );
-  const vault = Object.assign(house.vault, { invented: async (_call: Call) => 'done' });
-  const guarded = gate.guard({ ...house, vault }).vault as typeof vault;
-  await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
-});
+test.each(['vault', 'cluster', 'secretSync', 'workloads', 'databases', 'snapshots', 'certificates'] as const)(
+  'a freeze blocks a new method of the %s port until it is listed as harmless',
+  async (name) => {
+    const house = openHouse();
+    await house.ask('secret freeze --reason moving');
+    const permissions = permissionsFrom([], house.cluster);
+    const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
+      () => ['media'],
+      () => undefined,
+    );
+    const ports = { ...house, ...clusterPorts(house.cluster), snapshots: new FakeSnapshots() };
+    const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
+    const guarded = gate.guard(ports)[name] as typeof port;
+    await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
+  },
+);

@@ -56,6 +56,7 @@ test('in quiet hours a sealed Vault is told, and what can wait comes when they e
       ...options,
       vault,
       cluster,
+      secretSync: cluster,
       surface: {
         show: async (_place, { title }) => {
           told.push(plainText(title));

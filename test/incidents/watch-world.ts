@@ -118,7 +118,8 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
         log: silentLog,
         alerts: {
           vault: watched ?? adapter.vault,
-          cluster: guardedBy(() => dead.has(name), cluster, ['revalidateStore', 'forceSync', 'awaitSync']),
+          cluster,
+          secretSync: guardedBy(() => dead.has(name), cluster, ['revalidateStore', 'forceSync', 'awaitSync']),
           healing: { settleMs: 50, storeTimeoutMs: 300, pauseMs: 40 },
           surface: channelOf(world, messages, () => world.slackDown || dead.has(name)),
           place: { surface: 'slack', channel: 'C0PLATFORM' },

@@ -32,7 +32,7 @@ describe('the policy guard', () => {
       state: 'not-enforced',
       why: expect.stringContaining('annotations-only') as string,
     });
-    expect(await codeOf(adapter.cluster.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
+    expect(await codeOf(adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
       'policy-not-enforced',
     );
     expect(standIn.object('ExternalSecret', 'media', 'jellyfin')).toEqual(before);
@@ -77,7 +77,7 @@ describe('the policy guard', () => {
   test('reports an unreachable API server as that, not as a missing policy', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.down = true;
-    expect(await codeOf(adapter.cluster.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
+    expect(await codeOf(adapter.secretSync.forceSync(name('media/jellyfin'), 'op-1', call()))).toBe(
       'kubernetes-unreachable',
     );
   });

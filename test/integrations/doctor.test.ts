@@ -49,7 +49,7 @@ async function problemsAfter(
   replicas = vaults,
 ): Promise<string> {
   const cluster = await startCluster({ objects });
-  await expect.poll(() => cluster.adapter.cluster.externalSecrets()[0]?.ready.status).toBe('True');
+  await expect.poll(() => cluster.adapter.secretSync.externalSecrets()[0]?.ready.status).toBe('True');
   damage(cluster);
   return problemsIn(await inspect(cluster, replicas, area)).join('\n');
 }

@@ -11,7 +11,8 @@ const { cluster } = openHouse();
 function secretsOf(actor: Actor): Secrets {
   return secretsVisibleTo({
     actor,
-    cluster,
+    secretSync: cluster,
+    workloads: cluster,
     mount: 'kv',
     permissions: permissionsFrom(
       [
@@ -146,7 +147,8 @@ describe('all', () => {
     cluster.add(externalSecret('media/borrowed', ['home/paperless#secret-key']));
     const secrets = secretsVisibleTo({
       actor: mediaPerson,
-      cluster,
+      secretSync: cluster,
+      workloads: cluster,
       mount: 'kv',
       permissions: permissionsFrom(
         [

@@ -45,6 +45,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
     remindOfOverdueRotations({
       survey: new MetadataInventory({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
       cluster,
+      secretSync: cluster,
       records: recordsIn(abortable(leases), { clock }),
       surface: {
         async show(_place, card, { signal }) {

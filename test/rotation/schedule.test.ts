@@ -39,6 +39,7 @@ test('what is due is rotated once, at night, one after the other', async () => {
         records: recordsIn(house.leases, { clock }),
       }),
       cluster: house.cluster,
+      secretSync: house.cluster,
       records: recordsIn(house.leases, { clock }),
       hours: { from: 2, to: 5, zone: 'UTC' },
       rotate: async (due, by, night) => {

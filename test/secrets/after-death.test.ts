@@ -6,10 +6,11 @@ import { SecretValue } from '../../src/core/secret-value.ts';
 import { createOperations } from '../../src/engine/operations.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
 import { permissionsFrom } from '../../src/permissions/permissions.ts';
-import { type SetState, setOperation } from '../../src/secrets/set.ts';
+import type { SetState } from '../../src/secrets/set.ts';
+import { setOperation } from '../../src/secrets/set.ts';
 import { PendingValues } from '../../src/secrets/value-request.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
-import { FakeCluster } from '../support/fake-cluster.ts';
+import { clusterPorts, FakeCluster } from '../support/fake-cluster.ts';
 import { FakeFlux } from '../support/fake-flux.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { FakeVault } from '../support/fake-vault.ts';
@@ -49,7 +50,7 @@ async function takeOver(vault: FakeVault, write: SetState['write'], pendingValue
       clock: systemClock,
     }),
     vault,
-    cluster: new FakeCluster(),
+    ...clusterPorts(new FakeCluster()),
     flux: new FakeFlux(),
     certificates: new FakeCertificates(),
     permissions,

@@ -2,10 +2,12 @@ import { once } from 'node:events';
 import type { Call } from '../../src/core/call.ts';
 import type { ObjectName } from '../../src/core/names.ts';
 import { formatObjectName, Namespace, PropertyName, ResourceName, VaultPath } from '../../src/core/names.ts';
+import type { Ports } from '../../src/engine/operation.ts';
 import type { PolicyStatus } from '../../src/ports/admission.ts';
 import type { Cluster } from '../../src/ports/cluster.ts';
 import type {
   Database,
+  Databases,
   DatabaseUser,
   DatabaseUserName,
   PasswordOutcome,
@@ -14,6 +16,7 @@ import type {
 import type {
   SecretOwner,
   SecretRead,
+  SecretSync,
   Store,
   StoreName,
   SyncedSecret,
@@ -22,7 +25,6 @@ import type {
   SyncTarget,
   SyncTicket,
 } from '../../src/ports/secret-sync.ts';
-import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import type {
   FluxKind,
@@ -30,6 +32,7 @@ import type {
   RolloutOutcome,
   Workload,
   WorkloadName,
+  Workloads,
 } from '../../src/ports/workloads.ts';
 
 /** `media/jellyfin` as an object's name. */
@@ -97,7 +100,7 @@ export function fluxUser(
 }
 
 /** ExternalSecrets and workloads in memory. A workload uses the Secret that is named as it is, or those in `uses`. */
-export class FakeCluster implements Cluster {
+export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   readonly external = new Map<string, SyncedSecret>();
   readonly workloads: { readonly workload: Workload; readonly secret: string }[] = [];
   readonly marks: string[] = [];
@@ -109,7 +112,7 @@ export class FakeCluster implements Cluster {
   readonly looked: string[] = [];
   failed: SyncFailure[] = [];
   readonly syncs = new Map<string, SyncOutcome>();
-  readonly fails = new Map<keyof Cluster, unknown>();
+  readonly fails = new Map<keyof FakePorts, unknown>();
   guarded: PolicyStatus = { state: 'enforced' };
   rollout: RolloutOutcome = { state: 'ready', replicas: 1 };
   /** Workloads whose new pods never get ready. */
@@ -125,7 +128,6 @@ export class FakeCluster implements Cluster {
   pointing: Store[] = [];
   /** ExternalSecrets that aren't as Flux applied them, as `media/jellyfin`. */
   readonly changedByHand = new Set<string>();
-  snapshots?: Snapshots;
 
   add(...secrets: readonly SyncedSecret[]): void {
     for (const secret of secrets) this.external.set(formatObjectName(secret), secret);
@@ -291,11 +293,20 @@ export class FakeCluster implements Cluster {
     return this.password;
   }
 
-  #failing(method: keyof Cluster): void {
+  #failing(method: keyof FakePorts): void {
     if (this.fails.has(method)) throw this.fails.get(method);
   }
 }
 
 function covers(read: SecretRead, path: string): boolean {
   return read.path === path || (read.how === 'find' && path.startsWith(`${read.path}/`));
+}
+
+type FakePorts = Cluster & SecretSync & Workloads & Databases;
+
+/** Offers one fake as each of the ports that it implements. */
+export function clusterPorts(
+  fake: FakePorts,
+): Pick<Ports, 'cluster' | 'secretSync' | 'workloads' | 'databases'> {
+  return { cluster: fake, secretSync: fake, workloads: fake, databases: fake };
 }

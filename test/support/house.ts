@@ -8,28 +8,28 @@ import type { Random } from '../../src/core/secret-value.ts';
 import type { Dispatcher, ParseResult } from '../../src/dispatcher/command.ts';
 import { createDispatcher } from '../../src/dispatcher/dispatcher.ts';
 import type { Settings } from '../../src/engine/operation.ts';
-import { createOperations, type RunningOperations } from '../../src/engine/operations.ts';
+import type { RunningOperations } from '../../src/engine/operations.ts';
+import { createOperations } from '../../src/engine/operations.ts';
 import type { RecordStore } from '../../src/engine/records.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
-import {
-  type Grant,
-  type Permission,
-  permissionNames,
-  permissionsFrom,
-} from '../../src/permissions/permissions.ts';
+import type { Grant, Permission } from '../../src/permissions/permissions.ts';
+import { permissionNames, permissionsFrom } from '../../src/permissions/permissions.ts';
 import type { DoctorCheck } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
+import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import type { ProposalServices } from '../../src/proposals/proposal.ts';
 import { approvedValues, takeNewValues } from '../../src/proposals/propose.ts';
 import { Confirmations } from '../../src/recovery/readiness.ts';
 import { handleSetValues } from '../../src/secrets/set.ts';
-import { PendingValues, type ValueHandler } from '../../src/secrets/value-request.ts';
+import type { ValueHandler } from '../../src/secrets/value-request.ts';
+import { PendingValues } from '../../src/secrets/value-request.ts';
 import { renderCard } from '../../src/terminal/cli.ts';
-import { createRequestStore, type RequestStore } from '../../src/web/one-time-links.ts';
+import type { RequestStore } from '../../src/web/one-time-links.ts';
+import { createRequestStore } from '../../src/web/one-time-links.ts';
 import { certificate, FakeCertificates } from './fake-certificates.ts';
-import { externalSecret, FakeCluster, workload } from './fake-cluster.ts';
+import { clusterPorts, externalSecret, FakeCluster, workload } from './fake-cluster.ts';
 import { FakeFlux } from './fake-flux.ts';
 import { FakeLeases } from './fake-leases.ts';
 import { FakeVault } from './fake-vault.ts';
@@ -128,6 +128,7 @@ export function openHouse(
     readonly through?: Through;
     /** What proposed values are made of. */
     readonly random?: Random;
+    readonly snapshots?: Snapshots;
     /** A replica that is silent for this long, by the machine's clock, is taken for gone. */
     readonly leaseSeconds?: number;
   } = {},
@@ -154,7 +155,8 @@ export function openHouse(
     createGate: createGates({ freezes, permissions, clock }),
     gitHost,
     vault: through('vault', vault),
-    cluster: through('cluster', cluster),
+    ...clusterPorts(through('cluster', cluster)),
+    snapshots: options.snapshots,
     flux: through('flux', flux),
     certificates: through('certificates', certificates),
     permissions,
@@ -177,7 +179,7 @@ export function openHouse(
       approved: (call) => approvedValues({ gitops, gitHost }, call),
       assertApproved: approvalOfFirstValues(gitops),
       vault,
-      cluster,
+      ...clusterPorts(cluster),
       permissions,
       settings: { ...settings, ...options.settings },
       operations,
@@ -186,7 +188,7 @@ export function openHouse(
     }),
     new: takeNewValues({
       vault,
-      cluster,
+      ...clusterPorts(cluster),
       flux,
       certificates,
       permissions,
@@ -203,7 +205,8 @@ export function openHouse(
   const dispatcher = createDispatcher({
     commands,
     records,
-    cluster,
+    ...clusterPorts(cluster),
+    snapshots: options.snapshots,
     flux,
     certificates,
     vault,

@@ -6,7 +6,10 @@ import type { Leases } from '../../src/ports/leases.ts';
 const never = new Promise<never>(() => undefined);
 
 /** The ports that a replica has. */
-type Ports = Pick<RunOptions, 'vault' | 'cluster' | 'flux' | 'certificates' | 'surface'> & {
+type Ports = Pick<
+  RunOptions,
+  'vault' | 'cluster' | 'secretSync' | 'workloads' | 'databases' | 'flux' | 'certificates' | 'surface'
+> & {
   readonly leases: Leases;
   readonly forge: GitHost;
 };

@@ -2,21 +2,19 @@ import { randomBytes } from 'node:crypto';
 import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { fillSecretPath, type Namespace, type SecretPathTemplate } from '../../src/core/names.ts';
+import type { Namespace, SecretPathTemplate } from '../../src/core/names.ts';
+import { fillSecretPath } from '../../src/core/names.ts';
 import type { Random } from '../../src/core/secret-value.ts';
 import type { Role } from '../../src/engine/leader-election.ts';
 import type { Grant } from '../../src/permissions/permissions.ts';
-import {
-  deletedPathRecords,
-  type ProposalServices,
-  type Proposals,
-  proposalRecords,
-} from '../../src/proposals/proposal.ts';
+import type { ProposalServices, Proposals } from '../../src/proposals/proposal.ts';
+import { deletedPathRecords, proposalRecords } from '../../src/proposals/proposal.ts';
 import { ProposalWatch } from '../../src/proposals/watch.ts';
 import { manifests } from '../proposals/manifests/repository.ts';
 import { FakeGitHost } from './fake-git-host.ts';
 import { gitSource, kustomization, sightOf } from './flux-objects.ts';
-import { admin, type House, keepingSurface, mediaPerson, openHouse, type Through } from './house.ts';
+import type { House, Through } from './house.ts';
+import { admin, keepingSurface, mediaPerson, openHouse } from './house.ts';
 import { recordsIn } from './records.ts';
 
 export interface ProposingHouse extends House {
@@ -194,6 +192,7 @@ export function openProposingHouse(options: ProposingHouseOptions = {}): Proposi
     surface: through('surface', keepingSurface(house)),
     vault: through('vault', house.vault),
     cluster: house.cluster,
+    secretSync: house.cluster,
     flux: through('flux', house.flux),
     freezes: house.freezes,
     conflictMs: 0,

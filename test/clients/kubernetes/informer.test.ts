@@ -10,26 +10,26 @@ import {
   VaultMount,
   VaultPath,
 } from '../../../src/core/names.ts';
-import type { Cluster } from '../../../src/ports/cluster.ts';
+import type { SecretSync } from '../../../src/ports/secret-sync.ts';
 import { codeOf, manifest, name, startCluster, until, vaultStore } from '../../integrations/cluster.ts';
 
 const path = VaultPath.parse('media/jellyfin');
-const readers = (cluster: Cluster) => cluster.readersOf(path).map(formatObjectName);
+const readers = (secretSync: SecretSync) => secretSync.readersOf(path).map(formatObjectName);
 
 describe('the cache', () => {
   test('follows additions, changes and deletions', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
-    const { cluster } = adapter;
-    expect(readers(cluster)).toEqual(['media/jellyfin']);
+    const { cluster, secretSync } = adapter;
+    expect(readers(secretSync)).toEqual(['media/jellyfin']);
     standIn.put(
       manifest('home/homarr', { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin' } }] }),
     );
-    await until(() => readers(cluster).length === 2, 'the second reader');
+    await until(() => readers(secretSync).length === 2, 'the second reader');
     standIn.put(manifest('home/homarr', { data: [{ secretKey: 'k', remoteRef: { key: 'media/other' } }] }));
-    await until(() => readers(cluster).length === 1, 'the change');
+    await until(() => readers(secretSync).length === 1, 'the change');
     standIn.remove('ExternalSecret', 'home', 'homarr');
-    await until(() => cluster.externalSecret(name('home/homarr')) === undefined, 'the removal');
-    expect(cluster.stores()).toMatchObject([
+    await until(() => secretSync.externalSecret(name('home/homarr')) === undefined, 'the removal');
+    expect(secretSync.stores()).toMatchObject([
       { kind: 'ClusterSecretStore', name: 'vault', ready: { status: 'True' } },
     ]);
     expect(cluster.health()).toEqual({ ready: true, problems: [], externalSecrets: 1 });
@@ -51,7 +51,7 @@ describe('the cache', () => {
     cluster.standIn.put(
       manifest('home/homarr', { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin' } }] }),
     );
-    await until(() => readers(cluster.adapter.cluster).length === 2, 'what changed meanwhile');
+    await until(() => readers(cluster.adapter.secretSync).length === 2, 'what changed meanwhile');
     await until(() => cluster.adapter.cluster.health().problems.length === 0, 'no trouble');
   });
 
@@ -60,10 +60,10 @@ describe('the cache', () => {
     standIn.faults.down = true;
     await until(() => adapter.cluster.health().problems.length > 0, 'a trouble');
     expect(adapter.cluster.health().ready).toBe(true);
-    expect(readers(adapter.cluster)).toEqual(['media/jellyfin']);
+    expect(readers(adapter.secretSync)).toEqual(['media/jellyfin']);
     standIn.remove('ExternalSecret', 'media', 'jellyfin');
     standIn.faults.down = false;
-    await until(() => readers(adapter.cluster).length === 0, 'the removal');
+    await until(() => readers(adapter.secretSync).length === 0, 'the removal');
     await until(() => adapter.cluster.health().problems.length === 0, 'no trouble');
   });
 
@@ -77,17 +77,17 @@ describe('the cache', () => {
     );
     expect(late.cluster.health().ready).toBe(false);
     for (const ask of [
-      () => late.cluster.externalSecrets(),
-      () => late.cluster.readersOf(path),
-      () => late.cluster.stores(),
-      () => late.cluster.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin')),
+      () => late.secretSync.externalSecrets(),
+      () => late.secretSync.readersOf(path),
+      () => late.secretSync.stores(),
+      () => late.workloads.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin')),
     ]) {
       expect(await codeOf(Promise.resolve().then(() => void ask()))).toBe('cache-not-ready');
     }
     expect(await codeOf(late.ready(AbortSignal.timeout(20)))).toMatch(/Timeout/);
     cluster.standIn.faults.down = false;
     await late.ready(AbortSignal.timeout(10_000));
-    expect(readers(late.cluster)).toEqual(['media/jellyfin']);
+    expect(readers(late.secretSync)).toEqual(['media/jellyfin']);
   });
 
   test('names no readers of a database’s password before it knows the generators that read it', async () => {
@@ -95,12 +95,12 @@ describe('the cache', () => {
     const gate = (_moment: string, { url }: { url: string }) =>
       url.includes('vaultdynamicsecrets') ? release.promise : undefined;
     const { adapter } = await startCluster({ standIn: { gate }, impatient: true });
-    const { cluster } = adapter;
-    await until(() => isAnswered(() => cluster.stores()), 'stores');
+    const { secretSync } = adapter;
+    await until(() => isAnswered(() => secretSync.stores()), 'stores');
     const role = { mount: VaultMount.parse('database'), name: RoleName.parse('paperless') };
-    expect(isAnswered(() => cluster.readersOfRole(role))).toBe(false);
+    expect(isAnswered(() => secretSync.readersOfRole(role))).toBe(false);
     release.resolve();
-    await until(() => isAnswered(() => cluster.readersOfRole(role)), 'the generators');
+    await until(() => isAnswered(() => secretSync.readersOfRole(role)), 'the generators');
   });
 
   test('reports which right is missing', async () => {
@@ -126,9 +126,9 @@ describe('the cache', () => {
         "serviceaccounts: the bot's account may not list serviceaccounts",
       ],
     });
-    expect(adapter.cluster.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'))).toEqual(
-      [],
-    );
+    expect(
+      adapter.workloads.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin')),
+    ).toEqual([]);
     standIn.faults.down = true;
     const isOut = (each: string): boolean => each.startsWith('cronjobs: the API server');
     await until(() => adapter.cluster.health().problems.some(isOut), 'the outage to be seen there, too');
@@ -141,8 +141,8 @@ describe('the cache', () => {
     standIn.put(
       manifest('home/homarr', { data: [{ secretKey: 'k', remoteRef: { key: 'media/jellyfin' } }] }),
     );
-    await until(() => readers(adapter.cluster).length === 2, 'the second reader');
-    expect(adapter.cluster.stores()).toHaveLength(1);
+    await until(() => readers(adapter.secretSync).length === 2, 'the second reader');
+    expect(adapter.secretSync.stores()).toHaveLength(1);
   });
 
   test('lists in pages, requests bookmarks, and shares its connections', async () => {

@@ -12,10 +12,9 @@ const cronJob = { schedule: '17 */6 * * *', suspended: false, createdAt: '2026-0
 const grants = [mediaPerson, stranger].map(({ id }, index) => grant(8 + index, id, ['read', 'confirm'], []));
 
 function openWith(sight: FakeSnapshots['sight']) {
-  const house = openHouse({ grants });
   const snapshots = new FakeSnapshots();
   snapshots.sight = sight;
-  house.cluster.snapshots = snapshots;
+  const house = openHouse({ grants, snapshots });
   house.vault.seen = [
     ...house.vault.seen,
     { name: 'vault-2', address: 'http://vault-2:8200', state: 'standby', version: '2.3.1' },

@@ -6,10 +6,9 @@ import { FakeSnapshots } from '../../support/fake-snapshots.ts';
 import { mediaPerson, openHouse, shownText } from '../../support/house.ts';
 
 function openWith(change: (snapshots: FakeSnapshots) => void = () => undefined) {
-  const house = openHouse();
   const snapshots = new FakeSnapshots();
   change(snapshots);
-  house.cluster.snapshots = snapshots;
+  const house = openHouse({ snapshots });
   return { house, snapshots };
 }
 

@@ -1,12 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Cluster } from '../../../src/ports/cluster.ts';
-import type { SyncTicket } from '../../../src/ports/secret-sync.ts';
+import type { SecretSync, SyncTicket } from '../../../src/ports/secret-sync.ts';
 import { call, codeOf, fault, manifest, name, startCluster, until } from '../cluster.ts';
 
 const jellyfin = name('media/jellyfin');
 
-async function marked(cluster: Cluster, of = jellyfin, mark = 'op-1'): Promise<SyncTicket> {
-  return cluster.forceSync(of, mark, call());
+async function marked(secretSync: SecretSync, of = jellyfin, mark = 'op-1'): Promise<SyncTicket> {
+  return secretSync.forceSync(of, mark, call());
 }
 
 describe('a sync', () => {
@@ -15,9 +14,9 @@ describe('a sync', () => {
       objects: [manifest('media/jellyfin')],
     });
     vault.write('media/jellyfin', { 'api-key': 'two' });
-    const ticket = await marked(adapter.cluster);
+    const ticket = await marked(adapter.secretSync);
     expect(ticket.expected).not.toBe(ticket.before);
-    expect(await adapter.cluster.awaitSync(ticket, call())).toEqual({ state: 'live' });
+    expect(await adapter.secretSync.awaitSync(ticket, call())).toEqual({ state: 'live' });
     expect(standIn.secretValue('media', 'jellyfin', 'api-key')).toBe('two');
     const status = standIn.object('ExternalSecret', 'media', 'jellyfin')?.status as {
       syncedResourceVersion: string;
@@ -37,24 +36,24 @@ describe('a sync', () => {
 
   test('with the same mark is requested once, and the current status answers its ticket', async () => {
     const { adapter, received } = await startCluster({ objects: [manifest('media/jellyfin')] });
-    const first = await marked(adapter.cluster);
-    expect(await adapter.cluster.awaitSync(first, call())).toEqual({ state: 'live' });
+    const first = await marked(adapter.secretSync);
+    expect(await adapter.secretSync.awaitSync(first, call())).toEqual({ state: 'live' });
     const patches = () =>
       received.filter((each) => each.method === 'PATCH' && !each.url.includes('dryRun')).length;
     expect(patches()).toBe(1);
-    const second = await marked(adapter.cluster);
+    const second = await marked(adapter.secretSync);
     expect(patches()).toBe(1);
-    expect(await adapter.cluster.awaitSync(second, call())).toEqual({ state: 'live' });
+    expect(await adapter.secretSync.awaitSync(second, call())).toEqual({ state: 'live' });
   });
 
   test('is repeated after conflicts, and given up if another mark has appeared', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     await adapter.cluster.policyStatus('ExternalSecret', call());
     standIn.faults.conflict = 2;
-    await marked(adapter.cluster);
+    await marked(adapter.secretSync);
     expect(standIn.faults.conflict).toBe(0);
     standIn.faults.conflict = 100;
-    expect(await codeOf(marked(adapter.cluster, jellyfin, 'op-2'))).toBe('kubernetes-conflict');
+    expect(await codeOf(marked(adapter.secretSync, jellyfin, 'op-2'))).toBe('kubernetes-conflict');
     standIn.faults.conflict = 0;
     expect(standIn.object('ExternalSecret', 'media', 'jellyfin')?.metadata.annotations?.['force-sync']).toBe(
       'op-1',
@@ -63,13 +62,13 @@ describe('a sync', () => {
 
   test('of a missing object is an error', async () => {
     const { adapter } = await startCluster({ objects: [manifest('media/jellyfin')] });
-    expect(await codeOf(marked(adapter.cluster, name('media/nothing')))).toBe('kubernetes-missing');
+    expect(await codeOf(marked(adapter.secretSync, name('media/nothing')))).toBe('kubernetes-missing');
   });
 
   test('that fails is reported with its cause, after External Secrets has retried', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.storeDenied = true;
-    const outcome = await adapter.cluster.awaitSync(await marked(adapter.cluster), call());
+    const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toMatchObject({
       state: 'failed',
       reason: 'SecretSyncedError',
@@ -85,7 +84,7 @@ describe('a sync', () => {
     const { adapter, vault } = await startCluster({ objects: [manifest('media/jellyfin')] });
     if (values === undefined) vault.delete('media/jellyfin');
     else vault.write('media/jellyfin', values);
-    const outcome = await adapter.cluster.awaitSync(await marked(adapter.cluster), call());
+    const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toMatchObject({
       state: 'failed',
       message: expect.stringMatching(message) as string,
@@ -99,9 +98,9 @@ describe('a sync', () => {
       options: { timing: { failureGraceMs: 5_000, fallbackPollMs: 50 } },
     });
     standIn.faults.storeDenied = true;
-    const ticket = await marked(adapter.cluster);
-    const outcome = adapter.cluster.awaitSync(ticket, call());
-    await until(() => adapter.cluster.externalSecret(jellyfin)?.ready.status === 'False', 'a failure');
+    const ticket = await marked(adapter.secretSync);
+    const outcome = adapter.secretSync.awaitSync(ticket, call());
+    await until(() => adapter.secretSync.externalSecret(jellyfin)?.ready.status === 'False', 'a failure');
     standIn.faults.storeDenied = false;
     expect(await outcome).toEqual({ state: 'live' });
   });
@@ -112,7 +111,9 @@ describe('a sync', () => {
       options: { timing: { failureGraceMs: 0, fallbackPollMs: 10 } },
     });
     vault.failures.push('dial tcp 10.0.0.1:8200: connect: connection refused', 'Code: 500. Errors:');
-    expect(await adapter.cluster.awaitSync(await marked(adapter.cluster), call())).toEqual({ state: 'live' });
+    expect(await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call())).toEqual({
+      state: 'live',
+    });
     expect(vault.failures).toEqual([]);
   });
 
@@ -122,13 +123,13 @@ describe('a sync', () => {
       standIn: { timing: { reconcileMs: 20, spreadMs: 0, backoffMs: 600 } },
     });
     standIn.faults.storeDenied = true;
-    await marked(adapter.cluster, jellyfin, 'op-0');
+    await marked(adapter.secretSync, jellyfin, 'op-0');
     await until(
-      () => adapter.cluster.externalSecret(jellyfin)?.ready.status === 'False',
+      () => adapter.secretSync.externalSecret(jellyfin)?.ready.status === 'False',
       'the first failure',
     );
-    const ticket = await marked(adapter.cluster);
-    expect(await adapter.cluster.awaitSync(ticket, call())).toMatchObject({
+    const ticket = await marked(adapter.secretSync);
+    expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({
       state: 'failed',
       message: 'permission denied',
     });
@@ -137,7 +138,7 @@ describe('a sync', () => {
   test('reports that Vault is sealed', async () => {
     const { adapter, vault } = await startCluster({ objects: [manifest('media/jellyfin')] });
     vault.isSealed = true;
-    const outcome = await adapter.cluster.awaitSync(await marked(adapter.cluster), call());
+    const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toMatchObject({
       state: 'failed',
       message: expect.stringMatching(/sealed|store is not ready/) as string,
@@ -147,8 +148,8 @@ describe('a sync', () => {
   test('that External Secrets ignores is late when the time is up', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
-    const ticket = await marked(adapter.cluster);
-    expect(await adapter.cluster.awaitSync(ticket, call(300))).toEqual({
+    const ticket = await marked(adapter.secretSync);
+    expect(await adapter.secretSync.awaitSync(ticket, call(300))).toEqual({
       state: 'late',
       reason: 'SecretSynced',
       message: 'External Secrets has not read it since',
@@ -161,19 +162,19 @@ describe('a sync', () => {
       options: { timing: { fallbackPollMs: 5_000 } },
     });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
-    const ticket = await marked(adapter.cluster);
+    const ticket = await marked(adapter.secretSync);
     const stale = { ...ticket, mark: 'another', before: 'something newer than the cache', expected: 'never' };
-    expect(await adapter.cluster.awaitSync(stale, call(150))).toMatchObject({ state: 'late' });
+    expect(await adapter.secretSync.awaitSync(stale, call(150))).toMatchObject({ state: 'late' });
   });
 
   test('of an object that was deleted, or deleted and recreated, is gone', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
-    const ticket = await marked(adapter.cluster);
-    expect(await adapter.cluster.awaitSync({ ...ticket, uid: 'of its predecessor' }, call())).toEqual({
+    const ticket = await marked(adapter.secretSync);
+    expect(await adapter.secretSync.awaitSync({ ...ticket, uid: 'of its predecessor' }, call())).toEqual({
       state: 'gone',
     });
-    const waiting = adapter.cluster.awaitSync(ticket, call());
+    const waiting = adapter.secretSync.awaitSync(ticket, call());
     standIn.remove('ExternalSecret', 'media', 'jellyfin');
     expect(await waiting).toEqual({ state: 'gone' });
   });
@@ -181,9 +182,9 @@ describe('a sync', () => {
   test('throws the reason of an abort, unless the time was up', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     standIn.faults.frozenExternalSecrets.add('media/jellyfin');
-    const ticket = await marked(adapter.cluster);
+    const ticket = await marked(adapter.secretSync);
     const stop = new AbortController();
-    const waiting = adapter.cluster.awaitSync(ticket, { ...call(), signal: stop.signal });
+    const waiting = adapter.secretSync.awaitSync(ticket, { ...call(), signal: stop.signal });
     stop.abort(fault('lease-lost'));
     expect(await codeOf(waiting)).toBe('lease-lost');
   });
@@ -199,14 +200,14 @@ describe('a sync', () => {
     ],
   ])('with %s proves nothing', async (_words, spec, why) => {
     const { adapter } = await startCluster({ objects: [manifest('media/jellyfin', spec)] });
-    const outcome = await adapter.cluster.awaitSync(await marked(adapter.cluster), call());
+    const outcome = await adapter.secretSync.awaitSync(await marked(adapter.secretSync), call());
     expect(outcome).toEqual({ state: 'unprovable', why: expect.stringMatching(why) as string });
   });
 
   test('survives a broken watch by polling the API server', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
-    const ticket = await marked(adapter.cluster);
-    const outcome = adapter.cluster.awaitSync(ticket, call());
+    const ticket = await marked(adapter.secretSync);
+    const outcome = adapter.secretSync.awaitSync(ticket, call());
     standIn.dropConnections();
     expect(await outcome).toEqual({ state: 'live' });
   });

@@ -117,28 +117,28 @@ describe('a forced sync', () => {
   async function withRandomTemplate() {
     const cluster = await startCluster({ objects: [manifest('media/jellyfin')] });
     const { adapter, standIn } = cluster;
-    await adapter.cluster.awaitSync(await adapter.cluster.forceSync(jellyfin, 'first', call()), call());
+    await adapter.secretSync.awaitSync(await adapter.secretSync.forceSync(jellyfin, 'first', call()), call());
     const edited = manifest('media/jellyfin', template({ data: { salt: '{{ uuidv4 }}' } }));
     // The cache still has the previous version when the next call begins.
     standIn.put({ ...edited, metadata: { ...edited.metadata, annotations: { 'force-sync': 'first' } } });
     const mark = () =>
       standIn.object('ExternalSecret', 'media', 'jellyfin')?.metadata.annotations?.['force-sync'];
-    return { cluster: adapter.cluster, mark };
+    return { secretSync: adapter.secretSync, mark };
   }
 
   test('is refused if it would replace a value that was not confirmed, even one that was just added', async () => {
-    const { cluster, mark } = await withRandomTemplate();
-    expect(await codeOf(cluster.forceSync(jellyfin, 'second', call()))).toBe('would-regenerate');
-    await expect.poll(() => cluster.externalSecret(jellyfin)?.generated).toHaveLength(1);
+    const { secretSync, mark } = await withRandomTemplate();
+    expect(await codeOf(secretSync.forceSync(jellyfin, 'second', call()))).toBe('would-regenerate');
+    await expect.poll(() => secretSync.externalSecret(jellyfin)?.generated).toHaveLength(1);
     expect(
-      await codeOf(cluster.forceSync({ ...jellyfin, regenerates: ['Password/other'] }, 'second', call())),
+      await codeOf(secretSync.forceSync({ ...jellyfin, regenerates: ['Password/other'] }, 'second', call())),
     ).toBe('would-regenerate');
     expect(mark()).toBe('first');
   });
 
   test('goes ahead once the value is confirmed', async () => {
-    const { cluster, mark } = await withRandomTemplate();
-    await cluster.forceSync({ ...jellyfin, regenerates: ['uuidv4'] }, 'second', call());
+    const { secretSync, mark } = await withRandomTemplate();
+    await secretSync.forceSync({ ...jellyfin, regenerates: ['uuidv4'] }, 'second', call());
     expect(mark()).toBe('second');
   });
 });

@@ -12,17 +12,17 @@ const patchesIn = (received: TestCluster['received']) =>
 describe('a store that is to be revalidated', () => {
   test('is annotated once per mark, and is Ready soon after an unseal', async () => {
     const world = await startCluster();
-    const { cluster } = world.adapter;
-    const ready = () => cluster.stores()[0]?.ready;
+    const { secretSync } = world.adapter;
+    const ready = () => secretSync.stores()[0]?.ready;
     await until(() => ready()?.status === 'True', 'the store to be well');
     world.vault.isSealed = true;
-    await cluster.revalidateStore(vault, 'seal-1', call());
+    await secretSync.revalidateStore(vault, 'seal-1', call());
     await until(() => ready()?.status === 'False', 'the store to see the seal');
     expect(ready()?.reason).toBe('InvalidProviderConfig');
     world.vault.isSealed = false;
-    await cluster.revalidateStore(vault, 'seal-2', call());
+    await secretSync.revalidateStore(vault, 'seal-2', call());
     await until(() => ready()?.status === 'True', 'the store to recover');
-    await cluster.revalidateStore(vault, 'seal-2', call());
+    await secretSync.revalidateStore(vault, 'seal-2', call());
     expect(patchesIn(world.received)).toHaveLength(2);
     const [first] = patchesIn(world.received);
     expect(first?.url).toMatch(/clustersecretstores\/vault\?fieldManager=chatelaine$/);
@@ -34,22 +34,22 @@ describe('a store that is to be revalidated', () => {
 
   test('can be namespaced', async () => {
     const { adapter, standIn } = await startCluster({ objects: [own] });
-    const [, store] = adapter.cluster.stores();
+    const [, store] = adapter.secretSync.stores();
     if (store === undefined) throw new Error('there is no second store');
-    await adapter.cluster.revalidateStore(store, 'one', call());
+    await adapter.secretSync.revalidateStore(store, 'one', call());
     const annotations = standIn.object('SecretStore', 'media', 'own')?.metadata.annotations;
     expect(annotations).toEqual({ 'chatelaine.dev/look-again': 'one' });
   });
 
   test('is not annotated while the policy is not enforced, or if it is gone', async () => {
     const { adapter, standIn } = await startCluster();
-    expect(await codeOf(adapter.cluster.revalidateStore({ ...vault, name: 'nope' }, 'one', call()))).toBe(
+    expect(await codeOf(adapter.secretSync.revalidateStore({ ...vault, name: 'nope' }, 'one', call()))).toBe(
       'kubernetes-missing',
     );
     const open = await startCluster();
     open.standIn.faults.noAdmissionPolicy = true;
     const before = standIn.object('ClusterSecretStore', undefined, 'vault')?.metadata.annotations;
-    expect(await codeOf(open.adapter.cluster.revalidateStore(vault, 'one', call()))).toBe(
+    expect(await codeOf(open.adapter.secretSync.revalidateStore(vault, 'one', call()))).toBe(
       'policy-not-enforced',
     );
     expect(open.standIn.object('ClusterSecretStore', undefined, 'vault')?.metadata.annotations).toEqual(

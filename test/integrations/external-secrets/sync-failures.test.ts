@@ -19,7 +19,7 @@ test('lists ExternalSecrets that fail, with the reason, if they read the mount o
     ],
   });
   const found = async () =>
-    (await adapter.cluster.failures(call()))
+    (await adapter.secretSync.failures(call()))
       .map(({ name, says, bySeal, noSecret }) => `${name}: ${says}, ${bySeal}, ${noSecret}`)
       .toSorted();
   await until(async () => (await found()).length === 4, 'four to fail');
@@ -37,10 +37,10 @@ test('groups failures that Vault causes, and says that a seal explains them', as
   });
   vault.write('media/two', { 'api-key': 'x' });
   vault.isSealed = true;
-  for (const { namespace, name } of adapter.cluster.externalSecrets())
-    await adapter.cluster.forceSync({ namespace, name }, 'op-1', call());
+  for (const { namespace, name } of adapter.secretSync.externalSecrets())
+    await adapter.secretSync.forceSync({ namespace, name }, 'op-1', call());
   const groups = async () =>
-    (await adapter.cluster.failures(call())).map(({ group, bySeal }) => `${group} ${bySeal}`);
+    (await adapter.secretSync.failures(call())).map(({ group, bySeal }) => `${group} ${bySeal}`);
   await until(
     async () => (await groups()).join() === 'ClusterSecretStore vault true,ClusterSecretStore vault true',
     'both to fail by the seal',
@@ -50,6 +50,6 @@ test('groups failures that Vault causes, and says that a seal explains them', as
 test('reads no Events while nothing fails', async () => {
   const { adapter, received } = await startCluster({ objects: [manifest('media/jellyfin')] });
   const before = received.length;
-  expect(await adapter.cluster.failures(call())).toEqual([]);
+  expect(await adapter.secretSync.failures(call())).toEqual([]);
   expect(received.slice(before).filter(({ url }) => url.includes('events'))).toEqual([]);
 });

@@ -191,7 +191,7 @@ test('the cluster knows it of what Flux applies', async () => {
     },
     options: { repository },
   });
-  const sources = (name: string) => adapter.cluster.sourceNamespaces(objectName(name));
+  const sources = (name: string) => adapter.secretSync.sourceNamespaces(objectName(name));
   await until(() => sources('media/jellyfin').length > 0, 'the inventory to be seen');
   expect(sources('media/jellyfin')).toEqual(['flux-system']);
   expect(sources('media/by-hand')).toEqual([]);

@@ -69,13 +69,13 @@ async function start(user: Manifest, template: object = {}): Promise<TestCluster
 }
 
 function usersOf({ adapter }: TestCluster): readonly Workload[] {
-  return adapter.cluster.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'));
+  return adapter.workloads.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'));
 }
 
 async function rotate({ vault, adapter }: TestCluster, value: string): Promise<void> {
   vault.write('media/jellyfin', { 'api-key': value });
-  const ticket = await adapter.cluster.forceSync(name('media/jellyfin'), `sync-${value}`, call());
-  expect(await adapter.cluster.awaitSync(ticket, call())).toMatchObject({ state: 'live' });
+  const ticket = await adapter.secretSync.forceSync(name('media/jellyfin'), `sync-${value}`, call());
+  expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({ state: 'live' });
 }
 
 const apps: WorkloadName = { kind: 'Kustomization', ...name('media/apps') };
@@ -94,8 +94,8 @@ describe('a Kustomization that fills in values of a Secret', () => {
     ]);
     await rotate(cluster, 'two');
     expect(word(cluster)).toBe('one');
-    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toEqual({
+    const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toEqual({
       state: 'ready',
       replicas: 0,
     });
@@ -106,10 +106,10 @@ describe('a Kustomization that fills in values of a Secret', () => {
   test('has it, too, once it has answered a later request of somebody else', async () => {
     const annotations = { 'reconcile.fluxcd.io/requestedAt': 'by hand' };
     const cluster = await start(kustomization());
-    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
     const later = { ...kustomization(), metadata: { name: 'apps', namespace: 'media', annotations } };
     cluster.standIn.put(later);
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
   });
 
   test('says in our own words why it could not be applied', async () => {
@@ -124,8 +124,8 @@ describe('a Kustomization that fills in values of a Secret', () => {
         },
       }),
     );
-    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toEqual({
+    const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toEqual({
       state: 'failed',
       reason: 'Flux could not apply it',
       message: 'a variable could not be filled in',
@@ -135,9 +135,9 @@ describe('a Kustomization that fills in values of a Secret', () => {
   test('that is suspended would answer with Ready=True, and proves nothing', async () => {
     const cluster = await start(kustomization());
     cluster.standIn.put(kustomization({ suspend: true }));
-    const ticket = await cluster.adapter.cluster.restart(apps, 'op-1', call());
+    const ticket = await cluster.adapter.workloads.restart(apps, 'op-1', call());
     const message = 'Flux applies nothing until somebody resumes it';
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({
       state: 'failed',
       message,
     });
@@ -155,15 +155,15 @@ describe('a HelmRelease that takes values from a Secret', () => {
     expect(usersOf(cluster)).toMatchObject([
       { ...release, uses: ['valuesFrom'], restartedBy: { who: 'flux' } },
     ]);
-    const ticket = await cluster.adapter.cluster.watchRollout(release, call());
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call(200))).toEqual({
+    const ticket = await cluster.adapter.workloads.watchRollout(release, call());
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call(200))).toEqual({
       state: 'late',
       ready: 0,
       wanted: 0,
       message: 'Flux has not reconciled it with the new value yet',
     });
     await rotate(cluster, 'two');
-    expect(await cluster.adapter.cluster.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
+    expect(await cluster.adapter.workloads.awaitRollout(ticket, call())).toMatchObject({ state: 'ready' });
   });
 
   test('takes only the keys that it names', async () => {
@@ -174,7 +174,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
     const cluster = await start(helmRelease({ valuesFrom }));
     await until(() => usersOf(cluster).length === 1, 'the cache');
     expect(usersOf(cluster)).toMatchObject([{ keys: ['values.yaml', 'password'] }]);
-    expect(cluster.adapter.cluster.externalSecret(name('media/jellyfin'))?.isPlain).toBe(true);
+    expect(cluster.adapter.secretSync.externalSecret(name('media/jellyfin'))?.isPlain).toBe(true);
   });
 
   test('is left to Flux, which without the label of the Secret looks in its own time', async () => {
@@ -182,7 +182,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
     await until(() => usersOf(cluster).length === 1, 'the cache');
     const why = 'Flux upgrades it in its own time, within 1h';
     expect(usersOf(cluster)).toMatchObject([{ restartedBy: { who: 'no', why } }]);
-    expect(await codeOf(cluster.adapter.cluster.restart(release, 'op-1', call()))).toBe(
+    expect(await codeOf(cluster.adapter.workloads.restart(release, 'op-1', call()))).toBe(
       'kubernetes-unexpected',
     );
   });

@@ -7,7 +7,7 @@ const where = ['vault-snapshots', 'vault-snapshots'] as const;
 
 async function open(): Promise<TestCluster & { readonly snapshots: Snapshots }> {
   const cluster = await startCluster();
-  const { snapshots } = cluster.adapter.cluster;
+  const { snapshots } = cluster.adapter;
   if (snapshots === undefined) throw new Error('no snapshots');
   return { ...cluster, snapshots };
 }

@@ -39,8 +39,8 @@ function markOf(standIn: KubernetesStandIn, kind: WorkloadKind): string | undefi
 describe('a restart', () => {
   test.each(kinds)('of a %s takes one annotation, and ends when the new pods are available', async (kind) => {
     const { adapter, standIn, received } = await startCluster({ objects: [workload(kind)] });
-    const ticket = await adapter.cluster.restart(named(kind), 'op-1', call());
-    const outcome = await adapter.cluster.awaitRollout(ticket, call());
+    const ticket = await adapter.workloads.restart(named(kind), 'op-1', call());
+    const outcome = await adapter.workloads.awaitRollout(ticket, call());
     expect(outcome).toEqual({ state: 'ready', replicas: kind === 'DaemonSet' ? 3 : 1 });
     expect(markOf(standIn, kind)).toBe('op-1');
     const patches = received.filter(({ method, url }) => method === 'PATCH' && !url.includes('dryRun=All'));
@@ -50,11 +50,11 @@ describe('a restart', () => {
 
   test('with the same mark starts no second rollout', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
-    const first = await adapter.cluster.restart(named('Deployment'), 'op-1', call());
-    await adapter.cluster.awaitRollout(first, call());
-    const second = await adapter.cluster.restart(named('Deployment'), 'op-1', call());
+    const first = await adapter.workloads.restart(named('Deployment'), 'op-1', call());
+    await adapter.workloads.awaitRollout(first, call());
+    const second = await adapter.workloads.restart(named('Deployment'), 'op-1', call());
     expect(second).toEqual(first);
-    expect(await adapter.cluster.awaitRollout(second, call())).toMatchObject({ state: 'ready' });
+    expect(await adapter.workloads.awaitRollout(second, call())).toMatchObject({ state: 'ready' });
     expect(standIn.object('Deployment', 'media', 'jellyfin')?.metadata.generation).toBe(2);
   });
 
@@ -74,9 +74,9 @@ describe('a restart', () => {
     });
     const paused = await connect();
     await paused.ready(AbortSignal.timeout(10_000));
-    const old = codeOf(paused.cluster.restart(named('Deployment'), 'op-old', call()));
+    const old = codeOf(paused.workloads.restart(named('Deployment'), 'op-old', call()));
     await until(() => wake !== undefined, 'the pause');
-    await adapter.cluster.restart(named('Deployment'), 'op-new', call());
+    await adapter.workloads.restart(named('Deployment'), 'op-new', call());
     wake?.();
     expect(await old).toBe('kubernetes-conflict');
     expect(markOf(standIn, 'Deployment')).toBe('op-new');
@@ -85,7 +85,7 @@ describe('a restart', () => {
   test('is refused after the adapter has been closed', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
     await adapter.close();
-    expect(await codeOf(adapter.cluster.watchRollout(named('Deployment'), call()))).toBe(
+    expect(await codeOf(adapter.workloads.watchRollout(named('Deployment'), call()))).toBe(
       'kubernetes-unreachable',
     );
     expect(standIn.object('Deployment', 'media', 'jellyfin')?.metadata.generation).toBe(1);
@@ -94,8 +94,8 @@ describe('a restart', () => {
   test('has failed when the progress deadline of the Deployment has passed', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
     standIn.faults.stuckRollouts.add('media/jellyfin');
-    const ticket = await adapter.cluster.restart(named('Deployment'), 'op-1', call());
-    expect(await adapter.cluster.awaitRollout(ticket, call())).toMatchObject({
+    const ticket = await adapter.workloads.restart(named('Deployment'), 'op-1', call());
+    expect(await adapter.workloads.awaitRollout(ticket, call())).toMatchObject({
       state: 'failed',
       reason: 'ProgressDeadlineExceeded',
     });
@@ -104,19 +104,22 @@ describe('a restart', () => {
   test('that is slow is reported as late, with its progress', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('StatefulSet')] });
     standIn.faults.stuckRollouts.add('media/jellyfin');
-    const ticket = await adapter.cluster.restart(named('StatefulSet'), 'op-1', call());
-    expect(await adapter.cluster.awaitRollout(ticket, call(300))).toMatchObject({ state: 'late', wanted: 1 });
+    const ticket = await adapter.workloads.restart(named('StatefulSet'), 'op-1', call());
+    expect(await adapter.workloads.awaitRollout(ticket, call(300))).toMatchObject({
+      state: 'late',
+      wanted: 1,
+    });
   });
 
   test('of a deleted workload is gone, and an abort for another reason is thrown', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('StatefulSet')] });
     standIn.faults.stuckRollouts.add('media/jellyfin');
-    const ticket = await adapter.cluster.restart(named('StatefulSet'), 'op-1', call());
+    const ticket = await adapter.workloads.restart(named('StatefulSet'), 'op-1', call());
     const stop = new AbortController();
-    const stopped = adapter.cluster.awaitRollout(ticket, { ...call(), signal: stop.signal });
+    const stopped = adapter.workloads.awaitRollout(ticket, { ...call(), signal: stop.signal });
     stop.abort(fault('stopping'));
     expect(await codeOf(stopped)).toBe('stopping');
-    const waiting = adapter.cluster.awaitRollout(ticket, call());
+    const waiting = adapter.workloads.awaitRollout(ticket, call());
     standIn.remove('StatefulSet', 'media', 'jellyfin');
     expect(await waiting).toEqual({ state: 'gone' });
   });
@@ -126,10 +129,10 @@ describe('a restart', () => {
       objects: [workload('Deployment'), workload('CronJob')],
     });
     standIn.faults.noAdmissionPolicy = true;
-    expect(await codeOf(adapter.cluster.restart(named('Deployment'), 'op-1', call()))).toBe(
+    expect(await codeOf(adapter.workloads.restart(named('Deployment'), 'op-1', call()))).toBe(
       'policy-not-enforced',
     );
-    expect(await codeOf(adapter.cluster.restart(named('CronJob'), 'op-1', call()))).toBe(
+    expect(await codeOf(adapter.workloads.restart(named('CronJob'), 'op-1', call()))).toBe(
       'kubernetes-unexpected',
     );
     expect(standIn.object('Deployment', 'media', 'jellyfin')?.metadata.generation).toBe(1);
@@ -139,13 +142,13 @@ describe('a restart', () => {
 describe('a rollout that somebody else starts', () => {
   test('is awaited with a ticket from before', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
-    const ticket = await adapter.cluster.watchRollout(named('Deployment'), call());
+    const ticket = await adapter.workloads.watchRollout(named('Deployment'), call());
     expect(ticket.generation).toBe(2);
-    expect(await adapter.cluster.awaitRollout(ticket, call(100))).toMatchObject({
+    expect(await adapter.workloads.awaitRollout(ticket, call(100))).toMatchObject({
       state: 'late',
       message: 'no rollout has begun',
     });
-    const outcome = adapter.cluster.awaitRollout(ticket, call());
+    const outcome = adapter.workloads.awaitRollout(ticket, call());
     const changed = workload('Deployment', {
       template: {
         metadata: { labels: { app: 'jellyfin' } },
@@ -158,7 +161,7 @@ describe('a rollout that somebody else starts', () => {
 
   test('of a missing workload is an error', async () => {
     const { adapter } = await startCluster();
-    expect(await codeOf(adapter.cluster.watchRollout(named('Deployment'), call()))).toBe(
+    expect(await codeOf(adapter.workloads.watchRollout(named('Deployment'), call()))).toBe(
       'kubernetes-missing',
     );
   });
@@ -169,7 +172,7 @@ test('workloads are found by the Secret that they use', async () => {
     objects: [workload('Deployment', {}, { 'reloader.stakater.com/auto': 'true' }), workload('CronJob')],
   });
   const using = () =>
-    adapter.cluster.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'));
+    adapter.workloads.workloadsUsing(Namespace.parse('media'), ResourceName.parse('jellyfin'));
   expect(using()).toMatchObject([
     {
       ...named('CronJob'),

@@ -67,7 +67,7 @@ const usage: Readonly<Record<string, string>> = {
   'secret uses': '/secret uses SECRET [PROPERTIES…]',
   'secret sync': '/secret sync SECRET',
   'secret policy':
-    '/secret policy SECRET [PROPERTIES…] [--location vault-only|shared|external] [--every TEXT] [--auto | --no-auto]',
+    '/secret policy SECRET [PROPERTIES…] [--location vault-only|shared|external|encryption-key] [--every TEXT] [--auto | --no-auto] [--confirm | --no-confirm]',
   'secret history': '/secret history SECRET',
   'secret set': '/secret set SECRET [PROPERTIES…]',
   'secret new':

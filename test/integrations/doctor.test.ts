@@ -68,7 +68,7 @@ function bindRule(cluster: TestCluster, rule: object, namespace?: string): void 
 }
 
 test('the rights that are checked are those of the manifests', () => {
-  const text = readFileSync(join(import.meta.dirname, '../../../manifests/chatelaine.yaml'), 'utf8');
+  const text = readFileSync(join(import.meta.dirname, '../../manifests/chatelaine.yaml'), 'utf8');
   const roles = parseAllDocuments(text)
     .map(
       (document) =>

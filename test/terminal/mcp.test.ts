@@ -187,7 +187,11 @@ describe('the protocol', () => {
     ['several at once', `[${request('ping').trim()}]\n`, -32_600],
     ['more than a call needs', request('ping', { text: 'x'.repeat(70_000) }), -32_600],
     ['an unknown method', request('resources/list'), -32_601],
-    ['no version, and no handshake', request('tools/list', { _meta: {} }), -32_602],
+    [
+      'a version without the client’s capabilities',
+      request('tools/list', { _meta: { 'io.modelcontextprotocol/protocolVersion': '2026-07-28' } }),
+      -32_602,
+    ],
     [
       'another version',
       request('tools/list', { _meta: { ..._meta, [Object.keys(_meta)[0]!]: '2031-01-01' } }),
@@ -208,12 +212,19 @@ describe('the protocol', () => {
 
   test.each([
     ['2025-06-18', '2025-06-18'],
+    ['2024-11-05', '2024-11-05'],
+    ['2025-03-26', '2025-11-25'],
     ['1999-01-01', '2025-11-25'],
   ])(
     'shakes hands with a client of %s by %s, and then takes requests without a version',
     async (asked, by) => {
       const client = connect(openHouse());
-      const { result } = await client.ask('initialize', { protocolVersion: asked, _meta: undefined });
+      const { result } = await client.ask('initialize', {
+        protocolVersion: asked,
+        capabilities: {},
+        clientInfo: { name: 'test', version: '1' },
+        _meta: undefined,
+      });
       expect(result).toMatchObject({ protocolVersion: by, serverInfo: { name: 'chatelaine' } });
       expect((await client.ask('ping', { _meta: undefined })).error).toBeUndefined();
     },
@@ -249,8 +260,17 @@ describe('a call that takes long', () => {
     client.write(request('tools/call', { name: 'secret_list' }, 7));
     expect((await client.next()).error?.code).toBe(-32_600);
     client.write('{"jsonrpc":"2.0","method":"notifications/cancelled","params":{"requestId":7}}\n');
-    expect((await client.ask('ping')).id).toBe(1);
+    expect((await client.ask('tools/list')).id).toBe(1);
     expect(signal.aborted).toBe(true);
+  });
+
+  test('counts toward the limit of eight concurrent calls', async () => {
+    const client = connect(stuck(() => undefined));
+    for (let id = 1; id <= 9; id += 1) client.write(request('tools/call', { name: 'secret_list' }, id));
+    expect(await client.next()).toMatchObject({
+      id: 9,
+      result: { isError: true, structuredContent: { result: { error: { code: 'limit-reached' } } } },
+    });
   });
 
   test('is answered with how far it came, before the client gives up', async () => {

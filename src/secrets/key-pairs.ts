@@ -3,6 +3,7 @@
 import type { KeyObject } from 'node:crypto';
 import { createPrivateKey, createPublicKey, generateKeyPair as generateByNode } from 'node:crypto';
 import { promisify } from 'node:util';
+import { bech32 } from '@scure/base';
 import { encodeBase64, hash } from 'bcryptjs';
 import { ChatelaineError } from '../core/errors.ts';
 import { PropertyName } from '../core/names.ts';
@@ -29,10 +30,6 @@ export interface KeyPair {
   /** What must not leak: the unique part of each secret property, without its headers and names. */
   readonly secretParts: ReadonlyMap<PropertyName, SecretValue>;
 }
-
-const bech32Alphabet = 'qpzry9x8gf2tvdw0s3jn54khce6mua7l';
-
-const bech32Generators = [0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3];
 
 /** Not in `valueKinds`: one half can't be replaced without breaking the other. */
 export const keyPairKinds = [
@@ -171,44 +168,14 @@ function addPadding(bytes: Buffer): Buffer {
 /** An X25519 identity (https://age-encryption.org/v1), as the file that age-keygen writes. */
 function generateAge(_: KeyPairRecipe, random: Random): Halves {
   const scalar = drawBytes(random, 32);
-  const recipient = bech32('age', derivePublicKey('x25519', scalar));
-  const identity = bech32(agePrefix, scalar).toUpperCase();
+  const recipient = bech32.encodeFromBytes('age', derivePublicKey('x25519', scalar));
+  const identity = bech32.encodeFromBytes(agePrefix, scalar).toUpperCase();
   return {
     secret: `# public key: ${recipient}\n${identity}\n`,
     other: recipient,
     isPublic: true,
     secretPart: { secret: identity.slice(`${agePrefix}1`.length) },
   };
-}
-
-/** BIP 173 (https://github.com/bitcoin/bips/blob/master/bip-0173.mediawiki), the encoding of age's keys. */
-export function bech32(prefix: string, bytes: Uint8Array): string {
-  const data = toFiveBitNumbers(bytes);
-  const checked = [...expandPrefix(prefix), ...data, 0, 0, 0, 0, 0, 0];
-  const sum = polymod(checked) ^ 1;
-  const checksum = Array.from({ length: 6 }, (_, index) => (sum >>> (5 * (5 - index))) & 31);
-  return `${prefix}1${[...data, ...checksum].map((each) => bech32Alphabet.charAt(each)).join('')}`;
-}
-
-/** Regroups 8-bit numbers into 5-bit ones, padded with zeros. */
-function toFiveBitNumbers(bytes: Uint8Array): readonly number[] {
-  const bits = Array.from(bytes, (byte) => byte.toString(2).padStart(8, '0')).join('');
-  return (bits.match(/.{1,5}/g) ?? []).map((five) => Number.parseInt(five.padEnd(5, '0'), 2));
-}
-
-function expandPrefix(prefix: string): readonly number[] {
-  const codes = Array.from(prefix, (character) => character.charCodeAt(0));
-  return [...codes.map((code) => code >>> 5), 0, ...codes.map((code) => code & 31)];
-}
-
-function polymod(values: readonly number[]): number {
-  let sum = 1;
-  for (const value of values) {
-    const top = sum >>> 25;
-    sum = ((sum & 0x1ffffff) << 5) ^ value;
-    for (const [bit, generator] of bech32Generators.entries()) if ((top >>> bit) & 1) sum ^= generator;
-  }
-  return sum;
 }
 
 /** What `wg genkey` and `wg pubkey` print, without the newline. */

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
+import { bech32 } from '@scure/base';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
 import { people } from '../../playground/slack/seed.ts';
-import { bech32 } from '../../src/secrets/key-pairs.ts';
 import type { BotWorld } from '../support/bot-world.ts';
 import { startBotWorld } from '../support/bot-world.ts';
 import { askForForm, formText } from './ask.ts';
@@ -16,7 +16,7 @@ afterAll(() => world.close());
 /** Shares and private keys of age as people have them, of random bytes. */
 function someSecrets(): readonly string[] {
   const share = randomBytes(33);
-  const identity = bech32('age-secret-key-', randomBytes(32)).toUpperCase();
+  const identity = bech32.encodeFromBytes('age-secret-key-', randomBytes(32)).toUpperCase();
   return [share.toString('base64'), share.toString('hex'), share.toString('hex').toUpperCase(), identity];
 }
 

@@ -1,3 +1,4 @@
+import { bech32 } from '@scure/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
@@ -9,7 +10,6 @@ import {
   shareRefusal,
 } from '../../src/core/pasted-keys.ts';
 import { fieldsOf, refusalForPastedKeys } from '../../src/dispatcher/command.ts';
-import { bech32 } from '../../src/secrets/key-pairs.ts';
 import { openHouse } from '../support/house.ts';
 
 /** As random as a share: fast-check prefers runs of equal bytes, which no Shamir share has. */
@@ -147,7 +147,7 @@ describe('the private half of an age key', () => {
       fc.uint8Array({ minLength: 32, maxLength: 32 }),
       fc.constantFrom('age-secret-key-', 'age-secret-key-pq-'),
     )
-    .map(([bytes, prefix]) => bech32(prefix, bytes).toUpperCase());
+    .map(([bytes, prefix]) => bech32.encodeFromBytes(prefix, bytes).toUpperCase());
   const disguised = fc
     .tuple(
       identity,

@@ -11,7 +11,8 @@ import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema.ts';
 import type { Call, Clock } from './core/call.ts';
 import { plainText } from './core/card.ts';
-import { ChatelaineError, isKnownError } from './core/errors.ts';
+import { ChatelaineError } from './core/errors.ts';
+import { isRecoverable } from './core/interruption.ts';
 import type { Log } from './core/log.ts';
 import type { BranchName } from './core/names.ts';
 import { SecretValue } from './core/secret-value.ts';
@@ -289,7 +290,7 @@ function createChecks(options: InstallOptions): CredentialChecks {
         const wrong = firstError(await adapter.inspector().inspect(call));
         return wrong === undefined ? { answer: { canProtect: await adapter.canProtect(call) } } : { wrong };
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return { wrong: `${error.wrong}. ${error.next}` };
       } finally {
         await adapter.close();

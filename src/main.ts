@@ -9,6 +9,7 @@ import { errorCard } from './core/card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { createLog, silentLog } from './core/log.ts';
+import { waitUntil } from './core/poll.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
 import { migrateUsage, migrationInterrupted, runMigrate } from './migrate.ts';
@@ -152,9 +153,8 @@ const startTimeoutMs = 10_000;
 
 /** Logs when the bot is ready, and what keeps it from being so: /readyz says only whether it is. */
 async function logReadiness(bot: Bot, log: Log): Promise<void> {
-  const started = systemClock.monotonic();
-  while (bot.problems().length > 0 && systemClock.monotonic() - started < startTimeoutMs)
-    await systemClock.sleep(50);
+  const context = { clock: systemClock, call: { signal: new AbortController().signal } };
+  await waitUntil(context, { intervalMs: 50, timeoutMs: startTimeoutMs }, () => bot.problems().length === 0);
   for (let reported: string | undefined; ; await systemClock.sleep(5_000)) {
     const problems = bot.problems().join('; ');
     if (problems === reported) continue;

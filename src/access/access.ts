@@ -1,9 +1,14 @@
 import { z } from 'zod';
-import { type Call, type Clock, retryWhileUnavailable } from '../core/call.ts';
-import { type Action, type Card, errorLines, type Inline, type Text } from '../core/card.ts';
+import type { Clock } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
+import type { Action, Card, Inline, Text } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
 import { isTransient } from '../core/errors.ts';
-import { type Actor, RoleName, StoredActor } from '../core/names.ts';
-import { defineOperation, type OperationStatus, type StepContext } from '../engine/operation.ts';
+import type { Actor } from '../core/names.ts';
+import { RoleName, StoredActor } from '../core/names.ts';
+import { poll, waitUntil } from '../core/poll.ts';
+import type { OperationStatus, StepContext } from '../engine/operation.ts';
+import { defineOperation } from '../engine/operation.ts';
 import type { AccessRole } from '../ports/vault.ts';
 
 /*
@@ -80,17 +85,9 @@ function fetchCommand({ role, person, ticket }: AccessState): string {
 
 const pollMs = 3_000;
 
-/** Looks until there is an answer. Who waits for a person can wait for a Vault that is sealed, too. */
-async function poll<T>(
-  { clock, call }: { readonly clock: Clock; readonly call: Call },
-  pauseMs: number,
-  look: () => Promise<T | undefined>,
-): Promise<T> {
-  for (;;) {
-    const found = await retryWhileUnavailable(clock, call, look);
-    if (found !== undefined) return found;
-    await clock.sleep(pauseMs, call.signal);
-  }
+/** Polls until there is a result. The operation is waiting for a person anyway, so it also waits out a sealed Vault. */
+function pollVault<T>(work: Work, intervalMs: number, check: () => Promise<T | undefined>): Promise<T> {
+  return poll(work, { intervalMs }, () => retryWhileUnavailable(work.clock, work.call, check));
 }
 
 async function awaitApproval(work: Work): Promise<void> {
@@ -98,12 +95,12 @@ async function awaitApproval(work: Work): Promise<void> {
   const { role, person, ticket, askedUntil } = state;
   if (state.outcome !== undefined) return;
   if (state.fetchUntil === undefined) {
-    const fetchUntil = await poll(work, pollMs, async () => {
+    const fetchUntil = await pollVault(work, pollMs, async () => {
       const found = await vault.accessTicket(role, person, ticket, call);
       return found ?? (isPast(clock, askedUntil) ? 'nobody' : undefined);
     });
     if (fetchUntil === 'nobody') return work.save({ outcome: 'not approved' });
-    const otherLogins = await poll(work, pollMs, () => vault.accessLogins(role, call));
+    const otherLogins = await pollVault(work, pollMs, () => vault.accessLogins(role, call));
     await work.save({ fetchUntil, otherLogins: otherLogins.slice(0, maxOtherLogins) });
     log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access approved');
   }
@@ -138,7 +135,7 @@ async function findLogin(work: Work): Promise<string | undefined> {
   const { role, person, ticket, fetchUntil = '', otherLogins = [] } = state;
   let others: readonly string[] = otherLogins;
   let isGone = false;
-  const login = await poll(work, pollMs, async () => {
+  const login = await pollVault(work, pollMs, async () => {
     const before = await vault.accessLogins(role, call);
     const open = await vault.accessTicket(role, person, ticket, call);
     if (open !== undefined && !isPast(clock, fetchUntil)) {
@@ -158,16 +155,17 @@ async function findLogin(work: Work): Promise<string | undefined> {
 const endPollMs = 10_000;
 
 async function awaitEnd(work: Work): Promise<void> {
-  const { clock, call, log, state, requestId, actor } = work;
+  const { clock, log, state, requestId, actor } = work;
   const { role, login, endsAt = '' } = state;
   if (login === undefined) return;
   // A replica that died may have seen it begin, and not said so.
   work.show({});
-  while (!(await hasEnded(work, login))) {
+  await waitUntil(work, { intervalMs: endPollMs }, async () => {
+    if (await hasEnded(work, login)) return true;
     // Nobody is to think that it is over because the clock says so.
     if (isPast(clock, endsAt) && work.state.isOverdue !== true) work.show({ isOverdue: true });
-    await clock.sleep(endPollMs, call.signal);
-  }
+    return false;
+  });
   await work.save({ outcome: 'ended' });
   log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access ended');
 }

@@ -1,7 +1,7 @@
 /** The status card of a certificate. */
 
 import type { Card, Field, Text } from '../core/card.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { RequestContext } from '../engine/operation.ts';
@@ -41,7 +41,7 @@ async function describeIssuerStatus(
     const { type, ready } = issuer;
     return `${name} (${type}), ${ready.status === 'True' ? 'Ready' : `not Ready: ${ready.message || ready.reason}`}`;
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return `${name}, not known: ${error.wrong}`;
   }
 }
@@ -72,7 +72,7 @@ async function problemLines(
 ): Promise<readonly string[]> {
   const { ready, issuing } = certificate;
   const request = await certificates.lastRequest(certificate, call).catch((error: unknown) => {
-    if (isKnownError(error) && !call.signal.aborted) return undefined;
+    if (isRecoverable(error, call)) return undefined;
     throw error;
   });
   return [

@@ -1,7 +1,10 @@
 /** Sends HTTP requests with bounded retries, for the Vault, Kubernetes and Git clients. */
 
 import { Readable } from 'node:stream';
-import { Agent, type Dispatcher } from 'undici';
+import type { Dispatcher } from 'undici';
+import { Agent } from 'undici';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/call.ts';
 import { ChatelaineError, describeConnectionFault, isKnownError } from '../core/errors.ts';
 
@@ -64,6 +67,8 @@ async function sendWithRetries(
   }
 }
 
+const retryBackoff: Backoff = { initialMs: 100, factor: 3, jitter: [0.75, 1.25] };
+
 /** If the server asks for a longer wait than this, the response is returned and the caller decides. */
 const maxRetryAfterMs = 3_000;
 
@@ -73,8 +78,7 @@ function retryDelayMs(
   retry: number,
   options: ExchangeOptions,
 ): number | undefined {
-  const { random = Math.random } = options;
-  const delayMs = 100 * 3 ** retry * (0.75 + random() / 2);
+  const delayMs = backoff(retryBackoff, retry, options.random);
   if (outcome instanceof NoResponse || outcome.status !== 429)
     return canRetry(outcome, options) ? delayMs : undefined;
   const requested = retryAfterMs(outcome) ?? delayMs;

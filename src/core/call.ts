@@ -1,4 +1,7 @@
-import { ChatelaineError, type ErrorCode, isKnownError, isTransient } from './errors.ts';
+import type { Backoff } from './backoff.ts';
+import { backoff } from './backoff.ts';
+import type { ErrorCode } from './errors.ts';
+import { ChatelaineError, isKnownError, isTransient } from './errors.ts';
 import type { Actor } from './names.ts';
 
 /** Time, passed in so that tests can control it. */
@@ -84,9 +87,7 @@ export interface Call {
   readonly actor?: Actor;
 }
 
-const initialPauseMs = 500;
-
-const maxPauseMs = 5_000;
+const retryBackoff: Backoff = { initialMs: 500, maxMs: 5_000 };
 
 /** The longest pause a server can ask for: it may recover sooner than it says. */
 const maxRetryAfterMs = 60_000;
@@ -116,14 +117,15 @@ export async function retryWhileUnavailable<T>(
   options: RetryOptions = {},
 ): Promise<T> {
   const end = clock.monotonic() + (options.timeoutMs ?? Number.POSITIVE_INFINITY);
-  for (let pause = initialPauseMs; ; pause = Math.min(pause * 2, maxPauseMs)) {
+  for (let retry = 0; ; retry += 1) {
     try {
       return await work();
     } catch (error) {
       const left = end - clock.monotonic();
       if (!mayRepeat(error, options) || call.signal.aborted || left <= 0) throw error;
       const askedToWaitMs = Math.min((error.retryAt ?? 0) - clock.now(), maxRetryAfterMs);
-      await clock.sleep(Math.min(Math.max(pause, askedToWaitMs), left), call.signal).catch(() => {
+      const pauseMs = Math.max(backoff(retryBackoff, retry), askedToWaitMs);
+      await clock.sleep(Math.min(pauseMs, left), call.signal).catch(() => {
         throw error;
       });
     }

@@ -1,7 +1,7 @@
 /** The delivery step that records the state of workloads before their Secret changes. */
 
 import { retryWhileUnavailable } from '../core/call.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { RolloutBaseline } from '../ports/workloads.ts';
 import { isUnfinished, noteSeenSecrets } from './databases.ts';
@@ -50,7 +50,7 @@ export async function recordRolloutBaselines(
         );
         return { ...consumer, state: 'waiting' as const, why: undefined, ticket: ticketState(ticket) };
       } catch (error) {
-        if (!isKnownError(error) || context.call.signal.aborted) throw error;
+        if (!isRecoverable(error, context.call)) throw error;
         const why = `not watched: ${error.wrong}`;
         return { ...consumer, state: 'skipped' as const, why, ticket: undefined };
       }
@@ -71,7 +71,7 @@ export async function takeOverFromReloader(context: StepContext<DeliveryState>):
       const next = await retryWhileUnavailable(context.clock, call, () =>
         context.workloads.watchRollout(workloadNameOf(consumer), call),
       ).catch((error: unknown) => {
-        if (!isKnownError(error) || context.call.signal.aborted) throw error;
+        if (!isRecoverable(error, context.call)) throw error;
         return ticket;
       });
       return next.generation > ticket.generation ? consumer : { ...rest, by: 'bot' as const };

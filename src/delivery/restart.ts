@@ -1,6 +1,7 @@
 import pLimit from 'p-limit';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, Namespace } from '../core/names.ts';
 import { count } from '../core/text.ts';
@@ -117,8 +118,8 @@ async function restartOne(
     const outcome = await context.workloads.awaitRollout(ticket, call);
     return { ...consumer, ...describeRollout(outcome), tookMs: took() };
   } catch (error) {
-    if (context.call.signal.aborted) throw context.call.signal.reason as Error;
-    if (isKnownError(error, 'lease-lost', 'frozen') || !isKnownError(error)) throw error;
+    context.call.signal.throwIfAborted();
+    if (!isRecoverable(error, context.call)) throw error;
     return { ...consumer, state: 'failed', why: `${error.wrong}. ${error.next}`, tookMs: took() };
   }
 }

@@ -4,6 +4,7 @@ import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { SyncOutcome } from '../ports/secret-sync.ts';
@@ -77,8 +78,8 @@ async function syncOne(
     const outcome = await context.secretSync.awaitSync(ticket, call);
     update({ ...base, ...describeSync(outcome), tookMs: took() });
   } catch (error) {
-    if (context.call.signal.aborted) throw context.call.signal.reason as Error;
-    if (isKnownError(error, 'lease-lost', 'frozen') || !isKnownError(error)) throw error;
+    context.call.signal.throwIfAborted();
+    if (!isRecoverable(error, context.call)) throw error;
     const skipped = isKnownError(error, 'policy-not-enforced', 'would-regenerate');
     context.log.info(
       { operation: context.id, name: formatObjectName(base), code: error.code },

@@ -1,4 +1,5 @@
 import type { Call, Clock } from '../core/call.ts';
+import { poll } from '../core/poll.ts';
 import type { Lease, Leases } from '../ports/leases.ts';
 
 /*
@@ -28,12 +29,11 @@ export async function isAbandoned(
   if (clock.now() - Date.parse(journal.renewTime) > durationMs + maxClockSkewMs) return true;
   if (durationMs > maxWaitMs) return false;
   const until = clock.monotonic() + durationMs;
-  for (;;) {
+  return poll({ clock, call }, { intervalMs: Math.min(pollMs, durationMs) }, async () => {
     const isLastCheck = clock.monotonic() >= until;
     const current = await leases.get(journal.name, call);
     if (current === undefined) return true;
     if (current.resourceVersion !== journal.resourceVersion) return false;
-    if (isLastCheck) return true;
-    await clock.sleep(Math.min(pollMs, durationMs), call.signal);
-  }
+    return isLastCheck ? true : undefined;
+  });
 }

@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { StoredActor } from '../core/names.ts';
@@ -21,6 +23,8 @@ export interface JournalOptions {
   /** How long to retry creating a journal while the API server is unavailable. */
   readonly createTimeoutMs?: number;
 }
+
+const writeBackoff: Backoff = { initialMs: 100, maxMs: 1_000 };
 
 const strings = z.record(z.string(), z.string());
 
@@ -244,10 +248,10 @@ export class Journal {
 
   async #write(entry: JournalEntry, call: Call, holder = this.#lease.holder): Promise<void> {
     const signal = AbortSignal.any([call.signal, this.signal]);
-    for (let pause = 100; ; pause = Math.min(pause * 2, 1000)) {
+    for (let retry = 0; ; retry += 1) {
       this.assertHeld();
       if (await this.#tryToWrite(entry, holder, { ...call, signal })) return;
-      await this.#options.clock.sleep(pause, signal);
+      await this.#options.clock.sleep(backoff(writeBackoff, retry), signal);
     }
   }
 

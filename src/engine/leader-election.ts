@@ -1,3 +1,5 @@
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
@@ -237,12 +239,10 @@ export interface Supervised {
   close(): Promise<void>;
 }
 
-const initialPauseMs = 1_000;
+const restartBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
-/** After a run of this length the first pause is short again. */
+/** The backoff is reset after a loop has run for this long. */
 const stableAfterMs = 60_000;
-
-const maxPauseMs = 60_000;
 
 /** Runs loops, and restarts each one that ends or throws, with growing pauses. */
 export function supervise(
@@ -254,17 +254,18 @@ export function supervise(
 
   async function keep(loop: Loop): Promise<void> {
     const { name } = loop;
-    let pause = initialPauseMs;
+    let retry = 0;
     for (let attempt = 1; !stop.signal.aborted; attempt += 1) {
       const began = clock.monotonic();
       broken.delete(name);
       const why = await loop.run(stop.signal).then(() => 'it ended', describeUnknown);
       if (stop.signal.aborted) return;
-      pause = clock.monotonic() - began > stableAfterMs ? initialPauseMs : pause;
+      if (clock.monotonic() - began > stableAfterMs) retry = 0;
+      const pause = backoff(restartBackoff, retry);
       broken.set(name, `${name} stopped (${why}), and begins anew within ${describeDuration(pause)}`);
       log.error({ name, reason: why, attempt, ms: pause }, 'a loop stopped');
       await clock.sleep(pause, stop.signal).catch(() => undefined);
-      pause = Math.min(pause * 2, maxPauseMs);
+      retry += 1;
     }
   }
 

@@ -1,10 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { retryWhileUnavailable, withDeadline, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { internalError } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
+import { waitUntil } from '../core/poll.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { CardChange, OperationSurface } from '../ports/surface.ts';
@@ -156,15 +159,15 @@ class OperationRun {
   async #checkRight(): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + cacheTimeoutMs;
-    for (;;) {
+    await waitUntil({ clock, call: this.#call }, { intervalMs: cachePauseMs }, () => {
       try {
         this.#operation.check(this.#stepContext());
-        return;
+        return true;
       } catch (error) {
         if (!isKnownError(error, 'cache-not-ready') || clock.monotonic() > deadline) throw error;
-        await clock.sleep(cachePauseMs, this.#call.signal);
+        return false;
       }
-    }
+    });
   }
 
   /** Safe to repeat: a card is edited in place, and a lock released once. */
@@ -238,8 +241,9 @@ class OperationRun {
     const { records, clock } = this.#options;
     const { continues } = this.#journal.entry;
     if (continues === undefined) return;
-    while (await readJournalState(records, continues, call).then((state) => state === 'open', isTransient))
-      await clock.sleep(initialPauseMs, call.signal);
+    const isOpen = () =>
+      readJournalState(records, continues, call).then((state) => state === 'open', isTransient);
+    await waitUntil({ clock, call }, { intervalMs: 1_000 }, async () => !(await isOpen()));
   }
 
   /** Safe to repeat: a reply is found again by its name. */
@@ -472,8 +476,8 @@ const removePauseMs = 1_000;
 export async function removeUnsavedCard(options: CardOptions, journal: Journal, call: Call): Promise<void> {
   if (journal.entry.messageRef === undefined || call.signal.aborted) return;
   await within(call, removeTimeoutMs, 'removing a card', async (limited) => {
-    while (!(await tryToRemove(options, journal, limited)))
-      await options.clock.sleep(removePauseMs, limited.signal);
+    const context = { clock: options.clock, call: limited };
+    await waitUntil(context, { intervalMs: removePauseMs }, () => tryToRemove(options, journal, limited));
     // Rejects at shutdown, or when the time is up. Each failure was logged.
   }).catch(() => undefined);
 }
@@ -498,9 +502,7 @@ async function tryToRemove(
   }
 }
 
-const initialPauseMs = 1_000;
-
-const maxPauseMs = 60_000;
+const lastCardBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 /**
  * Shows how an operation ended, by editing its card if it has one. Retries while the surface is down, as long
@@ -517,7 +519,7 @@ export async function showLastCard(
   let { messageRef } = entry;
   // A message that refused the edit must not be found again.
   const name = messageRef === undefined ? continues : undefined;
-  for (let pause = initialPauseMs; ; pause = Math.min(pause * 2, maxPauseMs)) {
+  for (let retry = 0; ; retry += 1) {
     try {
       if (messageRef === undefined) await surface.show(replyTo, card, call, name);
       else await surface.update(messageRef, card, { ...fence, final: true }, call);
@@ -527,7 +529,7 @@ export async function showLastCard(
       log.warn({ ...fields, reason: describeUnknown(error) }, 'last card not shown');
       const down = isKnownError(error, 'slack-unreachable');
       if (!down && messageRef === undefined) return false;
-      if (down) await clock.sleep(pause, call.signal);
+      if (down) await clock.sleep(backoff(lastCardBackoff, retry), call.signal);
       else messageRef = undefined;
     }
   }

@@ -4,6 +4,7 @@ import { within } from '../core/call.ts';
 import type { Card, Text } from '../core/card.ts';
 import { formatWords } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { StoredActor } from '../core/names.ts';
@@ -359,8 +360,7 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
           assertHeld();
           return;
         } catch (error) {
-          if (!isKnownError(error) || isKnownError(error, 'frozen', 'lease-lost') || call.signal.aborted)
-            throw error;
+          if (!isRecoverable(error, call)) throw error;
           await clock.sleep(retryPauseMs, call.signal).catch(() => {
             throw error;
           });

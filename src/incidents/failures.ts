@@ -4,6 +4,7 @@ import type { Call, Clock } from '../core/call.ts';
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
 import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -188,7 +189,7 @@ export class FailureWatch {
         if (known) found.set(name, known);
       } catch (error) {
         // The alert matters more than its button.
-        if (call.signal.aborted || !isKnownError(error)) throw error;
+        if (!isRecoverable(error, call)) throw error;
       }
     }
     return found;

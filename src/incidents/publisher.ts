@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Call, type Clock, within } from '../core/call.ts';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
+import { waitUntil } from '../core/poll.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
 import type { CardChange, MessageRef, ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
-import {
-  type Entry,
-  type Incidents,
-  markPublished,
-  removeIncident,
-  removePublishedEntry,
-} from './incident.ts';
+import type { Entry, Incidents } from './incident.ts';
+import { markPublished, removeIncident, removePublishedEntry } from './incident.ts';
 
 export interface IncidentStoreOptions<S extends Incidents> extends PublishOptions<S> {
   /** `empty` is the state before anything was seen. */
@@ -53,9 +53,7 @@ export interface Reconciled<S extends Incidents> {
 
 const savePollMs = 20;
 
-const minRetryMs = 1_000;
-
-const maxRetryMs = 10_000;
+const retryBackoff: Backoff = { initialMs: 1_000, maxMs: 10_000 };
 
 /** How often a follower reads the stored state. */
 const followerPollMs = 5_000;
@@ -154,27 +152,28 @@ export class IncidentStore<S extends Incidents> {
   /** Resolves when the current state is saved for the next leader. Rejects with the signal's reason. */
   async waitUntilSaved(signal: AbortSignal): Promise<void> {
     const version = this.#version;
-    while (this.#savedVersion < version) await this.#options.clock.sleep(savePollMs, signal);
+    const context = { clock: this.#options.clock, call: { signal } };
+    await waitUntil(context, { intervalMs: savePollMs }, () => this.#savedVersion >= version);
   }
 
   async #publishLoop(signal: AbortSignal): Promise<void> {
     const { clock, log } = this.#options;
-    let pause = minRetryMs;
+    let retry = 0;
     while (!signal.aborted) {
       const seen = this.#state;
       try {
         if (!this.isActive()) this.#publisher.forget();
         else if (this.#options.mustWait?.() !== true) await this.#publisher.publish(signal);
         this.#publishProblem = undefined;
-        pause = minRetryMs;
+        retry = 0;
         await this.waitForChange(seen, this.#options.pollMs * 4, signal);
       } catch (error) {
-        if (signal.aborted || !isKnownError(error)) throw error;
+        if (!isRecoverable(error, { signal })) throw error;
         if (this.#publishProblem === undefined)
           log.warn({ code: error.code, reason: error.wrong }, 'an alert could not be posted yet');
         this.#publishProblem = `an alert waits to be sent: ${error.wrong}`;
-        await clock.sleep(pause, signal).catch(() => undefined);
-        pause = Math.min(pause * 2, maxRetryMs);
+        await clock.sleep(backoff(retryBackoff, retry), signal).catch(() => undefined);
+        retry += 1;
       }
     }
   }
@@ -188,7 +187,7 @@ export class IncidentStore<S extends Incidents> {
         await this.waitForChange(seen, pollMs, signal);
       } catch (error) {
         if (!signal.aborted && !isKnownError(error)) throw error;
-        await clock.sleep(Math.min(minRetryMs, pollMs), signal).catch(() => undefined);
+        await clock.sleep(Math.min(retryBackoff.initialMs, pollMs), signal).catch(() => undefined);
       }
     }
   }

@@ -1,10 +1,11 @@
 import pLimit from 'p-limit';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import { waitUntil } from '../core/poll.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Loop, Role } from '../engine/leader-election.ts';
 import type { RecordStore } from '../engine/records.ts';
@@ -406,8 +407,8 @@ export class HealingRun {
     if (failedStores.length === 0) return [];
     this.#show(this.#failedSecrets());
     await Promise.all(failedStores.map((store) => this.#askStore(store, round, signal)));
-    const until = clock.monotonic() + this.#timings.storeTimeoutMs;
-    while (this.#failedStores().length > 0 && clock.monotonic() < until) await clock.sleep(100, signal);
+    const timing = { intervalMs: 100, timeoutMs: this.#timings.storeTimeoutMs };
+    await waitUntil({ clock, call: { signal } }, timing, () => this.#failedStores().length === 0);
     return this.#failedStores();
   }
 
@@ -417,7 +418,7 @@ export class HealingRun {
     )
       .then(() => this.#storeErrors.delete(storeName(store)))
       .catch((error: unknown) => {
-        if (signal.aborted || !isKnownError(error)) throw error;
+        if (!isRecoverable(error, { signal })) throw error;
         this.#storeErrors.set(storeName(store), error.wrong);
       });
   }
@@ -451,7 +452,7 @@ export class HealingRun {
       if (outcome.state === 'failed' || outcome.state === 'late') this.#reasons.set(fullName, why ?? '');
       else this.#proven.add(fullName);
     } catch (error) {
-      if (signal.aborted || !isKnownError(error)) throw error;
+      if (!isRecoverable(error, { signal })) throw error;
       log.info({ name: fullName, code: error.code }, 'not healed yet');
       this.#reasons.set(fullName, `${error.wrong}. ${error.next}`);
     }

@@ -3,6 +3,7 @@
 import type { Configuration } from '../config/schema.ts';
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { count, trimEndSlashes } from '../core/text.ts';
@@ -137,7 +138,7 @@ async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<Clus
     }
     return survey;
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     prompt.say(`  ✗ the cluster can’t be seen: ${error.wrong}. ${error.next}`);
     prompt.say('    It goes on without; what the cluster would have said is asked.');
     return emptySurvey;

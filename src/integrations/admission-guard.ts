@@ -6,6 +6,7 @@ import type { Where } from '../clients/kubernetes/resources.ts';
 import { whereOfStore } from '../clients/kubernetes/resources.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { ClusterCache } from './cluster-cache.ts';
@@ -77,7 +78,7 @@ export class PolicyGuard {
 
   async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
     const probes = await this.#probes(kind, call).catch((error: unknown) => {
-      if (isKnownError(error) && !call.signal.aborted) return error;
+      if (isRecoverable(error, call)) return error;
       throw error;
     });
     if (isKnownError(probes)) return this.#evaluate(kind, probes);
@@ -87,7 +88,7 @@ export class PolicyGuard {
         const why = `the admission policy ${this.#options.policy} is not in force for ${kind}: a change that it forbids would have gone through`;
         return { guard: { state: 'not-enforced', why }, cacheable: true };
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
       }
     }

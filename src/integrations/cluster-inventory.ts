@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { listAll } from '../clients/kubernetes/api.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { Call } from '../core/call.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -55,7 +55,7 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
         const secretNamespaces = cache.secrets.all().map(({ namespace }) => namespace);
         return [...new Set([...items, ...secretNamespaces])].toSorted();
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return undefined;
       }
     },

@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Call, Clock } from '../core/call.ts';
 import type { Text } from '../core/card.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
@@ -35,7 +35,7 @@ export function createClusterInspector(inspection: ClusterInspection): DoctorChe
         const reached = findings.ok('the API server answers', version);
         return [reached, ...(await inspectAccount(inspection, call))];
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return [
           findings.fromError('error', error),
           findings.unknown(
@@ -137,7 +137,7 @@ async function inspectSnapshots(
   try {
     return await checkSnapshots(context, fix, call);
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return [findings.fromError('unknown', error)];
   }
 }
@@ -214,7 +214,7 @@ async function inspectLeases(
       otherLeaseWriters(namespace),
     ];
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return [
       findings.error(
         `no Lease can be written in ${namespace}: no work can be begun`,

@@ -9,6 +9,7 @@ import { createSend } from '../clients/kubernetes/request.ts';
 import { fetchReplicas } from '../clients/vault/replicas.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
@@ -69,7 +70,7 @@ async function survey({ api, send, server }: Asking, call: Call): Promise<Cluste
     try {
       return await look;
     } catch (error) {
-      if (!isKnownError(error) || call.signal.aborted) throw error;
+      if (!isRecoverable(error, call)) throw error;
       const why = error.status === 403 ? 'this kubeconfig may not list them' : error.wrong;
       unseen.push(`${what} could not be seen: ${why}`);
       return otherwise;
@@ -223,7 +224,7 @@ async function isRunning(api: KubernetesApi, deployment: ObjectName, call: Call)
     const found = await api.get({ kind: 'Deployment', ...deployment }, doing, call);
     return Available.safeParse(found).success;
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return false;
   }
 }
@@ -277,7 +278,7 @@ async function listPods(
     const { items } = z.object({ items: z.array(z.unknown()).catch([]) }).parse(answer);
     return items.flatMap((item) => Pod.safeParse(item).data ?? []);
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return [];
   }
 }

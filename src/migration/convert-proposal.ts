@@ -1,5 +1,5 @@
 import type { Call, Clock } from '../core/call.ts';
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
@@ -61,7 +61,7 @@ export async function convertProposal(
     };
     return { converted, state: pull?.state };
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return { problem: `it can't be checked: ${error.wrong}` };
   }
 }

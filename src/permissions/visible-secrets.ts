@@ -1,5 +1,6 @@
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
@@ -367,7 +368,7 @@ async function findCertificate(
 ): Promise<Certificate | undefined> {
   const result = await certificates.list(call).catch((error: unknown) => {
     // Somebody who asked for a secret needs no error about certificates.
-    if (isKnownError(error) && !call.signal.aborted) return undefined;
+    if (isRecoverable(error, call)) return undefined;
     throw error;
   });
   if (result?.state !== 'installed') return undefined;

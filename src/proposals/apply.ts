@@ -3,8 +3,10 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, replyFor, sentence } from '../core/card.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import type { CommitId, VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import { pollUntilDeadline } from '../core/poll.ts';
 import type { Random } from '../core/secret-value.ts';
 import { plural } from '../core/text.ts';
 import { syncReaders } from '../delivery/sync.ts';
@@ -247,7 +249,7 @@ async function applyWithFlux(context: StepContext<ApplyState>): Promise<void> {
     const call = context.within(applyMs);
     await report(await applyCommit(context, { object, commit, mark: context.id }, call));
   } catch (error) {
-    if (context.call.signal.aborted || isKnownError(error, 'lease-lost') || !isKnownError(error)) throw error;
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
     await report({ state: 'failed', words: `Flux could not be asked to apply ${short}: ${error.wrong}` });
   }
 }
@@ -411,22 +413,17 @@ async function pollUntilSeen(
   call: Call,
   check: () => Promise<CheckResult>,
 ): Promise<StepProgress | undefined> {
-  for (;;) {
+  const seen = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs: pollMs }, async () => {
     const result = await check().catch((error: unknown): CheckResult => {
-      if (context.call.signal.aborted || isKnownError(error, 'lease-lost') || !isKnownError(error))
-        throw error;
+      if (!isRecoverableOrFrozen(error, context.call)) throw error;
       const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
       const mayPass = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
       return mayPass ? 'not-yet' : { state: 'failed', words };
     });
-    if (result !== 'not-yet') return result;
-    try {
-      await context.clock.sleep(pollMs, call.signal);
-    } catch {
-      if (context.call.signal.aborted) throw context.call.signal.reason as Error;
-      return undefined;
-    }
-  }
+    return result === 'not-yet' ? undefined : result;
+  });
+  if (seen === undefined) context.call.signal.throwIfAborted();
+  return seen;
 }
 
 function checkObject(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {

@@ -1,22 +1,11 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import {
-  type Actor,
-  type CommitId,
-  isSameLogin,
-  type PropertyName,
-  type RepoPath,
-  type VaultPath,
-} from '../core/names.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import type { Actor, CommitId, PropertyName, RepoPath, VaultPath } from '../core/names.ts';
+import { isSameLogin } from '../core/names.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
-import {
-  approvalContext,
-  type GitHost,
-  type LoginsByPerson,
-  type NewStatus,
-  type Proposal,
-  type Review,
-} from '../ports/git-host.ts';
+import type { GitHost, LoginsByPerson, NewStatus, Proposal, Review } from '../ports/git-host.ts';
+import { approvalContext } from '../ports/git-host.ts';
 import type { ProposalProgress, ProposalServices, StepProgress } from './proposal.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
 
@@ -148,7 +137,7 @@ export async function showApproval(
   call: Call,
 ): Promise<void> {
   await host.setStatus(head, approval, call).catch((error: unknown) => {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
   });
 }
 

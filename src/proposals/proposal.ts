@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, errorCodes, isKnownError } from '../core/errors.ts';
+import { ChatelaineError, errorCodes } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { ObjectName } from '../core/names.ts';
 import {
   BranchName,
@@ -342,7 +343,7 @@ export async function secretsAwaitingValues(
     );
     return new Set(waiting.map(({ record }) => record.progress.target));
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return new Set();
   }
 }

@@ -2,7 +2,8 @@ import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer, Card } from '../core/card.ts';
 import { errorLines } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown } from '../core/errors.ts';
+import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
@@ -119,12 +120,7 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
     try {
       if (context.state.failed === undefined) await unlessTakenOverTooOften(context, step);
     } catch (error) {
-      if (
-        !isKnownError(error) ||
-        isKnownError(error, 'lease-lost', 'stopping') ||
-        context.call.signal.aborted
-      )
-        throw error;
+      if (!isRecoverableOrFrozen(error, context.call)) throw error;
       const { code, doing, wrong, state, next } = error;
       await context.save({ failed: { code, doing, wrong, state, next } });
     }
@@ -174,7 +170,8 @@ async function undo(context: StepContext<ProposeState>): Promise<keyof typeof st
       { timeoutMs: undoTimeoutMs },
     );
   } catch (error) {
-    if (context.call.signal.aborted || !isKnownError(error)) throw error;
+    // A freeze also blocks the cleanup. The requester is then told that the branch may be left.
+    if (!isRecoverableOrFrozen(error, context.call)) throw error;
     context.log.warn(
       { operation: context.id, reason: describeUnknown(error) },
       'could not delete the branch',

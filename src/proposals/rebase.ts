@@ -1,6 +1,8 @@
 import type { Call } from '../core/call.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
-import { BranchName, type CommitId, PropertyName, RepoPath } from '../core/names.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import type { CommitId } from '../core/names.ts';
+import { BranchName, PropertyName, RepoPath } from '../core/names.ts';
 import type { Flux } from '../ports/flux.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import type { Vault } from '../ports/vault.ts';
@@ -124,7 +126,7 @@ async function openSuccessor(
   const reviewers = findReviewers(gitops, progress);
   const request = { branch, title: old.title, body, labels: gitops.labels, reviewers };
   return gitHost.openProposal(request, call).catch((error: unknown) => {
-    if (isKnownError(error) && !isTransient(error) && !call.signal.aborted) return undefined;
+    if (isRecoverable(error, call) && !isTransient(error)) return undefined;
     throw error;
   });
 }

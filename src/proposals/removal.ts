@@ -2,6 +2,7 @@ import type { Call, Clock } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
@@ -237,9 +238,8 @@ export async function softDelete(
     const words = `Vault deleted ${where} (v${currentVersion}); a person can restore it until ${until}`;
     return { state: 'done', words };
   } catch (error) {
-    if (isKnownError(error, 'lease-lost', 'frozen') || context.call.signal.aborted) throw error;
-    if (isKnownError(error, 'vault-missing')) return { state: 'done', words: `nothing is left at ${where}` };
-    if (!isKnownError(error)) throw error;
+    if (!isRecoverable(error, context.call)) throw error;
+    if (error.code === 'vault-missing') return { state: 'done', words: `nothing is left at ${where}` };
     return { state: 'failed', words: `Vault did not delete ${where}: ${error.wrong}`.slice(0, 500) };
   }
 }

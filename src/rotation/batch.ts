@@ -3,6 +3,7 @@ import { z } from 'zod';
 import type { Action, Answer, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { count, plural, quoteWord } from '../core/text.ts';
 import { findProblem } from '../delivery/cards.ts';
@@ -356,8 +357,8 @@ async function whyRefused(context: RequestContext, request: OneRequest): Promise
 
 /** Why one secret can't be rotated. Throws what stops all of them. */
 function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error: unknown): string {
-  const stopsAll: boolean = isTransient(error) || isKnownError(error, 'lease-lost', 'frozen', 'stopping');
-  if (!isKnownError(error) || stopsAll || call.signal.aborted) throw error;
+  const isOutage: boolean = isTransient(error);
+  if (isOutage || !isRecoverable(error, call)) throw error;
   const { wrong, next } = error;
   const isNamed = wrong.startsWith(`${target} `);
   return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;

@@ -1,7 +1,8 @@
 /* Deletes the leaked versions of a rotated secret that nothing needs, and explains any that it keeps. */
 
 import pLimit from 'p-limit';
-import { isKnownError, isTransient } from '../core/errors.ts';
+import { isTransient } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
@@ -46,8 +47,7 @@ async function listKeysByVersion(
     try {
       keys.set(version, await vault.versionKeys(path, version, call));
     } catch (error) {
-      const mustStop: boolean = isTransient(error) || isKnownError(error, 'lease-lost', 'stopping');
-      if (mustStop || !isKnownError(error)) throw error;
+      if (isTransient(error) || !isRecoverable(error, call)) throw error;
     }
   });
   return keys;

@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import type { Card, Text } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, Namespace, RoleName, VaultMount } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -109,7 +110,7 @@ export async function longestLife(
   try {
     return (await vault.dynamicRole(role, call)).longestMs;
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return undefined;
   }
 }

@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
 import type { Call, Clock } from '../core/call.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { RecordStore } from '../engine/records.ts';
@@ -133,7 +134,7 @@ export class MetadataInventory {
     const readers = readersByRole(secrets);
     if (readers.size === 0) return { found: [], checked: 0, unreadable: 0 };
     const policies = await this.#rolePolicies.list(call).catch((error: unknown) => {
-      if (!isKnownError(error) || call.signal.aborted) throw error;
+      if (!isRecoverable(error, call)) throw error;
       return error;
     });
     if (isKnownError(policies))

@@ -3,7 +3,9 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, Namespace, RoleName, VaultMount, VaultPath } from '../core/names.ts';
+import { poll } from '../core/poll.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { fetchPolicyStatuses } from '../delivery/admission.ts';
@@ -200,13 +202,7 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
   } catch (error) {
     const isRefused = isKnownError(error, 'vault-denied', 'vault-missing');
     if (isRefused && isFirst) await context.save({ rotation: { state: 'waiting' } });
-    if (
-      call.signal.aborted ||
-      !isKnownError(error) ||
-      isRefused ||
-      isKnownError(error, 'frozen', 'lease-lost')
-    )
-      throw error;
+    if (isRefused || !isRecoverable(error, call)) throw error;
   }
 }
 
@@ -233,14 +229,11 @@ async function waitForRotation(
   { vault, clock, call, state }: StepContext<StaticRoleState>,
   milliseconds: number,
 ): Promise<string | undefined> {
-  const until = clock.monotonic() + milliseconds;
-  for (;;) {
+  return poll({ clock, call }, { intervalMs: pauseMs, timeoutMs: milliseconds }, async () => {
     const ask = () => vault.staticRole(state.role, call);
     const { lastRotation } = await retryWhileUnavailable(clock, call, ask, { timeoutMs: 60_000 });
-    if (lastRotation !== state.before) return lastRotation;
-    if (clock.monotonic() >= until) return undefined;
-    await clock.sleep(pauseMs, call.signal);
-  }
+    return lastRotation === state.before ? undefined : lastRotation;
+  });
 }
 
 function rotateRoleCard(state: StaticRoleState, { phase, fault, tookMs }: OperationStatus): Card {

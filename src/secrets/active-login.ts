@@ -1,5 +1,6 @@
 import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import { isInterruption } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -184,7 +185,7 @@ export async function recordProvenLogin(context: RecordContext, login: RecordedL
   try {
     await recordLogin(context, login, { isSwitch: false });
   } catch (error) {
-    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
+    if (isInterruption(error, context.call)) throw error;
     const { path, operation } = login;
     context.log.warn({ operation, path, reason: describeUnknown(error) }, 'login not recorded');
   }

@@ -3,8 +3,10 @@ import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step, Text } from '../core/card.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import { Namespace, PropertyName, VaultPath } from '../core/names.ts';
+import { poll } from '../core/poll.ts';
 import { plural } from '../core/text.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { assertNoQuotes, noteSeenSecrets } from '../delivery/databases.ts';
@@ -451,7 +453,8 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
  */
 async function awaitVersion(context: StepContext<SetByHandState>): Promise<boolean> {
   const { path, before, until } = context.state;
-  for (;;) {
+  const timeLeftMs = (): number => Date.parse(until) - context.clock.now();
+  return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
     const noted = {
       consumers: await recordRolloutBaselines(context),
       databaseUsers: await noteSeenSecrets(context, 'anew').catch(keepUnlessAborted(context)),
@@ -460,15 +463,13 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
     if (version !== undefined && version > before) return true;
     const { consumers, databaseUsers } = context.state;
     if (version !== undefined && !isDeepStrictEqual(noted, { consumers, databaseUsers })) context.show(noted);
-    const left = Date.parse(until) - context.clock.now();
-    if (left <= 0) return false;
-    await context.clock.sleep(Math.min(pollMs, left), context.call.signal);
-  }
+    return timeLeftMs() <= 0 ? false : undefined;
+  });
 }
 
 function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {
   return (error: unknown): SetByHandState['databaseUsers'] => {
-    if (call.signal.aborted || !isKnownError(error)) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return state.databaseUsers;
   };
 }
@@ -480,7 +481,7 @@ async function currentVersion(
   try {
     return (await work.vault.metadata(path, work.within(10_000))).currentVersion;
   } catch (error) {
-    if (work.call.signal.aborted || !isKnownError(error)) throw error;
+    if (!isRecoverable(error, work.call)) throw error;
     return undefined;
   }
 }

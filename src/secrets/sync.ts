@@ -1,4 +1,4 @@
-import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
 import type { Namespace } from '../core/names.ts';
 import { fetchPolicyStatuses } from '../delivery/admission.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -43,7 +43,7 @@ export async function planSync(
   const passwords = await Promise.all(
     roles.map(async (role) => {
       const read = await vault.staticRole(role, call).catch((error: unknown) => {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return undefined;
       });
       return newestPassword(role, read?.lastRotation, turn);

@@ -1,6 +1,9 @@
 import type { Call } from '../core/call.ts';
-import { type Card, plainText } from '../core/card.ts';
-import { type ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Card } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
+import type { ChatelaineError } from '../core/errors.ts';
+import { isKnownError } from '../core/errors.ts';
+import { isHandover } from '../core/interruption.ts';
 import type { Actor, PropertyName } from '../core/names.ts';
 import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
@@ -105,7 +108,7 @@ export type WriteResult =
 
 /** The result of a write that threw `error`. */
 export function failedWriteResult({ state }: WriteProgress, error: unknown): WriteResult {
-  return isKnownError(error) && !isKnownError(error, 'lease-lost', 'stopping') && state === 'waiting'
+  return isKnownError(error) && !isHandover(error) && state === 'waiting'
     ? { state: 'refused', fault: error }
     : { state: 'unknown' };
 }

@@ -1,7 +1,9 @@
 import { z } from 'zod';
+import { backoff } from '../core/backoff.ts';
 import type { Call } from '../core/call.ts';
 import { retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
+import { isInterruption, isRecoverableOrFrozen } from '../core/interruption.ts';
 import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
@@ -126,7 +128,7 @@ async function tryToWrite(
 /** A lost answer may mean that an election is under way. */
 async function pauseBefore(context: WriteContext, requests: number): Promise<void> {
   if (requests === 0 || progressOf(context).state !== 'intended') return;
-  await context.clock.sleep(initialPauseMs * 2 ** (requests - 1), context.call.signal);
+  await context.clock.sleep(backoff({ initialMs: initialPauseMs }, requests - 1), context.call.signal);
 }
 
 /** Returns undefined if no answer came, or if somebody else wrote something besides what we add. */
@@ -148,7 +150,8 @@ async function send(
     const { version } = await retryDuringElection(context, 'write', write, patienceMs);
     return { state: 'written', version };
   } catch (error) {
-    if (call.signal.aborted || !isKnownError(error)) throw error;
+    // A freeze is a refusal too: nothing was sent, so the saved intent is withdrawn below.
+    if (!isRecoverableOrFrozen(error, call)) throw error;
     if (isKnownError(error, 'vault-no-answer')) return undefined;
     // The only request was refused, so nothing was written.
     if (!mayBeWritten) await context.save({ write: { state: 'waiting' } });
@@ -294,7 +297,7 @@ export async function recordAuthor(
     await ask(() => context.vault.annotate(path, change, call));
     return undefined;
   } catch (error) {
-    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
+    if (isInterruption(error, context.call)) throw error;
     context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
     return isKnownError(error) ? error.wrong : 'a fault of Chatelaine itself';
   }
@@ -313,7 +316,7 @@ export async function recordProven(
       context.vault.annotate(path, provenVersionPatch(version, before), call),
     );
   } catch (error) {
-    if (context.call.signal.aborted || isKnownError(error, 'lease-lost', 'frozen')) throw error;
+    if (isInterruption(error, context.call)) throw error;
     context.log.warn(
       { operation: context.id, path, reason: describeUnknown(error) },
       'proven version not recorded',

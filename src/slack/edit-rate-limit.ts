@@ -1,5 +1,8 @@
 /** Limits how often the bot edits its Slack messages. */
 
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
+
 /** The rate limit for edits, shared by all cards. It adapts to Slack's refusals. */
 export interface EditBudget {
   /** Milliseconds until an edit may be sent. `last`: may use what is reserved for final states. */
@@ -17,8 +20,8 @@ export interface EditBudget {
 
 const minPerMinute = 6;
 
-/** How late edits can be, at most, once Slack is back. */
-const maxPauseMs = 10_000;
+/** The limit is how late an edit can be once Slack is reachable again. */
+const unansweredBackoff: Backoff = { initialMs: 500, maxMs: 10_000 };
 
 /**
  * A token bucket. A quarter of a minute's edits can go at once, and half of these are reserved for final
@@ -59,8 +62,8 @@ export function createEditBudget(perMinute: number, now: () => number): EditBudg
       tokens = Math.min(tokens, 1);
     },
     unanswered() {
-      pausedUntil = Math.max(pausedUntil, now() + Math.min(maxPauseMs, 500 * 2 ** failures));
-      failures = Math.min(failures + 1, 10);
+      pausedUntil = Math.max(pausedUntil, now() + backoff(unansweredBackoff, failures));
+      failures += 1;
     },
     accepted() {
       failures = 0;

@@ -1,6 +1,8 @@
 /** Finds out which workspace and bot user the token belongs to. */
 
 import { z } from 'zod';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
@@ -24,7 +26,7 @@ export interface Identity {
 
 const AuthTest = z.object({ team_id: z.string(), user_id: z.string(), bot_id: z.string().optional() });
 
-const maxRetryPauseMs = 30_000;
+const identityBackoff: Backoff = { initialMs: 500, maxMs: 30_000 };
 
 export function createIdentity(options: {
   readonly call: SlackCall;
@@ -47,7 +49,7 @@ export function createIdentity(options: {
 
   async function retryInBackground(signal: AbortSignal): Promise<void> {
     for (let attempt = 0; known === undefined && !signal.aborted; attempt += 1) {
-      await options.clock.sleep(Math.min(maxRetryPauseMs, 500 * 2 ** attempt), signal).catch(() => undefined);
+      await options.clock.sleep(backoff(identityBackoff, attempt), signal).catch(() => undefined);
       if (signal.aborted) return;
       await fetchIdentity().catch((error: unknown) => {
         problem = describe(error);

@@ -1,5 +1,6 @@
 /** Shows a card privately to one user. */
 
+import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import type { Log } from '../core/log.ts';
@@ -84,7 +85,7 @@ export function createNotifyPerson(options: {
       () => poster.postToPerson(user, card, signal, { name, ...(channel === undefined ? { thread } : {}) }),
     ];
     const deadline = clock.monotonic() + notifyTimeoutMs;
-    for (let pause = 1_000; clock.monotonic() < deadline; pause = Math.min(pause * 2, 30_000)) {
+    for (let retry = 0; clock.monotonic() < deadline; retry += 1) {
       const errors: SlackError[] = [];
       for (const way of ways) {
         const slackError = await way().then(() => undefined, toSlackError);
@@ -94,7 +95,7 @@ export function createNotifyPerson(options: {
       const codes = errors.map(({ code }) => code).join(', ');
       log.info({ actor: user, reason: codes }, 'person not reached');
       if (errors.every(({ kind }) => kind === 'refused')) break;
-      const goesOn = await clock.sleep(pause, signal).then(
+      const goesOn = await clock.sleep(backoff({ initialMs: 1_000, maxMs: 30_000 }, retry), signal).then(
         () => true,
         () => false,
       );

@@ -1,5 +1,6 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import type { SlackCall } from './api-client.ts';
@@ -153,7 +154,8 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
           continue;
         }
         if (slackError.kind === 'unanswered') unanswered += 1;
-        const pause = slackError.kind === 'limited' ? slackError.retryAfterMs : 500 * 2 ** failures;
+        const pause =
+          slackError.kind === 'limited' ? slackError.retryAfterMs : backoff({ initialMs: 500 }, failures);
         const isTooLate = clock.monotonic() + pause > since + maxWaitMs[slackError.kind];
         if (isTooLate || unanswered >= maxUnanswered) throw slackError;
         await clock.sleep(pause, signal).catch(() => {

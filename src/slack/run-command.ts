@@ -4,6 +4,7 @@ import { waitAtMost } from '../core/call.ts';
 import type { Answer, Card } from '../core/card.ts';
 import { errorCard, sentence } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isHandover } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import type { DispatchRequest, ParseResult } from '../dispatcher/command.ts';
 import { isJournaled } from '../dispatcher/command.ts';
@@ -198,7 +199,7 @@ async function showAnswer(
       await replyPrivately(context, interaction, card);
     }
   } catch (error) {
-    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
+    if (!isHandover(error)) throw error;
     return;
   }
   await closeStoredRequest(context, kept);
@@ -210,6 +211,6 @@ async function closeStoredRequest(context: SlackContext, kept: StoredRequest): P
     // Slack may have been unreachable until this replica was stopped.
     if (!context.signal.aborted) await kept.close();
   } catch (error) {
-    if (!isKnownError(error, 'lease-lost', 'stopping')) throw error;
+    if (!isHandover(error)) throw error;
   }
 }

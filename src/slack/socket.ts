@@ -1,4 +1,6 @@
 import type { SocketModeReceiver } from '@slack/bolt';
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/call.ts';
 import { waitAtMost } from '../core/call.ts';
 import type { Log } from '../core/log.ts';
@@ -54,7 +56,7 @@ const permanentErrorCodes = new Set([
   'app_not_found',
 ]);
 
-const maxReconnectPauseMs = 30_000;
+const reconnectBackoff: Backoff = { initialMs: 200, maxMs: 30_000, jitter: [0.5, 1] };
 
 const stopTimeoutMs = 3_000;
 
@@ -116,7 +118,7 @@ export function superviseConnection(options: SuperviseOptions): Connection {
   }
 
   function backoffMs(failures: number): number {
-    return Math.min(maxReconnectPauseMs, 200 * 2 ** Math.min(failures, 10)) * (0.5 + options.random() / 2);
+    return backoff(reconnectBackoff, failures, options.random);
   }
 
   const running = (async () => {

@@ -1,7 +1,6 @@
 /** Lets a caller wait for the next change to one cached object. */
 
 import type { Clock } from '../../core/call.ts';
-import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ResourceKind } from './resources.ts';
 
@@ -63,12 +62,4 @@ export class ChangeWaiter {
   close(): void {
     this.#unlisten();
   }
-}
-
-/**
- * Whether a wait ended because its time was up, which is an outcome. Our other reasons (the process is
- * stopping, a lease was lost) must be thrown.
- */
-export function isTimeout({ reason }: AbortSignal): boolean {
-  return !isKnownError(reason) || reason.code === 'deadline-passed';
 }

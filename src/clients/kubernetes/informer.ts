@@ -1,5 +1,7 @@
 import { ListWatch, Watch } from '@kubernetes/client-node';
 import { z } from 'zod';
+import type { Backoff } from '../../core/backoff.ts';
+import { backoff } from '../../core/backoff.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
@@ -31,9 +33,7 @@ export interface ObjectHandler<T> {
 /** The problem of an informer that hasn't had an answer yet. */
 export const notListed = 'not listed yet';
 
-const maxDelayMs = 30_000;
-
-const minDelayMs = 250;
+const restartBackoff: Backoff = { initialMs: 250, maxMs: 30_000, jitter: [0.5, 1.5] };
 
 /**
  * Mirrors the objects of a kind for as long as the process runs. client-node's informer stops after a
@@ -160,7 +160,7 @@ export class SupervisedInformer<T> {
     this.#problem = describeProblem(this.#handler.kind, error, status);
     this.#failures += 1;
     this.#context.onChange();
-    const delay = Math.min(maxDelayMs, minDelayMs * 2 ** Math.min(this.#failures - 1, 10));
+    const delayMs = backoff(restartBackoff, this.#failures - 1, this.#context.random);
     const fields = {
       kind: this.#handler.kind,
       attempt: this.#failures,
@@ -168,7 +168,7 @@ export class SupervisedInformer<T> {
       reason: describeUnknown(error),
     };
     this.#context.log[this.#failures === 1 ? 'warn' : 'debug'](fields, 'watch ended; restarting it');
-    void this.#startAfter(delay * (0.5 + this.#context.random()));
+    void this.#startAfter(delayMs);
   }
 
   async #startAfter(milliseconds: number): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import { parseDuration } from '../../core/time.ts';
 import type { RaftPeer, RaftView } from '../../ports/vault.ts';
 import type { RequestInfo } from './errors.ts';
@@ -50,7 +50,7 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftVi
     if (!state.success) return unavailable('Vault’s answer is not known here');
     return toRaftView(state.data.data);
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return unavailable(error.wrong);
   }
 }

@@ -1,6 +1,8 @@
 /** Keeps the bot logged in to Vault. */
 
 import { stat } from 'node:fs/promises';
+import type { Backoff } from '../../core/backoff.ts';
+import { backoff } from '../../core/backoff.ts';
 import { untilAborted } from '../../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
@@ -12,9 +14,7 @@ import type { VaultConnection } from './request.ts';
 /** For this long after a failed login, callers get the same error without another attempt. */
 const failureCacheMs = 1_000;
 
-const minBackoffMs = 1_000;
-
-const maxBackoffMs = 60_000;
+const loginBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000, jitter: [0.75, 1.25] };
 
 const minSleepMs = 1_000;
 
@@ -206,8 +206,7 @@ export class Session {
   }
 
   #backoff(failures: number): number {
-    const wait = Math.min(minBackoffMs * 2 ** (failures - 1), maxBackoffMs);
-    return wait * (0.75 + this.#connection.random() / 2);
+    return backoff(loginBackoff, failures - 1, this.#connection.random);
   }
 
   /** Sleeps for the given time, or until a login changes the renewal time. */

@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listIfInstalled, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf, omitNullish, readyCondition } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
@@ -9,6 +8,7 @@ import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
 import { oneLine } from '../../core/text.ts';
 import type {
   Certificate,
@@ -235,19 +235,14 @@ async function awaitRenewed(
   ticket: RenewalTicket,
   call: Call,
 ): Promise<RenewalOutcome> {
-  const { signal } = call;
   let latest: Certificate | undefined;
-  while (!signal.aborted) {
+  const outcome = await pollUntilDeadline({ clock, call }, { intervalMs: pollMs }, async () => {
     const read = await refetch(api, ticket.name, call);
-    if (read !== 'unreachable') {
-      latest = read;
-      const outcome = evaluateRenewal(read, ticket);
-      if (outcome !== undefined) return outcome;
-    }
-    await clock.sleep(pollMs, signal).catch(() => undefined);
-  }
-  if (!isTimeout(signal)) throw signal.reason;
-  return { state: 'late', what: describeWait(latest) };
+    if (read === 'unreachable') return undefined;
+    latest = read;
+    return evaluateRenewal(read, ticket);
+  });
+  return outcome ?? { state: 'late', what: describeWait(latest) };
 }
 
 /** A brief outage of the API server doesn't end the wait. */

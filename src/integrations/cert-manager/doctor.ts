@@ -1,7 +1,7 @@
 /** Doctor checks for cert-manager. */
 
 import type { Call, Clock } from '../../core/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { count } from '../../core/text.ts';
 import type { Certificate, Certificates } from '../../ports/certificates.ts';
@@ -31,7 +31,7 @@ export function createCertificatesInspector(certificates: Certificates, clock: C
           ? found
           : [certificateFindings.ok('certificates are Ready, and so are their issuers', evidence)];
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return [certificateFindings.fromError('unknown', error)];
       }
     },

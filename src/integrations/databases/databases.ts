@@ -1,11 +1,12 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listPages, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { isTimeout } from '../../clients/kubernetes/changes.ts';
+import { backoff } from '../../core/backoff.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace, PropertyName, ResourceName } from '../../core/names.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
 import type {
   DatabaseKind,
   Databases,
@@ -385,17 +386,17 @@ async function awaitPassword(
   const operator = operators[user.kind];
   let last: PasswordOutcome = { state: 'late', why: 'the API server doesn’t answer' };
   if (operator.isSilent === true) await clock.sleep(silentMs, call.signal).catch(() => undefined);
-  for (let pauseMs = firstPauseMs; !call.signal.aborted; pauseMs = Math.min(pollMs, pauseMs * 2)) {
+  const intervalMs = (pauses: number): number => backoff({ initialMs: firstPauseMs, maxMs: pollMs }, pauses);
+  const outcome = await pollUntilDeadline({ clock, call }, { intervalMs }, async () => {
     try {
       last = outcomeOf(operator, before, await readProgress(context, user, call));
       if (last.state !== 'late') return last;
     } catch (error) {
       if (!isTransient(error) && !call.signal.aborted) throw error;
     }
-    await clock.sleep(pauseMs, call.signal).catch(() => undefined);
-  }
-  if (!isTimeout(call.signal)) throw call.signal.reason;
-  return last;
+    return undefined;
+  });
+  return outcome ?? last;
 }
 
 function silentOutcome(operator: string, problem: string | undefined): PasswordOutcome {

@@ -6,7 +6,7 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import type { Namespace, ResourceName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { parseDuration } from '../../core/time.ts';
@@ -88,7 +88,7 @@ async function orIfUnseen<Seen>(seen: Promise<Seen>, otherwise: Seen, { signal }
   try {
     return await seen;
   } catch (error) {
-    if (!isKnownError(error) || signal.aborted) throw error;
+    if (!isRecoverable(error, { signal })) throw error;
     return otherwise;
   }
 }

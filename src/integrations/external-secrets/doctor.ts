@@ -5,7 +5,7 @@ import { listOf } from '../../clients/kubernetes/fields.ts';
 import { describeWhere, whereOfStore } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { count } from '../../core/text.ts';
 import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
@@ -43,7 +43,7 @@ export function createSecretsInspector(inspection: SecretsInspection): DoctorChe
         const failures = await inspectFailures(inspection, call);
         return [...served, ...storeResults, ...failures, ...checkUnsupported(inspection)];
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return [findings.fromError('unknown', error)];
       }
     },
@@ -272,7 +272,7 @@ async function inspectFailures(
       ),
     ];
   } catch (error) {
-    if (!isKnownError(error) || call.signal.aborted) throw error;
+    if (!isRecoverable(error, call)) throw error;
     return [findings.unknown('which ExternalSecrets fail', error.wrong, error.next)];
   }
 }

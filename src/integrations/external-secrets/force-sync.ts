@@ -1,8 +1,9 @@
 import { annotatedAt, annotateOnce } from '../../clients/kubernetes/api.ts';
-import { ChangeWaiter, isTimeout } from '../../clients/kubernetes/changes.ts';
+import { ChangeWaiter } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { isTimeout } from '../../core/interruption.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { GeneratedValue, Store, SyncOutcome, SyncTarget, SyncTicket } from '../../ports/secret-sync.ts';

@@ -3,7 +3,7 @@ import { listAll, ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
-import { isKnownError } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { resumeCommand } from '../../ports/cluster.ts';
@@ -40,7 +40,7 @@ export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
         const reverting = await inspectReverting(inspection.send, call);
         return [...checkOwnKustomization(sight, inspection.namespace), ...checkOthers(sight), ...reverting];
       } catch (error) {
-        if (!isKnownError(error) || call.signal.aborted) throw error;
+        if (!isRecoverable(error, call)) throw error;
         return [fluxFindings.fromError('unknown', error)];
       }
     },

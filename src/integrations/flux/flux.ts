@@ -6,13 +6,14 @@ import {
   ownAnnotations,
   undefinedIfMissing,
 } from '../../clients/kubernetes/api.ts';
-import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
 import type { ApplyOutcome, CommitToApply, Flux, Kustomization } from '../../ports/flux.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { PolicyGuard } from '../admission-guard.ts';
@@ -75,14 +76,12 @@ export class ApplyWatch {
   }
 
   async run(): Promise<ApplyOutcome> {
-    const { signal } = this.#call;
-    while (!signal.aborted) {
+    const { clock, pollMs } = this.#context;
+    const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs: pollMs }, async () => {
       const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
-      if (step !== 'waiting') return step;
-      await this.#context.clock.sleep(this.#context.pollMs, signal).catch(() => undefined);
-    }
-    if (!isTimeout(signal)) throw signal.reason;
-    return { state: 'late', what: this.#waitingFor };
+      return step === 'waiting' ? undefined : step;
+    });
+    return outcome ?? { state: 'late', what: this.#waitingFor };
   }
 
   /** The wait survives a brief outage of the API server, and somebody else asking Flux at the same time. */
@@ -191,7 +190,7 @@ export class ApplyWatch {
       this.#knownDescendants.set(commit, contains);
       return contains;
     } catch (error) {
-      if (!isKnownError(error) || this.#call.signal.aborted) throw error;
+      if (!isRecoverable(error, this.#call)) throw error;
       return false;
     }
   }

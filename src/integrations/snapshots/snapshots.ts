@@ -1,13 +1,14 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { isTimeout } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf } from '../../clients/kubernetes/fields.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
 import { oneLine } from '../../core/text.ts';
 import type { PolicyStatus } from '../../ports/admission.ts';
 import type {
@@ -129,7 +130,7 @@ export class SnapshotGuard {
 }
 
 function untestable(error: unknown, call: Call): PolicyStatus {
-  if (!isKnownError(error) || call.signal.aborted) throw error;
+  if (!isRecoverable(error, call)) throw error;
   return { state: 'unknown', why: `the admission policy could not be tested: ${error.wrong}` };
 }
 
@@ -328,14 +329,12 @@ async function awaitJob(
   ticket: SnapshotTicket,
   call: Call,
 ): Promise<SnapshotOutcome> {
-  while (!call.signal.aborted) {
+  const { clock, pollMs } = context;
+  const outcome = await pollUntilDeadline({ clock, call }, { intervalMs: pollMs }, async () => {
     const job = await fetchJob(context, ticket, call);
-    const outcome = job === undefined ? undefined : outcomeOf(job, ticket);
-    if (outcome !== undefined) return outcome;
-    await context.clock.sleep(context.pollMs, call.signal).catch(() => undefined);
-  }
-  if (!isTimeout(call.signal)) throw call.signal.reason as Error;
-  return { state: 'late' };
+    return job === undefined ? undefined : outcomeOf(job, ticket);
+  });
+  return outcome ?? { state: 'late' };
 }
 
 /** Undefined while the API server doesn't answer, as the Job continues without it. */

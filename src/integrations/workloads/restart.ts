@@ -2,10 +2,11 @@
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { annotateOnce } from '../../clients/kubernetes/api.ts';
-import { ChangeWaiter, isTimeout } from '../../clients/kubernetes/changes.ts';
+import { ChangeWaiter } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { plural } from '../../core/text.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';

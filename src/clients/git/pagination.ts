@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
+import { gitHostError } from './errors.ts';
 import type { Request } from './request.ts';
 import { HostClient } from './request.ts';
 
@@ -16,16 +17,18 @@ export interface PageQuery {
   readonly size: PageSize;
   /** Returns true to stop after this page, even if there are more. */
   readonly shouldStop?: (page: readonly unknown[]) => boolean;
+  /** Set if a later entry can overrule an earlier one, so that part of the list would give a wrong answer. */
+  readonly mustBeComplete?: boolean;
 }
 
 /** Enough for any realistic number of open pull requests. The limit stops an endless list from blocking the bot. */
 const maxPages = 20;
 
-/** Reads all pages of a list, up to `maxPages`. */
+/** Reads all pages of a list, up to `maxPages`. Throws forge-unexpected if a list that must be complete fills them all. */
 export async function listPages<Shape extends z.ZodType>(
   host: HostClient,
   shape: Shape,
-  { request, size, shouldStop = () => false }: PageQuery,
+  { request, size, shouldStop = () => false, mustBeComplete = false }: PageQuery,
   call: Call,
 ): Promise<readonly z.infer<Shape>[]> {
   const all: z.infer<Shape>[] = [];
@@ -35,7 +38,12 @@ export async function listPages<Shape extends z.ZodType>(
     const found = await host.read(z.array(shape), { ...request, path }, call);
     all.push(...found);
     // A page with more entries than requested means that the host doesn't paginate this list.
-    if (found.length !== size.max || shouldStop(found)) break;
+    if (found.length !== size.max || shouldStop(found)) return all;
   }
-  return all;
+  if (!mustBeComplete) return all;
+  throw gitHostError(request, {
+    code: 'forge-unexpected',
+    wrong: `the list has ${all.length} or more entries, which is too many to read completely`,
+    next: 'Close the pull request and request the change again. If it is already merged, ask an admin to review it.',
+  });
 }

@@ -189,7 +189,8 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         doing: `reading the reviews of proposal ${number}`,
       };
       const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
-      const all = await listPages(host, RawReview, pages, call);
+      // A review on an unread page could withdraw an approval.
+      const all = await listPages(host, RawReview, { ...pages, mustBeComplete: true }, call);
       return all
         .toSorted((a, b) => a.id - b.id)
         .flatMap((each) => toReview(each) ?? [])

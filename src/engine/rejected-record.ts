@@ -26,7 +26,7 @@ export function describeRejected({ lease, reason }: RejectedRecord): string {
 /** How an admin gets rid of the block. */
 export function remedyFor({ lease, problem }: RejectedRecord): string {
   return problem === 'unsigned'
-    ? `Ask an admin to run \`chatelaine migrate\`, which shows the Lease ${lease.name} and then signs or deletes it.`
+    ? `If a signing key was removed, add it again. Otherwise ask an admin to run \`chatelaine migrate\` and review the Lease ${lease.name}.`
     : `Upgrade Chatelaine to the release that wrote the record. As a last resort, ask an admin to review the Lease ${lease.name} in the bot’s namespace and delete it.`;
 }
 

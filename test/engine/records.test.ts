@@ -100,7 +100,10 @@ describe('a record', () => {
     expect(errors).toEqual([{ name: 'note-a', reason: expect.any(String) }]);
     const found = await records.get(call, 'a');
     expect(found?.record).toBeUndefined();
-    const refusal = { code: 'record-rejected', next: expect.stringContaining('chatelaine migrate') };
+    const refusal = {
+      code: 'record-rejected',
+      next: expect.stringMatching(/signing key.*chatelaine migrate/),
+    };
     await expect(records.change(found!, note('a', 'new'), call)).rejects.toMatchObject(refusal);
     await expect(records.forget(found!, call)).rejects.toMatchObject(refusal);
     await records.replaceUnsigned(found!.rejected!, note('a', 'new'), call);

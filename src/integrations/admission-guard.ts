@@ -1,3 +1,5 @@
+/** Verifies that the admission policy is enforced before the bot patches anything. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../clients/kubernetes/api.ts';
@@ -25,17 +27,17 @@ export type ProtectedKind = GuardedKind | 'GitRepository' | 'Certificate';
 const enforcedCacheMs = 5 * 60_000;
 
 /**
- * One rotation asks for each of its readers. But whoever has just applied the policy must not hear that it is
- * missing.
+ * Other results are cached only briefly. One rotation checks once per ExternalSecret, but someone who has just
+ * applied the policy must not be told that it is missing.
  */
 const otherCacheMs = 1_000;
 
 const maxProbes = 3;
 
 /**
- * Checks that the admission policy is enforced for a kind, with a dry run of a change that it must refuse.
- * Threat: without the policy, the right to patch a workload, an ExternalSecret or a store is enough to get
- * hold of any Secret. So without it, nothing is patched.
+ * Checks that the admission policy is enforced for a kind, with a dry run of a change that the policy must refuse.
+ * Threat: without the policy, permission to patch a workload, an ExternalSecret or a store is enough to obtain any
+ * Secret. So without the policy, nothing is patched.
  */
 export class PolicyGuard {
   readonly #options: GuardOptions;
@@ -50,9 +52,7 @@ export class PolicyGuard {
     return (await this.#cachedOrProbe(kind, call)).guard;
   }
 
-  /**
-   * Throws policy-not-enforced unless the policy is enforced. A transient fault during the test is rethrown.
-   */
+  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
   async require(kind: ProtectedKind, doing: string, call: Call): Promise<void> {
     const { guard, transient } = await this.#cachedOrProbe(kind, call);
     if (guard.state === 'enforced') return;
@@ -133,7 +133,7 @@ export class PolicyGuard {
         .slice(0, maxProbes)
         .map((store) => ({ where: whereOfStore(store), body: { spec: { refreshInterval: 3_607 } } }));
     }
-    // In the pod's spec, which is where an attacker would add a Secret.
+    // The probe changes the pod spec, because that is where an attacker would add a Secret.
     const body = { spec: { template: { spec: { terminationGracePeriodSeconds: 3_607 } } } };
     return workloads
       .sample(kind, maxProbes)
@@ -144,7 +144,7 @@ export class PolicyGuard {
 interface ProbeResult {
   readonly guard: PolicyStatus;
   readonly cacheable: boolean;
-  /** The transient fault that kept the policy from being tested. */
+  /** The transient error that prevented the test. */
   readonly transient?: ChatelaineError;
 }
 

@@ -1,3 +1,5 @@
+/** Runs the informers that feed each integration's index. */
+
 import { Changes } from '../clients/kubernetes/changes.ts';
 import type { InformerContext, InformerState } from '../clients/kubernetes/informer.ts';
 import { notListed, SupervisedInformer } from '../clients/kubernetes/informer.ts';
@@ -25,18 +27,20 @@ const podKinds = ['Deployment', 'StatefulSet', 'DaemonSet'] as const;
 const secretKinds: readonly ResourceKind[] = ['ExternalSecret', 'SecretStore', 'ClusterSecretStore'];
 
 /**
- * Without these kinds an answer is less complete, but not wrong. So a cluster may lack them, or not let the
- * bot list them.
+ * Without these kinds an answer is less complete, but not wrong. So a cluster may lack them, or deny the bot
+ * permission to list them.
  */
 const optionalKinds: readonly ResourceKind[] = ['CronJob', 'ServiceAccount'];
 
-/** Where something was reviewed. GitRepositories are watched only if a repository is configured. */
+/**
+ * The kinds that show whether an object came from the reviewed repository. GitRepositories are watched only if a
+ * repository is configured.
+ */
 const reviewKinds: readonly ResourceKind[] = ['GitRepository', 'Kustomization'];
 
-/** A cluster may lack them: everything else works without. */
+/** Kinds that may not be installed. Everything else works without them. */
 const extraKinds: readonly ResourceKind[] = [...reviewKinds, 'HelmRelease', 'VaultDynamicSecret'];
 
-/** What is known of the cluster without asking the API server. */
 export class ClusterCache {
   readonly secrets: SecretIndex;
   readonly workloads: WorkloadIndex;
@@ -75,7 +79,7 @@ export class ClusterCache {
     ] as unknown as readonly SupervisedInformer<never>[];
   }
 
-  /** Views are built on demand. Building all of them now saves the first request that wait. */
+  /** Views are built on demand. Building them all now spares the first request that delay. */
   #buildViews(): void {
     if (this.#viewsBuilt || !this.health().ready) return;
     this.#viewsBuilt = true;
@@ -134,8 +138,8 @@ export class ClusterCache {
   }
 
   /**
-   * Throws cache-not-ready while an answer about the readers of a database's password would be incomplete: whoever is left out
-   * keeps one that no longer works.
+   * Throws cache-not-ready while the list of ExternalSecrets that read a database password would be incomplete. One
+   * that is missed would keep a password that no longer works.
    */
   requireLogins(): void {
     this.#require([...secretKinds, 'VaultDynamicSecret']);
@@ -246,7 +250,7 @@ export class ClusterCache {
     });
   }
 
-  /** They show what was reviewed, and use Secrets themselves. */
+  /** Kustomizations feed two indexes: they show which objects were reviewed, and they use Secrets themselves. */
   #watchKustomizations(context: InformerContext) {
     const applied = this.#appliedFromGit;
     const { put, remove, read } = this.#workloadHandler('Kustomization');

@@ -11,20 +11,20 @@ import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { ClusterCache } from './cluster-cache.ts';
 
-/** What the cluster holds, as far as the bot can see it. It may be incomplete. */
+/** The cluster's contents as far as the bot can see them. They may be incomplete. */
 export interface ClusterInventory {
   /** Undefined if the namespaces can't be read. Throws only if the call was aborted. */
   namespaces(call: Call): Promise<readonly string[] | undefined>;
   /**
-   * What ExternalSecrets read: paths of the mount, and roles whose passwords Vault sets. Empty until the caches are filled.
-   * Throws only if the call was aborted.
+   * The paths in the mount and the static roles that ExternalSecrets read. Empty until the caches are filled. Throws
+   * only if the call was aborted.
    */
   vaultReads(
     awaitingValues: ReadonlySet<string>,
     call: Call,
   ): Promise<{
     readonly paths: readonly VaultPath[];
-    /** Those of the ExternalSecrets that wait for their values. */
+    /** The paths of the ExternalSecrets that are still waiting for their first values. */
     readonly awaited: readonly VaultPath[];
     readonly staticRoles: readonly StaticRole[];
   }>;
@@ -32,12 +32,12 @@ export interface ClusterInventory {
   waitForCaches(call: Call): Promise<void>;
 }
 
-/** The caches may never fill, which may be the very fault being inspected. */
+/** The caches may never fill, which may be the very problem that the doctor is looking for. */
 const cacheTimeoutMs = 5_000;
 
 const Namespaced = z.object({ metadata: z.object({ namespace: z.string() }) });
 
-/** The bot may not list namespaces, but it may list ServiceAccounts, and every namespace has one. */
+/** The bot has no permission to list namespaces. It lists ServiceAccounts instead, because every namespace has one. */
 export function createInventory(send: Send, cache: ClusterCache): ClusterInventory {
   const waitForCaches = async ({ signal }: Call): Promise<void> => {
     await cache.ready(AbortSignal.any([signal, AbortSignal.timeout(cacheTimeoutMs)])).catch(() => undefined);

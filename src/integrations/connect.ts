@@ -1,3 +1,5 @@
+/** Assembles the integrations behind their ports, on one connection to the cluster. */
+
 import { createApi } from '../clients/kubernetes/api.ts';
 import type { ClusterAccess } from '../clients/kubernetes/connection.ts';
 import { loadKubeConfig, openConnection, ServerClock } from '../clients/kubernetes/connection.ts';
@@ -47,15 +49,15 @@ export interface KubernetesOptions {
   readonly namespace: string;
   /** The bot's version, for the user agent: `chatelaine/1.2.0`. */
   readonly version: string;
-  /** This replica's name, for the user agent. */
+  /** This pod's name, for the user agent. */
   readonly replica?: string;
-  /** Stores that point at this Vault are the bot's. */
+  /** Identifies the stores that point at the bot's Vault. */
   readonly vault: VaultIdentity;
-  /** What Flux applies from here was approved by people. Without it, nothing is known to be approved. */
+  /** Objects that Flux applies from this repository count as reviewed. Without it, no object does. */
   readonly repository?: ReviewedRepository | undefined;
   readonly log: Log;
   readonly clock?: Clock;
-  /** From 0 to 1, for jitter. */
+  /** Returns a number from 0 to 1, for jitter. */
   readonly random?: () => number;
   /** Nothing is patched unless this ValidatingAdmissionPolicy is enforced. Default: `annotations-only`. */
   readonly policy?: string;
@@ -69,9 +71,9 @@ export interface Timing {
   readonly failureGraceMs: number;
   /** How often the API server is polled while a watch is silent. */
   readonly fallbackPollMs: number;
-  /** How often objects of Flux and cert-manager, which aren't watched, are polled while we wait for them. */
+  /** How often Flux and cert-manager objects, which aren't watched, are polled during a wait. */
   readonly pollMs: number;
-  /** When to ask Flux again to fetch a commit that it didn't find, as a host may show a merge late. */
+  /** When to ask Flux again to fetch a commit that it didn't find, because a Git host may publish a merge late. */
   readonly refetchAfterMs: number;
 }
 
@@ -85,7 +87,7 @@ export interface KubernetesAdapter {
   readonly flux: Flux;
   readonly certificates: Certificates;
   readonly leases: Leases;
-  /** The API server's wall clock, for times that replicas store for each other. */
+  /** The API server's wall clock, for times that bot pods store for each other. */
   readonly clock: Clock;
   /** Resolves once all caches have been filled. Rejects with the signal's reason. */
   ready(signal: AbortSignal): Promise<void>;
@@ -94,7 +96,7 @@ export interface KubernetesAdapter {
    * because an operator may have been upgraded.
    */
   schemaOf(kind: Parameters<FetchSchema>[0], call: Call): ReturnType<FetchSchema>;
-  /** What the cluster holds, for the inspectors of other parts of the installation. */
+  /** The cluster's contents, for the doctor checks of other systems. */
   readonly inventory: ClusterInventory;
   inspectors(options: InspectionOptions): readonly DoctorCheck[];
   /** Closes watches and connections. Safe to repeat. */
@@ -193,7 +195,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
 }
 
 interface InspectionOptions extends Pick<SecretsInspection, 'role' | 'replicas'> {
-  /** ExternalSecrets that were merged and await their first value, which is no failure. */
+  /** ExternalSecrets that were merged and are waiting for their first value, which is not a failure. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   readonly staticRole?: DatabasesInspection['staticRole'];
   readonly dynamicRole?: DatabasesInspection['dynamicRole'];

@@ -1,3 +1,5 @@
+/** Assembles the doctor checks for the bot's Kubernetes account. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Call, Clock } from '../core/call.ts';
@@ -24,7 +26,7 @@ export interface ClusterInspection extends GuardOptions {
   readonly snapshots?: SnapshotContext;
 }
 
-/** Inspects the cluster with the bot's own account: who it is, what it may do, and what restricts it. */
+/** Checks the bot's own account: its identity, its permissions, and the policies that restrict it. */
 export function createClusterInspector(inspection: ClusterInspection): DoctorCheck {
   const { api, namespace } = inspection;
   return {
@@ -74,13 +76,14 @@ const storeKinds = ['ClusterSecretStore', 'SecretStore'] as const;
 const requiredKinds: readonly GuardedKind[] = ['ExternalSecret', 'Deployment', 'StatefulSet', 'DaemonSet'];
 
 /**
- * A cluster may have none of these, which isn't reported. The findings about rights cover what can't be read.
+ * A cluster may have no objects of these kinds, which isn't reported. The RBAC audit reports kinds that can't be
+ * read.
  */
 const optionalKinds: readonly ProtectedKind[] = ['Kustomization', 'GitRepository', 'Certificate'];
 
 /**
- * Whether the admission policy is enforced for each kind now. Uses a new guard, which ignores what the guard
- * for syncs and restarts has cached.
+ * Checks whether the admission policy is enforced for each kind. It uses a new guard, so that no cached result is
+ * reused.
  */
 async function inspectPolicy(options: ClusterInspection, call: Call): Promise<readonly Finding[]> {
   const fix = reinstall(options.namespace);
@@ -128,7 +131,7 @@ function notEnforced(unenforced: readonly ProtectedKind[], policy: string, fix: 
   );
 }
 
-/** Whether snapshots are set up, and whether the bot's right to create Jobs is limited to snapshot Jobs. */
+/** Checks that snapshots are set up, and that the bot's permission to create Jobs is limited to snapshot Jobs. */
 async function inspectSnapshots(
   context: SnapshotContext,
   fix: Text,
@@ -170,7 +173,7 @@ function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {
 
 async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): Promise<Finding> {
   const { policy } = context;
-  // A new guard ignores what the guard for /vault snapshot has cached.
+  // A new guard has no cached result from `/vault snapshot`.
   const guard = await new SnapshotGuard(context).check(call);
   if (guard.state === 'enforced') {
     return findings.ok(
@@ -189,7 +192,7 @@ async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): 
 
 const CreatedObject = z.object({ metadata: z.object({ creationTimestamp: z.string() }) });
 
-/** Whether a Lease can be stored, by a dry run. Its timestamp also shows the API server's clock. */
+/** Checks with a dry run that a Lease can be stored. The Lease's timestamp also reveals the API server's clock. */
 async function inspectLeases(
   { api, clock }: { readonly api: KubernetesApi; readonly clock: Clock },
   namespace: string,
@@ -225,7 +228,7 @@ async function inspectLeases(
   }
 }
 
-/** Threat: whoever can write a journal can make the bot continue work that nobody requested. */
+/** Threat: anyone who can write a journal can make the bot resume work that nobody requested. */
 function otherLeaseWriters(namespace: string): Finding {
   return findings.unknown(`who else may write Leases in ${namespace}`, 'the bot may ask for itself alone', [
     'A person who may: ',

@@ -10,7 +10,7 @@ import { count } from '../core/text.ts';
 import type { Finding, MakeProblem } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
 
-/** The names of the bot's namespaces. Without a CronJob for snapshots, there is no namespace for them. */
+/** The names of the bot's namespaces. `snapshots` is absent if no snapshot CronJob is configured. */
 export type BotNamespaces = { readonly own: string; readonly snapshots?: string };
 
 const maxNamespaces = 100;
@@ -20,7 +20,10 @@ const maxConcurrentRequests = 6;
 
 export const findings = findingsFor('Kubernetes');
 
-/** Rights beyond those that the bot needs, in any namespace, because a single RoleBinding is enough. */
+/**
+ * Reports permissions that the bot doesn't need. It checks every namespace, because a single RoleBinding is enough to
+ * grant one.
+ */
 export async function inspectExcessRights(
   api: KubernetesApi,
   botNamespaces: BotNamespaces,
@@ -91,13 +94,13 @@ export interface Rule {
   readonly resources: readonly string[];
 }
 
-/** The namespaces in which the bot has additional rights. */
+/** The namespaces in which the bot has additional permissions. */
 export type BotNamespace = 'own' | 'snapshots';
 
 export interface ExcessRight {
   /** For example `get secrets` or `* *.apps`. */
   readonly right: string;
-  /** Whether it leads to a Secret or to more rights. */
+  /** Whether the permission gives access to a Secret or to more permissions. */
   readonly harmful: boolean;
 }
 
@@ -151,7 +154,7 @@ const dangers: readonly Danger[] = [
   { group: 'cert-manager.io', resources: anything, verbs: writeVerbs },
 ];
 
-/** All rights in these rules that the bot doesn't need in this namespace. */
+/** All permissions in these rules that the bot doesn't need in this namespace. */
 export function findExcessRights(
   rules: readonly Rule[],
   botNamespace?: BotNamespace,
@@ -177,19 +180,22 @@ interface Right {
 
 const readVerbs = ['get', 'list', 'watch'];
 
-/** A right as RBAC names it. */
+/** A permission in RBAC terms. */
 export interface NeededRight {
   readonly group: string;
   /** Includes the subresource: `certificates/status`. */
   readonly resource: string;
   readonly verbs: readonly string[];
-  /** Needed only in the bot's own namespace or in that of the snapshot CronJob. Default: everywhere. */
+  /**
+   * Set if the permission is needed only in the bot's own namespace, or only in the snapshot CronJob's. Default:
+   * everywhere.
+   */
   readonly only?: BotNamespace;
-  /** Without it, answers are less complete, or Flux and certificates are left out. All else works. */
+  /** Set if the bot works without the permission, but gives less complete answers or skips Flux or certificates. */
   readonly optional?: true;
 }
 
-/** What the chart grants. A test compares the two. */
+/** The permissions that the chart grants. A test compares the two lists. */
 export const neededRights: readonly NeededRight[] = [
   { group: 'external-secrets.io', resource: 'externalsecrets', verbs: [...readVerbs, 'patch'] },
   { group: 'external-secrets.io', resource: 'secretstores', verbs: [...readVerbs, 'patch'] },
@@ -227,7 +233,7 @@ export const neededRights: readonly NeededRight[] = [
   { group: 'batch', resource: 'jobs', verbs: ['get', 'list', 'create'], only: 'snapshots' },
 ];
 
-/** What Kubernetes grants to every authenticated account (system:basic-user): reviews of itself. */
+/** The self-reviews that Kubernetes allows every authenticated account (system:basic-user). */
 export const basicUserRights: readonly NeededRight[] = [
   { group: 'authorization.k8s.io', resource: 'selfsubjectaccessreviews', verbs: ['create'] },
   { group: 'authorization.k8s.io', resource: 'selfsubjectrulesreviews', verbs: ['create'] },
@@ -273,7 +279,7 @@ function reportExcess(what: string, rights: readonly string[], worse: MakeProble
   return [worse(what, listSome(rights, 6), fix)];
 }
 
-/** Whether the account has the rights that the chart grants in these namespaces. */
+/** Checks that the account has the permissions that the chart grants. */
 export async function inspectNeededRights(
   api: KubernetesApi,
   botNamespaces: BotNamespaces,
@@ -346,7 +352,7 @@ async function isAllowed(
   return Access.safeParse(answer).data?.status.allowed ?? false;
 }
 
-/** Restores whatever somebody has changed or removed of the chart: rights, policies, the bot itself. */
+/** The command that restores any part of the chart that was changed or removed: RBAC, policies or the bot itself. */
 export function reinstall(namespace: string): Text {
   return [{ code: `helm get manifest chatelaine -n ${namespace} | kubectl apply -f -` }];
 }

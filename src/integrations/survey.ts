@@ -1,3 +1,5 @@
+/** Reads a cluster with the user's own kubeconfig, so that `init` can configure the installation. */
+
 import { z } from 'zod';
 import { sendOnce } from '../clients/http.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
@@ -28,21 +30,21 @@ export interface SurveyOptions {
   readonly log: Log;
 }
 
-/** A cluster as a person's own kubeconfig shows it. Only reads, and no Secret. */
+/** Only reads, and never reads a Secret. */
 export interface Surveyor {
-  /** Throws what keeps it from seeing anything: kubernetes-unreachable, kubernetes-denied. */
+  /** Throws kubernetes-unreachable or kubernetes-denied if nothing at all can be read. */
   survey(call: Call): Promise<ClusterSurvey>;
   /**
-   * The replicas behind an address inside the cluster, each asked for its seal through the API server; empty for an
-   * address outside of it, and where pods can't be listed.
+   * The Vault nodes behind an in-cluster URL, with the seal status of each, fetched through the API server. Empty for
+   * a URL outside the cluster, or if pods can't be listed.
    */
   vaultPods(address: string, call: Call): Promise<readonly VaultPod[]>;
-  /** Whether a Deployment has a pod at work; false if that can't be seen. */
+  /** Whether a Deployment has an available pod. False if the Deployment can't be read. */
   isRunning(deployment: ObjectName, call: Call): Promise<boolean>;
   close(): Promise<void>;
 }
 
-/** Throws config-invalid for a kubeconfig that can't be read. Makes no call yet. */
+/** Throws config-invalid if the kubeconfig can't be read. Sends no request yet. */
 export function openSurveyor({ access, version, clock, log }: SurveyOptions): Surveyor {
   const userAgent = `chatelaine/${version}`;
   const connection = openConnection(loadKubeConfig(access), clock, userAgent);
@@ -120,7 +122,7 @@ async function survey({ api, send, server }: Asking, call: Call): Promise<Cluste
 
 const Served = z.object({ resources: z.array(z.object({ name: z.string() })) });
 
-/** Everybody who is known may ask who they are, so a refusal is one of the credentials. */
+/** Every authenticated user may ask who they are, so a refusal means that the credentials are invalid. */
 async function assertLoggedIn(api: KubernetesApi, call: Call): Promise<void> {
   try {
     await api.review('SelfSubjectReview', {}, 'asking Kubernetes who you are', call);
@@ -153,7 +155,7 @@ function readSnapshotJob(object: unknown) {
   return SnapshotJob.safeParse(object).data?.metadata;
 }
 
-/** What a store says beside what the bot needs of it: how External Secrets logs in. */
+/** The fields of a store that only `init` needs: how External Secrets logs in to Vault, and which CA it trusts. */
 const Login = z.object({
   spec: z.object({
     provider: z.object({
@@ -283,7 +285,10 @@ async function listPods(
   }
 }
 
-/** A server of Vault or OpenBao: its chart labels it so, and the agent injector beside it otherwise. */
+/**
+ * Whether a pod is a Vault or OpenBao server. The chart labels servers `component: server`, and labels the agent
+ * injector differently.
+ */
 function isVault({ metadata: { labels }, spec }: z.infer<typeof Pod>, service: string): boolean {
   const component = labels['component'];
   const isNamed = [labels['app.kubernetes.io/name'], labels['app.kubernetes.io/instance']].some(
@@ -295,7 +300,10 @@ function isVault({ metadata: { labels }, spec }: z.infer<typeof Pod>, service: s
   return component === undefined ? isNamed || isImage : component === 'server';
 }
 
-/** Asks a pod through the API server, as `kubectl get --raw` does: a laptop can't reach the pod itself. */
+/**
+ * Reaches a pod through the API server's proxy, as `kubectl get --raw` does, because a laptop can't reach the pod
+ * directly.
+ */
 function throughApiServer(
   connection: Connection,
   namespace: Namespace,

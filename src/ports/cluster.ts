@@ -1,18 +1,19 @@
+/** The port for facts that concern the whole cluster. */
+
 import type { Call } from '../core/call.ts';
 import type { PolicyStatus } from './admission.ts';
 import type { StoreName } from './secret-sync.ts';
 import type { WorkloadKind } from './workloads.ts';
 
-/** Facts about the cluster as a whole. */
 export interface Cluster {
-  /** Until the caches are filled, whatever reads them throws cache-not-ready. */
+  /** The state of the caches. Until they are filled, every port method that reads them throws cache-not-ready. */
   health(): ClusterHealth;
   /** Every namespace; undefined if they can't be read. Throws only if the call was aborted. */
   namespaces(call: Call): Promise<readonly string[] | undefined>;
 
   /**
-   * Whether the API server enforces, for this kind, the admission policy that lets the bot set nothing but
-   * its annotations. Found out by a dry run, and cached for a while.
+   * Whether the API server enforces, for this kind, the admission policy that limits the bot to setting its own
+   * annotations. Tested with a dry run; the result is cached briefly.
    */
   policyStatus(kind: GuardedKind, call: Call): Promise<PolicyStatus>;
 }
@@ -37,7 +38,7 @@ export function resumeCommand(
   return `kubectl patch ${kind} ${name} -n ${namespace} --type merge -p '{"spec":{"suspend":false}}'`;
 }
 
-/** A note for answers from a cache whose watch is broken; empty while all watches work. */
+/** A warning to show with answers that come from a cache whose watch is broken. Empty while all watches work. */
 export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly string[] {
   const [first, ...more] = cluster.health().problems;
   if (first === undefined) return [];
@@ -45,7 +46,7 @@ export function staleCacheLines(cluster: Pick<Cluster, 'health'>): readonly stri
   return [`The cluster can't be watched right now, so this is how it was last seen (${first}${others}).`];
 }
 
-/** Returns the cluster's own schema of a kind (OpenAPI v3, structural); undefined if it has no such kind. */
+/** Returns the cluster's structural OpenAPI v3 schema for a kind, or undefined if the cluster doesn't have the kind. */
 export type FetchSchema = (
   kind: 'ExternalSecret' | 'Certificate',
 ) => Promise<Readonly<Record<string, unknown>> | undefined>;

@@ -5,92 +5,104 @@ import type { Namespace, ObjectName, PropertyName, VaultPath } from '../core/nam
 import type { SyncedSecret, UpdateBlocker } from './secret-sync.ts';
 
 /**
- * Databases whose operator sets a user's password from a Kubernetes Secret, whenever that changes. So a new value
- * reaches both sides, and the bot only has to watch.
+ * Databases whose operator sets a user's password whenever a Kubernetes Secret changes. A new value therefore reaches
+ * both the app and the database, and the bot only has to watch.
  */
 export interface Databases {
-  /** What of a namespace declares users of PostgreSQL, and could declare more. Throws kubernetes-unreachable. */
+  /** The objects in a namespace that declare PostgreSQL users, or that could. Throws kubernetes-unreachable. */
   databasesIn(namespace: Namespace, call: Call): Promise<readonly Database[]>;
-  /** Whose name or password comes from this path through these ExternalSecrets. Throws kubernetes-unreachable. */
+  /**
+   * The database users whose name or password comes from this path through these ExternalSecrets. Throws
+   * kubernetes-unreachable.
+   */
   databaseUsers(change: ValueChange, call: Call): Promise<readonly DatabaseUser[]>;
-  /** The properties of this path that a database gets when pods start, or never. */
+  /** The keys of this path that are database passwords which no operator sets, grouped by when they take effect. */
   passwordsSetAtStart(change: ValueChange, call: Call): Promise<PasswordsSetAtStart>;
-  /** Which versions of the Secret the operator reports, for `awaitPassword`; undefined if none yet. Throws kubernetes-missing. */
+  /**
+   * The Secret versions that the operator currently reports, to pass to `awaitPassword` as `before`. Undefined if it
+   * reports none yet. Throws kubernetes-missing.
+   */
   seenSecret(user: DatabaseUserName, call: Call): Promise<string | undefined>;
   /**
-   * Waits until the database has the password of a later version of the Secret than `before`, or until the call's
-   * signal ends the wait (state 'late').
+   * Waits until the database has the password from a Secret version newer than `before`. Returns the state 'late' if
+   * the call times out first.
    */
   awaitPassword(user: DatabaseUserName, before: string | undefined, call: Call): Promise<PasswordOutcome>;
 }
 
 export interface PasswordsSetAtStart {
-  /** An app's own init container sets them in PostgreSQL. */
+  /** Passwords that an app's init container sets in PostgreSQL. */
   readonly ofApps: readonly PropertyName[];
-  /** The server takes them. */
+  /** Passwords that a database server reads each time it starts. */
   readonly ofServers: readonly PropertyName[];
-  /** The server takes them, but only a person can restart it. */
+  /** Passwords that a database server reads each time it starts, if only a person can restart that server. */
   readonly byHand: readonly PropertyName[];
-  /** Of PostgreSQL's superuser: nothing sets them. */
+  /** PostgreSQL superuser passwords, which nothing sets in the database. */
   readonly ofSuperuser: readonly PropertyName[];
-  /** The server took them when it made its database, and takes no others. */
+  /** Passwords that a server read when it initialized its database. It ignores later values. */
   readonly takenOnce: readonly PropertyName[];
 }
 
 export interface ValueChange {
   readonly readers: readonly SyncedSecret[];
   readonly path: VaultPath;
-  /** Absent: any of the path. */
+  /** The keys that change. Absent if any key of the path may change. */
   readonly properties?: readonly PropertyName[];
 }
 
-/** The objects that declare users: two of CloudNativePG's, and one each of mariadb-operator and messaging-topology-operator. */
+/**
+ * The kinds that declare database users: two from CloudNativePG, one from mariadb-operator and one from
+ * messaging-topology-operator.
+ */
 export const databaseKinds = ['Cluster', 'DatabaseRole', 'MariaDB User', 'RabbitMQ User'] as const;
 
 export type DatabaseKind = (typeof databaseKinds)[number];
 
 export interface Database extends ObjectName {
   readonly kind: DatabaseKind;
-  /** `CloudNativePG` */
+  /** For example `CloudNativePG`. */
   readonly operator: string;
-  /** `PostgreSQL` */
+  /** For example `PostgreSQL`. */
   readonly server: string;
-  /** The label without which the operator doesn't notice a change of a Secret. */
+  /** The operator only notices changes to Secrets that have this label. */
   readonly label: string;
-  /** Those whose password comes from a Secret of the same namespace. */
+  /** The users whose password comes from a Secret in the same namespace. */
   readonly users: readonly { readonly user: string; readonly secret: string }[];
 }
 
 export interface DatabaseUserName extends ObjectName {
   readonly kind: DatabaseKind;
-  /** As it logs in. */
+  /** The login name. */
   readonly user: string;
 }
 
 export interface DatabaseUser extends DatabaseUserName {
-  /** `CloudNativePG` */
+  /** For example `CloudNativePG`. */
   readonly operator: string;
-  /** `PostgreSQL` */
+  /** For example `PostgreSQL`. */
   readonly server: string;
-  /** The ExternalSecret that makes its Secret. */
+  /** The ExternalSecret that creates the user's Secret. */
   readonly reader: ObjectName;
-  /** What of the user the path's properties are. */
+  /** The keys of the Vault path that supply the user's password. `username` is the same for the name. */
   readonly password: readonly PropertyName[];
   readonly username: readonly PropertyName[];
   /**
-   * Why the operator wouldn't set a new password, and what to change in Git; absent if it does. isAdoptable: `/secret adopt`
-   * proposes it.
+   * Why the operator wouldn't set a new password, and what to change in Git. Absent if nothing blocks it.
+   * `isAdoptable` means that `/secret adopt` can propose that change.
    */
   readonly final?: UpdateBlocker & { readonly isAdoptable: boolean };
-  /** Why the operator can't set one just now. */
+  /** Why the operator can't set a password right now. */
   readonly problem?: string | undefined;
 }
 
 export type PasswordOutcome =
   | { readonly state: 'set' }
-  /** The operator doesn't say, and had the time to set it. */
+  /** The operator has had time to set the password, but never reports whether it did. */
   | { readonly state: 'unprovable'; readonly why: string }
   | { readonly state: 'failed'; readonly why: string }
-  /** isUnchanged: the database has the password of the last Secret that the operator saw, which isn't later than `before`. */
+  /**
+   * `isUnchanged` means that the operator has seen no Secret newer than `before`, and the database has that Secret's
+   * password.
+   */
   | { readonly state: 'late'; readonly why: string; readonly isUnchanged?: boolean }
   | { readonly state: 'gone' };

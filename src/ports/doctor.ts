@@ -1,3 +1,5 @@
+/** The interface that every doctor check implements. */
+
 import type { Call } from '../core/call.ts';
 import { untilAborted, within } from '../core/call.ts';
 import type { Text } from '../core/card.ts';
@@ -11,11 +13,11 @@ import type { Replica } from './vault.ts';
 /** Checks one part of the installation. */
 export interface DoctorCheck {
   readonly area: Area;
-  /** Changes nothing, and is safe to repeat. What can't be checked is a finding, not an exception. */
+  /** Changes nothing, and is safe to repeat. Anything that can't be checked is returned as a finding, not thrown. */
   inspect(call: Call): Promise<readonly Finding[]>;
 }
 
-/** In the order to repair them: later parts often fail because of earlier ones. */
+/** In the order in which to repair them: later areas often fail because of earlier ones. */
 export const areas = [
   'Configuration',
   'Slack',
@@ -33,15 +35,15 @@ export type Area = (typeof areas)[number];
 export interface Finding {
   readonly area: Area;
   /**
-   * ok: checked, and as it should be. warning: works, but may not be intended. error: does not work, or gives
-   * the bot more rights than it may have. unknown: can't be checked from here; `fix` says who can, and how.
+   * ok: checked and correct. warning: works, but may not be intended. error: doesn't work, or gives the bot more
+   * permissions than it should have. unknown: can't be checked from here; `fix` says who can check it, and how.
    */
   readonly state: 'ok' | 'warning' | 'error' | 'unknown';
-  /** A statement that stands alone: "the bot may read values in Vault". Never with a value in it. */
+  /** A self-contained statement, such as "the bot may read values in Vault". Never contains a secret value. */
   readonly what: string;
-  /** "kv/data/media/jellyfin: create, patch, read". Never with a value in it. */
+  /** For example "kv/data/media/jellyfin: create, patch, read". Never contains a secret value. */
   readonly evidence: string;
-  /** A command, or a manifest of manifests/. */
+  /** A command to run, or a file under manifests/ to apply. */
   readonly fix?: Text;
 }
 
@@ -74,18 +76,21 @@ export function findingsFor(area: Area): Findings {
   };
 }
 
-/** The first names, and how many more: evidence stays readable if a thousand secrets have one problem. */
+/**
+ * Lists the first few names and counts the rest, so that evidence stays readable when a thousand secrets share a
+ * problem.
+ */
 export function listSome(names: readonly string[], limit = 3): string {
   const left = names.length - limit;
   return left > 0 ? `${names.slice(0, limit).join(', ')} and ${left} more` : names.join(', ');
 }
 
-/** For each part. The slowest case is a server that accepts connections and does not answer. */
+/** The timeout of each check. The slowest case is a server that accepts connections but never responds. */
 const defaultTimeoutMs = 30_000;
 
 /**
- * Runs all inspectors in parallel, and sorts their findings by area. One that fails or takes too long becomes
- * a finding itself. Throws only the call's abort reason.
+ * Runs all checks in parallel, and sorts their findings by area. A check that fails or times out becomes a finding
+ * itself. Throws only the call's abort reason.
  */
 export async function runChecks(
   inspectors: readonly DoctorCheck[],
@@ -113,7 +118,7 @@ async function inspectOne(
   }
 }
 
-/** A server's time, and ours before the request and after the response; milliseconds since 1970. */
+/** A server's time, with our own time before the request and after the response, in milliseconds since 1970. */
 export interface ClockReading {
   /** Precise only to the second, as servers send it. */
   readonly server: number;
@@ -125,7 +130,10 @@ const warningSkewMs = 5_000;
 
 const errorSkewMs = 60_000;
 
-/** The least that the server's clock is ahead of ours, in ms (negative: behind); 0 if they may agree. */
+/**
+ * The smallest amount by which the server's clock is ahead of ours, in milliseconds. Negative if it is behind; 0 if
+ * the clocks may agree.
+ */
 export function clockSkew({ server: theirs, before, after }: ClockReading): number {
   if (theirs > after) return theirs - after;
   const latest = theirs + 999;
@@ -133,7 +141,8 @@ export function clockSkew({ server: theirs, before, after }: ClockReading): numb
 }
 
 /**
- * At a minute's difference tokens and certificates are refused; even less makes times on cards misleading.
+ * Reports clock skew. With a minute's difference, tokens and certificates are rejected. Smaller differences make the
+ * times in messages misleading.
  */
 export function checkClock(findings: Findings, whose: string, reading: ClockReading): Finding {
   const skew = clockSkew(reading);
@@ -147,46 +156,49 @@ export function checkClock(findings: Findings, whose: string, reading: ClockRead
   return findings.ok(`the clock of ${whose} agrees with ours`, evidence);
 }
 
-/** What a person's own kubeconfig shows of a cluster in which Chatelaine is to be installed. Nothing in it is secret. */
+/** The state of a cluster before installation, read with the user's own kubeconfig. Contains nothing secret. */
 export interface ClusterSurvey {
-  /** The API server's address. */
+  /** The API server's URL. */
   readonly server: string;
   readonly namespaces: readonly string[];
-  /** The stores of External Secrets that read from Vault or OpenBao, the most used first. */
+  /** The External Secrets stores that read from Vault or OpenBao, most used first. */
   readonly stores: readonly VaultStore[];
   readonly flux: FluxStatus;
-  /** ClusterIssuers of cert-manager, the most used first. */
+  /** The names of cert-manager's ClusterIssuers. */
   readonly issuers: readonly string[];
-  /** Whether this Kubernetes can keep the bot to its few annotations (ValidatingAdmissionPolicy, from 1.30 on). */
+  /**
+   * Whether the cluster supports ValidatingAdmissionPolicy (1.30 or later), which limits the bot to its own
+   * annotations.
+   */
   readonly hasAdmissionPolicies: boolean;
-  /** The CronJob of manifests/vault-snapshots, where there is one. */
+  /** The CronJob from manifests/vault-snapshots, if it is installed. */
   readonly snapshots?: ObjectName;
-  /** What could not be seen, and why; a sentence each. */
+  /** One sentence for each kind of object that couldn't be read, with the reason. */
   readonly unseen: readonly string[];
 }
 
-/** A store of External Secrets, and what it says about Vault. */
+/** An External Secrets store and its Vault settings. */
 export interface VaultStore {
   readonly kind: 'SecretStore' | 'ClusterSecretStore';
   readonly namespace?: Namespace;
   readonly name: string;
   readonly isReady: boolean;
   readonly server: string;
-  /** Of OpenBao or Vault Enterprise; empty if there is none. */
+  /** The OpenBao or Vault Enterprise namespace; empty if there is none. */
   readonly vaultNamespace: string;
-  /** Absent where the keys begin with it. */
+  /** Absent if the ExternalSecrets' keys start with the mount instead. */
   readonly mount?: string;
   readonly version: 'v1' | 'v2';
-  /** Of the Kubernetes login. Absent if it logs in otherwise. */
+  /** The Kubernetes auth settings. Absent if the store uses another auth method. */
   readonly login?: { readonly mountPath: string; readonly role: string };
-  /** Whether its certificate is signed by an authority of its own. */
+  /** Whether the store configures its own CA for Vault's certificate. */
   readonly hasOwnAuthority: boolean;
-  /** What ExternalSecrets read by it, below the mount; sorted. */
+  /** The paths under the mount that ExternalSecrets read through this store, sorted. */
   readonly paths: readonly VaultPath[];
 }
 
-/** A replica of Vault as it runs in the cluster. */
+/** A Vault node that runs as a pod in the cluster. */
 export interface VaultPod extends Replica {
-  /** Where it runs. */
+  /** The Kubernetes node that the pod runs on. */
   readonly node?: string;
 }

@@ -1,31 +1,33 @@
+/** The port for SOPS encryption. */
+
 import type { Namespace, ResourceName } from '../core/names.ts';
 import type { SecretValues } from './vault.ts';
 
 /**
- * Writes SOPS files according to the repository's own rules. Needs only public recipients: a private key that
- * turns up is refused, and counts as exposed. No I/O: callers read the texts from Git and write them back.
+ * Produces SOPS files according to the repository's own rules. It needs only public keys: any private key that it
+ * finds is rejected and treated as exposed. It does no I/O: callers read the files from Git and write them back.
  */
 export interface Encrypter {
   /**
-   * Returns the first creation rule that matches a path, as the `sops` program does. Safe to repeat.
-   * Throws sops-rules-unreadable if the file isn't YAML or lacks the form of `.sops.yaml`, sops-no-rule if no
-   * rule matches, sops-rule-unusable if the matching rule can't be followed with age recipients alone, and
-   * age-key-exposed if the file contains a private key (the error has nothing of it).
+   * Returns the first creation rule that matches a path, as the `sops` CLI does. Safe to repeat. Throws
+   * sops-rules-unreadable if the file isn't a valid `.sops.yaml`, sops-no-rule if no rule matches, sops-rule-unusable
+   * if the matching rule needs more than age recipients, and age-key-exposed if the file contains a private key (the
+   * error contains no part of the key).
    */
   ruleFor(rules: SopsRules, path: string): EncryptionRule;
 
   /**
-   * Returns the text of a `*.sops.yaml` file with a Secret, encrypted by the rule. The text differs each
-   * time.
-   * Throws sops-left-clear if the rule would leave a value unencrypted, and age-key-exposed if a label or the
-   * type contains a private key. A value may be one: an age key for the cluster is a secret like any other.
+   * Returns the text of a `*.sops.yaml` file that holds the Secret, encrypted according to the rule. The text differs
+   * each time. Throws sops-left-clear if the rule would leave a value unencrypted, and age-key-exposed if a label or
+   * the type contains a private key. A value may be a private key, because an age key for the cluster is a secret
+   * like any other.
    */
   encryptSecret(secret: PlainSecret, rule: EncryptionRule): Promise<string>;
 }
 
 /** The repository's `.sops.yaml`. */
 export interface SopsRules {
-  /** Its path in the repository. Rules are matched against paths relative to its folder. */
+  /** The file's path in the repository. Rules are matched against paths relative to its directory. */
   readonly path: string;
   readonly text: string;
 }
@@ -36,7 +38,7 @@ export interface EncryptionRule {
   readonly name: string;
   /** The rule as written in the file. */
   readonly text: string;
-  /** At least one, in the file's order; each can decrypt alone. */
+  /** At least one, in the file's order. Any one recipient can decrypt the file. */
   readonly recipients: readonly string[];
   readonly selection: Selection;
   readonly macOnlyEncrypted: boolean;
@@ -44,13 +46,13 @@ export interface EncryptionRule {
   readonly indent: number;
 }
 
-/** Which values are encrypted. Patterns are RE2 and match anywhere; a suffix is that of a key. */
+/** Selects the values to encrypt. A pattern is an unanchored RE2 expression; a suffix is matched against YAML keys. */
 export interface Selection {
   readonly by: SelectionKind;
   readonly pattern: string;
 }
 
-/** As named in `.sops.yaml` and in the encrypted file; a file has only one of them. */
+/** The option names in `.sops.yaml` and in the encrypted file. A file uses only one of them. */
 export const selectionKinds = [
   'unencrypted_suffix',
   'encrypted_suffix',
@@ -70,8 +72,8 @@ export interface PlainSecret {
   /** Left out if a Flux Kustomization sets it. */
   readonly namespace?: Namespace;
   /**
-   * Whether Flux fills in variables in this file. It does so after decryption, so in values too, except in
-   * base64.
+   * Whether Flux substitutes variables in this file. It does so after decryption, so values are affected too unless
+   * they are base64-encoded.
    */
   readonly substituted?: boolean;
   /** `Opaque`, `kubernetes.io/ssh-auth` … */

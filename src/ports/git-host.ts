@@ -1,32 +1,34 @@
+/** The port for the Git host. */
+
 import type { Call } from '../core/call.ts';
 import type { BranchName, CommitId, RepoPath, RepositoryName } from '../core/names.ts';
 
 /**
- * One repository on one Git host (GitHub, Gitea, Forgejo), with the right to propose and none to merge: there
- * is no method for it.
+ * One repository on one Git host (GitHub, Gitea or Forgejo). The bot can open pull requests ("proposals"), but
+ * deliberately has no method to merge them.
  *
- * Each call may throw forge-unreachable (no answer, or one from something else; a write may have been
- * executed), forge-denied (the token is invalid or lacks a right), forge-rate-limited (`retryAt`: when to try
- * again), forge-missing (the repository or the call's subject doesn't exist for this token) and
- * forge-unexpected. Writes also throw forge-archived, except that Gitea still closes proposals in an archived
- * repository. Unless noted otherwise, all are safe to repeat: a write first checks whether it has been done,
- * so a call whose answer was lost can simply be repeated.
+ * Every method may throw forge-unreachable (no response, or one that isn't from the host; a write may have been
+ * executed), forge-denied (the token is invalid or lacks a permission), forge-rate-limited (`retryAt` says when to
+ * retry), forge-missing (the repository or the requested object doesn't exist for this token) and forge-unexpected.
+ * Writes also throw forge-archived, except that Gitea still closes pull requests in an archived repository. Unless
+ * noted otherwise, every method is safe to repeat: a write first checks whether it has already been done, so a call
+ * whose response was lost can simply be retried.
  */
 export interface GitHost {
   readonly repository: RepositoryName;
-  /** The branch that the cluster runs from, and that proposals go to. */
+  /** The branch that the cluster is deployed from, and that pull requests target. */
   readonly base: BranchName;
   /** Identifies this repository in the names of locks and journals. */
   readonly identity: string;
 
-  /** The repository, and the bot's rights in it. Cached for a minute. */
+  /** The repository's settings and the bot's permissions in it. Cached for a minute. */
   info(call: Call): Promise<RepositoryInfo>;
 
   /** The newest commit of a branch; undefined if there is no such branch. */
   head(branch: BranchName, call: Call): Promise<CommitId | undefined>;
   /** A file's text at a commit; undefined if there is no such file. Throws forge-unexpected above 1 MB. */
   readFile(path: RepoPath, at: CommitId, call: Call): Promise<string | undefined>;
-  /** A folder's entries at a commit, sorted by name; undefined if there is none. `''` is the root. */
+  /** A directory's entries at a commit, sorted by name; undefined if the directory doesn't exist. `''` is the root. */
   listFolder(path: RepoPath | '', at: CommitId, call: Call): Promise<readonly FolderEntry[] | undefined>;
   /**
    * Whether a commit contains another; every commit contains itself. False for a commit that the host doesn't
@@ -41,44 +43,53 @@ export interface GitHost {
    * whole change: nothing is overwritten.
    */
   commit(change: Change, call: Call): Promise<Committed>;
-  /** Deletes a branch of the bot's own; a missing one is no error. Throws forge-conflict for others. */
+  /**
+   * Deletes one of the bot's own branches. A missing branch is not an error. Throws forge-conflict for any other
+   * branch.
+   */
   deleteBranch(branch: BranchName, call: Call): Promise<void>;
 
-  /** Every proposal from this branch to the base, open, closed and merged, newest first. */
+  /** Every pull request from this branch to the base, in any state, newest first. */
   findProposals(branch: BranchName, call: Call): Promise<readonly Proposal[]>;
   /**
-   * The newest proposal from this branch, whoever opened it, among the fifty that changed last.
-   * `findProposals` finds the bot's own, however old.
+   * The newest pull request from this branch by any author, among the fifty most recently updated. Use
+   * `findProposals` to find the bot's own, however old they are.
    */
   newestProposal(branch: BranchName, call: Call): Promise<Proposal | undefined>;
   /**
-   * Opens a proposal from a branch to the base, or adds `labels` to the one that is already open. Throws
-   * forge-conflict if the branch has nothing that the base lacks, forge-missing if there is no branch.
+   * Opens a pull request from a branch to the base, or adds `labels` to the one that is already open. Throws
+   * forge-conflict if the branch adds nothing to the base, and forge-missing if the branch doesn't exist.
    */
   openProposal(proposal: NewProposal, call: Call): Promise<Proposal>;
   /** Throws forge-missing. */
   proposal(number: number, call: Call): Promise<Proposal>;
-  /** Closes without a merge. One that was already closed or merged is returned unchanged: check its state. */
+  /**
+   * Closes a pull request without merging. One that is already closed or merged is returned unchanged, so check its
+   * state.
+   */
   closeProposal(number: number, call: Call): Promise<Proposal>;
-  /** Comments on a proposal once: an invisible `mark` (letters, digits and -) shows that this was done. */
+  /**
+   * Comments on a pull request at most once. The comment carries an invisible `mark` (letters, digits and hyphens),
+   * which prevents a duplicate.
+   */
   comment(
     number: number,
     comment: { readonly mark: string; readonly text: string },
     call: Call,
   ): Promise<void>;
-  /** Every submitted review, oldest first; a person's newest one counts. */
+  /** Every submitted review, oldest first. Only a person's newest review counts. */
   reviews(number: number, call: Call): Promise<readonly Review[]>;
 
   /**
-   * Approvals by a comment that names the commit, `/approve COMMIT`, oldest first: the hosts' pages accept no
-   * reviews after a merge. Threat: whoever may write to the repository can edit other people's comments, so
-   * edited ones are ignored.
+   * Approvals given as a comment that names the commit (`/approve COMMIT`), oldest first. They exist because the
+   * hosts' web pages accept no reviews after a merge. Threat: anyone with write access can edit other people's
+   * comments, so edited comments are ignored.
    */
   commentedApprovals(number: number, call: Call): Promise<readonly Review[]>;
 
   /**
-   * Sets a status, unless the newest one of that context is identical and the bot's own. Threat: anybody with
-   * write access can set any status, so a status set by somebody else is replaced.
+   * Sets a commit status, unless the newest status in that context is identical and was set by the bot. Threat:
+   * anyone with write access can set any status, so a status set by someone else is replaced.
    */
   setStatus(commit: CommitId, status: NewStatus, call: Call): Promise<void>;
 }
@@ -86,25 +97,25 @@ export interface GitHost {
 /** All branches that the bot writes to begin with this. */
 export const ownBranchPrefix = 'chatelaine/';
 
-/** unknown: the host doesn't say, and only trying would show. */
+/** `unknown` means that the host doesn't report it, so only an attempt would tell. */
 export type Tristate = 'yes' | 'no' | 'unknown';
 
 export interface RepositoryInfo {
   readonly host: 'github' | 'gitea';
   readonly repository: RepositoryName;
-  /** For people. */
+  /** The web page's URL. */
   readonly url: string;
   readonly base: BranchName;
   readonly archived: boolean;
   readonly isPrivate: boolean;
   /**
-   * Gitea with `autodetect_manual_merge`: after a push `mergedBy` is whoever the pushed commit names as its
-   * author, and anybody can write any name there.
+   * True for Gitea with `autodetect_manual_merge`. After a push, `mergedBy` is then the author named in the pushed
+   * commit, which anyone can forge.
    */
   readonly isMergerGuessed?: boolean;
-  /** The bot's own account there. */
+  /** The bot's account name on the host. */
   readonly bot: string;
-  /** What its token may do in this repository. `administer` is more than it should have. */
+  /** The token's permissions in this repository. The bot should not have `administer`. */
   readonly may: {
     readonly write: Tristate;
     readonly propose: Tristate;
@@ -130,14 +141,14 @@ export type FileChange =
 export interface Change {
   readonly branch: BranchName;
   readonly parent: CommitId;
-  /** Whole, with its trailers: see `withTrailers`. */
+  /** The whole commit message, including its trailers: see `withTrailers`. */
   readonly message: string;
   readonly files: readonly FileChange[];
 }
 
 export interface Committed {
   readonly commit: CommitId;
-  /** False if it existed already. */
+  /** False if the commit already existed. */
   readonly created: boolean;
 }
 
@@ -145,15 +156,15 @@ export interface NewProposal {
   readonly branch: BranchName;
   readonly title: string;
   readonly body: string;
-  /** In addition to the bot's own. Missing labels are created if the token has the right. */
+  /** Labels in addition to the bot's own. Missing labels are created if the token has permission. */
   readonly labels?: readonly string[];
-  /** Accounts whose review is requested. Those that the host refuses are left out. */
+  /** Accounts whose review is requested. Accounts that the host rejects are skipped. */
   readonly reviewers?: readonly string[];
 }
 
 export interface Proposal {
   readonly number: number;
-  /** For people. */
+  /** The web page's URL. */
   readonly url: string;
   readonly title: string;
   readonly body: string;
@@ -162,14 +173,18 @@ export interface Proposal {
   readonly state: 'open' | 'closed' | 'merged';
   readonly author: string;
   readonly labels: readonly string[];
-  /** The branch's newest commit, or the one at the merge or close. If merged, only `proposal` is reliable. */
+  /**
+   * The branch's newest commit, or its last commit before the merge or close. After a merge, only the `proposal`
+   * method reports this reliably.
+   */
   readonly head: CommitId;
   /**
-   * For an open proposal. unknown: the host is still checking; Gitea never checks drafts. no: it conflicts
-   * with the base; Gitea also says so for some moments after a push, so check twice before reporting it.
+   * Applies to an open pull request. unknown: the host is still checking (Gitea never checks drafts). no: it
+   * conflicts with the base. Gitea also says `no` for a moment after a push, so check twice before reporting a
+   * conflict.
    */
   readonly mergeable: Tristate;
-  /** For a merged proposal: the commit on the base that contains it, whatever the merge method. */
+  /** For a merged pull request: the commit on the base that contains the change, whatever the merge method. */
   readonly mergeCommit?: CommitId;
   readonly mergedBy?: string;
   /** ISO 8601. */
@@ -180,7 +195,7 @@ export interface Proposal {
 
 export interface Review {
   readonly by: string;
-  /** dismissed: by its author, or by somebody with the right. */
+  /** A review can be `dismissed` by its author or by someone with permission. */
   readonly verdict: 'approved' | 'changes-requested' | 'commented' | 'dismissed';
   /** The reviewed commit; absent if the host no longer knows it. */
   readonly commit?: CommitId;
@@ -189,27 +204,25 @@ export interface Review {
 }
 
 export interface NewStatus {
-  /** Its name on the host: `chatelaine/second-person`. */
+  /** The status's name on the host, such as `chatelaine/second-person`. */
   readonly context: string;
   readonly state: 'pending' | 'success' | 'failure';
-  /** Cut to 140 characters, the lowest limit of the hosts. */
+  /** Truncated to 140 characters, the lowest limit among the hosts. */
   readonly description: string;
   readonly url?: string;
 }
 
-/**
- * again: the delivery was already taken. unreadable: its signature is valid, but its content can't be parsed.
- */
+/** again: the delivery is a duplicate. unreadable: its signature is valid, but its content can't be parsed. */
 export type DeliveryResult = 'taken' | 'again' | 'refused' | 'unreadable';
 
-/** Receives the Git host's webhooks. A delivery is never trusted as data: it only triggers a request. */
+/** Receives the Git host's webhooks. A delivery's content is never trusted: it only triggers a request to the host. */
 export interface WebhookReceiver {
   /** `headers` have lower-case names; `body` has the exact bytes that were sent. Never throws. */
   receive(headers: Readonly<Record<string, string | undefined>>, body: Uint8Array): DeliveryResult;
 }
 
-/** The status that shows reviewers who has approved. No branch protection has to require it. */
+/** The commit status that shows reviewers who has approved. Branch protection doesn't need to require it. */
 export const approvalContext = 'chatelaine/second-person';
 
-/** Slack user ids and their logins on the Git host. A login may belong to several people. */
+/** Maps Slack user IDs to their logins on the Git host. Several people may share a login. */
 export type LoginsByPerson = ReadonlyMap<string, readonly string[]>;

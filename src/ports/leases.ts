@@ -14,7 +14,7 @@ export interface Leases {
   /** All Leases with this label, sorted by name. Without a value, any value matches. */
   list(label: { readonly key: string; readonly value?: string }, call: Call): Promise<readonly Lease[]>;
   /**
-   * Removes a Lease unless it changed since it was read; a missing one is no error. Throws
+   * Removes a Lease unless it has changed since it was read. A missing Lease is not an error. Throws
    * kubernetes-conflict.
    */
   remove(lease: Lease, call: Call): Promise<void>;
@@ -26,14 +26,14 @@ export interface NewLease {
   readonly annotations: Readonly<Record<string, string>>;
   readonly holder: string;
   readonly durationSeconds: number;
-  /** ISO 8601 with microseconds; for people and other tools: decisions use local observation times. */
+  /** ISO 8601 with microseconds. Written for people and other tools; the bot decides by its own observation times. */
   readonly renewTime: string;
   readonly transitions: number;
 }
 
 export interface Lease extends NewLease {
   readonly uid: string;
-  /** ISO 8601, by the API server's clock. Whoever writes the Lease can choose neither this nor the uid. */
+  /** ISO 8601, by the API server's clock. A client that writes the Lease can choose neither this nor the uid. */
   readonly createdAt: string;
   readonly resourceVersion: string;
 }

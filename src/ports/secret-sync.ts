@@ -4,17 +4,17 @@ import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
 import type { DynamicRole, StaticRole } from './vault.ts';
 
-/** The operator that copies values from Vault into Secrets. The bot never reads a Secret itself. */
+/** The bot reads ExternalSecrets and their stores through this port, but never a Secret itself. */
 export interface SecretSync {
-  /** Every ExternalSecret that reads the bot's mount, from the cache: the same array until one changes. */
+  /** Every cached ExternalSecret that reads the bot's mount. Returns the same array until one of them changes. */
   externalSecrets(): readonly SyncedSecret[];
-  /** One of them, from the cache. */
+  /** Looks up a cached ExternalSecret that reads the bot's mount. */
   externalSecret(name: ObjectName): SyncedSecret | undefined;
-  /** Every ExternalSecret of a namespace with the Secret that it makes, for any store; from the cache. */
+  /** Every cached ExternalSecret in a namespace, whatever its store, with the Secret that it creates. */
   secretOwners(namespace: Namespace): readonly SecretOwner[];
-  /** Who reads a path here through External Secrets (data, dataFrom.extract, dataFrom.find), sorted. */
+  /** The ExternalSecrets that read a path (through data, dataFrom.extract or dataFrom.find), sorted. */
   readersOf(path: VaultPath): readonly SyncedSecret[];
-  /** Who reads the password of a role of Vault's database engine. */
+  /** The ExternalSecrets that read the password of a static role in the Vault database engine. */
   readersOfRole(role: StaticRole): readonly SyncedSecret[];
   /**
    * Proof that people have approved what an ExternalSecret reads: the namespaces of the GitRepositories
@@ -23,18 +23,17 @@ export interface SecretSync {
    */
   sourceNamespaces(secret: ObjectName): readonly Namespace[];
   /**
-   * Every ExternalSecret whose reference could mean this path, whatever its store: the store may be the same
-   * Vault under another address, or missing. Finds more than readersOf, so check it before anything is
-   * deleted. With `other-stores`, only references through a store that isn't known to be the bot's Vault count.
+   * Every ExternalSecret that might refer to this path, whatever its store: the store may be missing, or may reach
+   * the same Vault at another URL. This finds more than `readersOf`, so check it before deleting anything. With
+   * `other-stores`, it only counts references through stores that aren't known to use the bot's Vault.
    */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[];
   /** The stores that point at the bot's Vault mount. */
   stores(): readonly Store[];
 
   /**
-   * Every ExternalSecret that fails or whose Secret is missing, with the reason: those that read the bot's
-   * mount, and those whose store does not exist. Safe to repeat. Throws cache-not-ready,
-   * kubernetes-unreachable.
+   * Every ExternalSecret that is failing or whose Secret is missing, with the reason. Covers those that read the
+   * bot's mount and those whose store doesn't exist. Safe to repeat. Throws cache-not-ready, kubernetes-unreachable.
    */
   failures(call: Call): Promise<readonly SyncFailure[]>;
 
@@ -44,15 +43,13 @@ export interface SecretSync {
    * policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   forceSync(target: SyncTarget, mark: string, call: Call): Promise<SyncTicket>;
-  /**
-   * Waits until the status answers the ticket, or until the call's signal ends the wait (state 'late').
-   */
+  /** Waits until the status reflects the forced sync. Returns the state 'late' if the call times out first. */
   awaitSync(ticket: SyncTicket, call: Call): Promise<SyncOutcome>;
 
   /**
-   * Has External Secrets validate a store again now, by an annotation of the bot's own; by itself it retries
-   * a failed one every five minutes. Safe to repeat: with the same mark it does nothing.
-   * Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   * Annotates a store so that External Secrets validates it again now; otherwise it retries a failed store only every
+   * five minutes. Safe to repeat: with the same mark it does nothing. Throws policy-not-enforced, kubernetes-missing,
+   * kubernetes-denied.
    */
   revalidateStore(store: StoreName, mark: string, call: Call): Promise<void>;
 }
@@ -60,11 +57,11 @@ export interface SecretSync {
 export interface SyncedSecret extends ObjectName {
   readonly uid: string;
   readonly store: { readonly kind: 'SecretStore' | 'ClusterSecretStore'; readonly name: string };
-  /** What it reads from the bot's mount. */
+  /** The ExternalSecret's references into the bot's mount. */
   readonly reads: readonly SecretRead[];
-  /** Whose passwords it reads; absent if there are none. */
+  /** The static roles whose passwords it reads; absent if there are none. */
   readonly staticRoles?: readonly StaticRole[];
-  /** For whom each of its reads makes another user, by a generator; absent if there are none. */
+  /** The dynamic roles for which a generator creates a new user on every sync; absent if there are none. */
   readonly dynamicRoles?: readonly DynamicRole[];
   /** The values that every sync replaces. Absent if there are none, or if it has never synced. */
   readonly generated?: readonly GeneratedValue[];
@@ -72,17 +69,18 @@ export interface SyncedSecret extends ObjectName {
   readonly decodedInTemplate?: readonly string[];
   /** The values that its template puts into the Secret under another key. */
   readonly renamedInTemplate?: readonly { readonly from: string; readonly to: string }[];
-  /** It applies a decoding strategy to the password of a static role. */
+  /** Set if it applies a decoding strategy to a static role's password. */
   readonly decodesPassword?: true;
-  /** Absent if it has no two logins that take turns. */
+  /** Absent unless it alternates between two database logins. */
   readonly dualLogin?: DualLogin;
   readonly targetSecret: ResourceName;
   /**
-   * Its template, if that selects what goes into the Secret; without one, everything that is read may.
-   * `settled`: External Secrets has built the Secret from the current spec.
+   * Present if a template selects the values that go into the Secret; otherwise every value that is read may end up
+   * there. `takes` lists the names that the template uses. `settled` means that External Secrets has built the Secret
+   * from the current spec.
    */
   readonly template?: { readonly takes: readonly string[]; readonly settled: boolean };
-  /** Its Secret has just what it reads, each by its own key: no template makes others of it. */
+  /** Set if the Secret holds exactly the values that are read, under their own keys, with no template or rewrite. */
   readonly isPlain?: true;
   readonly refreshPolicy: 'Periodic' | 'OnChange' | 'CreatedOnce';
   /** As written: `1h`, `0`. */
@@ -90,13 +88,16 @@ export interface SyncedSecret extends ObjectName {
   readonly ready: ReadyCondition;
   readonly refreshTime?: string;
   readonly syncedResourceVersion?: string;
-  /** The ClusterExternalSecret that owns it and overwrites its annotations: annotate that one instead. */
+  /**
+   * The ClusterExternalSecret that owns this ExternalSecret. It overwrites annotations, so annotate the owner
+   * instead.
+   */
   readonly owner?: ResourceName;
-  /** Why it can't be synced on request (CreatedOnce, Periodic with interval 0, owned); absent if it can. */
+  /** Why a sync can't be forced (CreatedOnce, Periodic with interval 0, or an owner); absent if it can. */
   readonly unsyncable?: string;
-  /** Why its Secret never gets a new value, and what to change in Git; absent if it does. */
+  /** Why the Secret never receives a new value, and what to change in Git; absent if nothing blocks updates. */
   readonly final?: UpdateBlocker;
-  /** Why Ready=True does not prove that the new value is in the Secret; empty if it does. */
+  /** The reasons why Ready=True wouldn't verify that the new value is in the Secret; empty if it would. */
   readonly unprovable: readonly string[];
 }
 
@@ -126,34 +127,40 @@ export const anyName = '*';
 /** A `decodingStrategy` other than None. */
 export type Decoding = 'Auto' | 'Base64' | 'Base64URL' | 'unknown';
 
-/** The key of a path's custom_metadata that says which of two logins is in use. */
+/** The custom_metadata key that says which of two logins is active. */
 export const activeLogin = 'active';
 
-/** Two users of one database, of which the Secret has one at a time: the other can get a new password before it is needed. */
+/**
+ * Two users of one database. The Secret holds one of them at a time, so the other can get a new password before it is
+ * needed.
+ */
 export interface DualLogin {
-  /** Whose custom_metadata says in `active` which one is in use. */
+  /** The path whose custom_metadata key `active` names the active login. */
   readonly path: VaultPath;
-  /** None if the template doesn't choose between the two as it should. */
+  /** Empty if the template doesn't choose correctly between the two logins. */
   readonly logins: readonly [] | readonly [DualLoginSide, DualLoginSide];
 }
 
 export interface DualLoginSide {
-  /** What `active` says while it is in use. */
+  /** The value of `active` while this login is in use. */
   readonly key: string;
   readonly role: StaticRole;
-  /** What the Secret then has besides the password; absent if it takes the username from Vault, too. */
+  /**
+   * The literal text in the Secret while this login is active, such as the username. Absent if the username also
+   * comes from Vault.
+   */
   readonly text?: string;
 }
 
 export interface SecretOwner extends ObjectName {
-  /** Absent if it creates none, but merges into an existing one. */
+  /** Absent if the ExternalSecret doesn't create a Secret, for example because it merges into an existing one. */
   readonly secret?: ResourceName;
 }
 
 export interface UpdateBlocker {
-  /** `its refreshPolicy is CreatedOnce` */
+  /** For example `its refreshPolicy is CreatedOnce`. */
   readonly why: string;
-  /** `set spec.refreshPolicy to Periodic` */
+  /** For example `set spec.refreshPolicy to Periodic`. */
   readonly fix: string;
 }
 
@@ -164,7 +171,7 @@ export interface SecretRead {
   readonly property?: PropertyName;
   /** data only: the key in the Kubernetes Secret. */
   readonly secretKey?: string;
-  /** A pinned version: it ignores new ones. */
+  /** A pinned version. The ExternalSecret ignores newer ones. */
   readonly version?: string;
   readonly decoding?: Decoding;
   /** The `property` of an extract, or of a data read if it is an expression instead of a plain name. */
@@ -186,25 +193,25 @@ export interface ReadyCondition {
   readonly since?: string;
 }
 
-/** An ExternalSecret that fails, or is Ready without a Secret. */
+/** An ExternalSecret that is failing, or that is Ready but has no Secret. */
 export interface SyncFailure extends ObjectName {
-  /** Shared by all that fail for the same reason. */
+  /** The same for all ExternalSecrets that fail for the same reason. */
   readonly group: string;
-  /** Whether Vault or the connection to it is the cause, so that a seal explains it. */
+  /** Whether Vault or the connection to it is the cause, so that a sealed Vault would explain the failure. */
   readonly bySeal: boolean;
-  /** The reason in our own words, never with a value in it. */
+  /** The reason, in the bot's own words. Never contains a secret value. */
   readonly says: string;
   readonly fix?: string;
-  /** Since when, by the API server's clock. */
+  /** When the failure began, by the API server's clock. */
   readonly since?: string;
   readonly noSecret: boolean;
-  /** Vault lacks something that it reads. */
+  /** Set if a path or key that the ExternalSecret reads is missing in Vault. */
   readonly lacksValue?: true;
 }
 
 export interface StoreName {
   readonly kind: 'SecretStore' | 'ClusterSecretStore';
-  /** None for a ClusterSecretStore. */
+  /** Absent for a ClusterSecretStore. */
   readonly namespace?: Namespace;
   readonly name: string;
 }
@@ -222,9 +229,9 @@ export interface SyncTicket {
   readonly name: ObjectName;
   readonly uid: string;
   readonly mark: string;
-  /** The status value that the object will have once our PATCH was reconciled. */
+  /** The `syncedResourceVersion` that the object will have once the bot's PATCH has been reconciled. */
   readonly expected: string;
-  /** The status value in the PATCH's response: any other is newer. */
+  /** The `syncedResourceVersion` in the response to the PATCH. Any other value is newer. */
   readonly before: string;
 }
 
@@ -235,7 +242,7 @@ export type SyncOutcome =
   | { readonly state: 'late'; readonly reason: string; readonly message: string }
   | { readonly state: 'gone' };
 
-/** Undefined if the ExternalSecret has the current value. */
+/** Explains why the Secret isn't known to have the current value. Undefined if it has. */
 export function notLiveReason(outcome: SyncOutcome): string | undefined {
   switch (outcome.state) {
     case 'live':

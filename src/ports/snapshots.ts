@@ -15,17 +15,17 @@ export interface Snapshots {
   status(call: Call): Promise<SnapshotStatus>;
 
   /**
-   * Whether the API server enforces the policy that lets the bot create nothing but a copy of the CronJob's
-   * Job. Found out by a dry run, and cached for a while.
+   * Whether the API server enforces the policy that limits the bot to creating copies of the CronJob's Job. Tested
+   * with a dry run; the result is cached briefly.
    */
   policyStatus(call: Call): Promise<PolicyStatus>;
 
   /**
-   * Creates a Job that is a copy of the CronJob's. Safe to repeat with the same mark: it is the same Job.
-   * Throws policy-not-enforced, kubernetes-missing (no CronJob), kubernetes-denied.
+   * Creates a copy of the CronJob's Job. Safe to repeat: the same mark gives the same Job. Throws
+   * policy-not-enforced, kubernetes-missing (no CronJob), kubernetes-denied.
    */
   start(mark: string, call: Call): Promise<SnapshotTicket>;
-  /** Waits until the Job has ended, or until the call's signal ends the wait (state 'late'). */
+  /** Waits until the Job has finished. Returns the state 'late' if the call times out first. */
   awaitEnd(ticket: SnapshotTicket, call: Call): Promise<SnapshotOutcome>;
 }
 
@@ -38,7 +38,7 @@ export interface SnapshotStatus {
   };
   /** When the last successful run ended, according to the status of the CronJob and its Jobs. */
   readonly lastGood?: string;
-  /** The Jobs of this CronJob that are still there, newest first. */
+  /** The CronJob's Jobs that still exist, newest first. */
   readonly runs: readonly SnapshotRun[];
 }
 
@@ -47,7 +47,7 @@ export interface SnapshotRun {
   readonly state: 'running' | 'good' | 'failed';
   readonly startedAt: string;
   readonly endedAt?: string;
-  /** failed: the reason that Kubernetes gives. */
+  /** For a failed run, the reason that Kubernetes gives. */
   readonly why?: string;
 }
 

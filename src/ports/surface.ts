@@ -1,3 +1,5 @@
+/** The port through which the bot shows cards (messages) to people, in Slack or in a terminal. */
+
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
@@ -15,9 +17,9 @@ export type MessageRef = Readonly<Record<string, string>>;
 /** Shows the cards of operations. */
 export interface Surface {
   /**
-   * Posts a new card for everybody there. With a `name`, an earlier message of that name is edited instead:
-   * its answer was lost, or its replica died. Throws slack-unreachable, slack-refused: the operation runs
-   * without a card.
+   * Posts a new card that everyone in the target can see. If a message with this `name` was already posted (its
+   * response was lost, or its pod died), that message is edited instead. Throws slack-unreachable or slack-refused;
+   * the operation then runs without a card.
    */
   show(place: ReplyTarget, card: Card, call: Call, name?: string): Promise<MessageRef>;
   /**
@@ -31,19 +33,17 @@ export interface Surface {
 export interface CardChange {
   readonly final: boolean;
   readonly reopen?: boolean;
-  /** Called right before the edit is sent, which may be much later: an outdated one is dropped. */
+  /** Called right before the edit is sent, which may be much later. If it returns false, the edit is dropped. */
   readonly isStillWanted?: () => boolean;
-  /**
-   * Called if the edit was no longer wanted by the time its answer came: it may have replaced a newer card.
-   */
+  /** Called if the edit was no longer wanted when the response arrived, because it may have replaced a newer card. */
   readonly onOutdated?: () => void;
 }
 
-/** For operations that another replica may continue, and show as well. */
+/** A surface for operations, which another pod may resume and show too. */
 export interface OperationSurface extends ThreadedSurface {
   /**
-   * Deletes a card that shows the same work as another one. Safe to repeat: a missing card is no error.
-   * Throws slack-unreachable if it may still be there, slack-refused if it stays.
+   * Deletes a card that duplicates another one. Safe to repeat: a missing card is not an error. Throws
+   * slack-unreachable if the card may still be there, and slack-refused if it certainly is.
    */
   remove(message: MessageRef, call: Call): Promise<void>;
 }
@@ -51,31 +51,33 @@ export interface OperationSurface extends ThreadedSurface {
 /** A surface with threads. */
 export interface ThreadedSurface extends Surface {
   /**
-   * Adds a card to the thread of a message; a loud one is also shown beside that message. Safe to repeat with the
-   * same `name`.
-   * Throws slack-unreachable if it may not have been shown, slack-refused if it never will be.
+   * Adds a card to a message's thread; a loud card is also posted to the channel. Safe to repeat with the same
+   * `name`. Throws slack-unreachable if the card may not have been shown, and slack-refused if it never will be.
    */
   reply(message: MessageRef, card: Card, call: Call, name: string): Promise<void>;
 }
 
-/** A request that we have acknowledged. If this replica dies before it is answered, another answers it. */
+/** A request that the bot has acknowledged. If this pod dies before answering it, another pod answers. */
 export interface StoredRequest {
   readonly actor: Actor;
   readonly requestId: string;
   readonly replyTo: ReplyTarget;
-  /** What was asked, as plain data without values. */
+  /** The request's content, as plain data without secret values. */
   readonly asked: Readonly<Record<string, unknown>>;
-  /** Aborts when another replica has taken the request over: nothing more may be done for it here. */
+  /** Aborts when another pod has taken over the request. This pod must then stop working on it. */
   readonly signal: AbortSignal;
-  /** The answer, if all that is left to do is to show it. */
+  /** The saved answer, if it only remains to be shown. */
   readonly answer?: Card | undefined;
-  /** Why nobody works on it any more: then only that is left to say. */
+  /** Why the request was abandoned. If set, this error only remains to be reported. */
   readonly fault?: ChatelaineError | undefined;
   /**
-   * Saves an answer before it is shown, so that a replica that takes over shows it instead of repeating the
-   * work. Throws lease-lost.
+   * Saves an answer before it is shown, so that a pod that takes over shows it instead of repeating the work. Throws
+   * lease-lost.
    */
   keepAnswer(card: Card): Promise<void>;
-  /** Called once the answer was shown. Does nothing if an operation continues it: that shows its own card. */
+  /**
+   * Called once the answer has been shown. Does nothing if an operation continues the request, because the operation
+   * shows its own card.
+   */
   close(): Promise<void>;
 }

@@ -1,39 +1,41 @@
+/** The port for Vault or OpenBao. */
+
 import type { Call } from '../core/call.ts';
 import type { PropertyName, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { count } from '../core/text.ts';
 
-/** One KV v2 mount of a Vault or OpenBao, with the right to write values but none to read them. */
+/** One KV v2 mount, in which the bot has permission to write values but not to read them. */
 export interface Vault {
   readonly mount: VaultMount;
   /**
-   * Identifies this namespace and mount in the names of locks. The address is not part of it: the command
-   * line may reach the same server by another one, and an installation keeps the locks of one server only.
+   * Identifies the Vault namespace and mount in lock names. It leaves out the URL, because the CLI may reach the same
+   * server at another URL, and an installation only holds locks for one server.
    */
   readonly identity: string;
 
   /**
-   * Everything about a secret but its values. Safe to repeat.
-   * Throws vault-missing if the path has none.
+   * Returns everything about a secret except its values. Safe to repeat. Throws vault-missing if the path doesn't
+   * exist.
    */
   metadata(path: VaultPath, call: Call): Promise<SecretMetadata>;
 
-  /** The current version's properties, sorted. Safe to repeat. Throws vault-missing, vault-deleted. */
+  /** The keys of the current version, sorted. Safe to repeat. Throws vault-missing, vault-deleted. */
   properties(path: VaultPath, call: Call): Promise<readonly PropertyName[]>;
 
   /** Every key of one version, including nested keys. Safe to repeat. Throws vault-missing, vault-deleted. */
   versionKeys(path: VaultPath, version: number | 'current', call: Call): Promise<readonly KeyPath[]>;
 
-  /** Names directly below a prefix (`''` for the root); folders end in `/`. Safe to repeat. */
+  /** The names directly under a prefix (`''` for the root). Folder names end in `/`. Safe to repeat. */
   list(prefix: VaultPath | '', call: Call): Promise<readonly string[]>;
 
-  /** Writes version 1 of a path that has none (cas=0). Not safe to repeat: then it throws vault-conflict. */
+  /** Writes version 1 of a new path (cas=0). Not safe to repeat: a second call throws vault-conflict. */
   create(path: VaultPath, values: SecretValues, call: Call): Promise<WrittenVersion>;
 
   /**
-   * Changes some properties and leaves their siblings alone, if the current version is still `cas`. Never
-   * retried automatically. Throws vault-conflict if somebody else wrote first, vault-missing, vault-deleted,
-   * and vault-no-answer if it was sent but no answer came: it may or may not have been done.
+   * Changes some keys and keeps the others, if the current version is still `cas`. Never retried automatically.
+   * Throws vault-conflict if someone else wrote first, vault-missing, vault-deleted, and vault-no-answer if the
+   * request was sent but got no response, in which case the write may or may not have happened.
    */
   patch(path: VaultPath, values: Tree<SecretValue>, cas: number, call: Call): Promise<WrittenVersion>;
 
@@ -41,65 +43,66 @@ export interface Vault {
   annotate(path: VaultPath, entries: Readonly<Record<string, string | null>>, call: Call): Promise<void>;
 
   /**
-   * Marks versions as deleted: nobody can read them, and a person with the right can restore them. Safe to
-   * repeat; versions that never existed are ignored. Throws vault-denied if the policy doesn't allow it.
+   * Soft-deletes versions: nobody can read them, but a person with permission can restore them. Safe to repeat;
+   * versions that never existed are ignored. Throws vault-denied if the policy doesn't allow it.
    */
   deleteVersions(path: VaultPath, versions: readonly number[], call: Call): Promise<void>;
 
   /** A role and its last rotation, without its password. Safe to repeat. Throws vault-missing. */
   staticRole(role: StaticRole, call: Call): Promise<StaticRoleStatus>;
 
-  /** How long its users live, without making one. Safe to repeat. Throws vault-missing. */
+  /** Returns the lifetime of a dynamic role's users, without creating one. Safe to repeat. Throws vault-missing. */
   dynamicRole(role: DynamicRole, call: Call): Promise<DynamicRoleStatus>;
 
   /**
-   * Has Vault set a new password in the database. Never retried automatically. After any fault but vault-denied and
-   * vault-missing it may have been done, or be done later: only a moved `lastRotation` proves it.
+   * Asks Vault to set a new password in the database. Never retried automatically. After any error except
+   * vault-denied and vault-missing, the rotation may have happened or may still happen; only a changed `lastRotation`
+   * verifies it.
    */
   rotateRole(role: StaticRole, call: Call): Promise<void>;
 
   /**
-   * How long Vault lets this person use a dynamic role at most. Safe to repeat. Throws vault-missing if it has no AppRole of
-   * theirs for it.
+   * Returns the limits that Vault puts on this person's use of a dynamic role. Safe to repeat. Throws vault-missing
+   * if the person has no AppRole for that role.
    */
   accessTerms(role: AccessRole, person: RoleName, call: Call): Promise<AccessTerms>;
 
-  /** Until when a registered ticket lets this person log in; undefined if it was never registered, or was used. */
+  /** Returns when a registered ticket expires, or undefined if it was never registered or has been used. */
   accessTicket(role: AccessRole, person: RoleName, ticket: string, call: Call): Promise<string | undefined>;
 
-  /** The open logins of everybody who may use the role now. They are ids, and open nothing. Safe to repeat. */
+  /** The IDs of all active logins to the role. The IDs are not credentials. Safe to repeat. */
   accessLogins(role: AccessRole, call: Call): Promise<readonly string[]>;
 
-  /** When Vault ends a login; undefined once it has ended. Safe to repeat. */
+  /** Returns when a login expires, or undefined if it has already expired. Safe to repeat. */
   accessEnd(role: AccessRole, login: string, call: Call): Promise<string | undefined>;
 
-  /** Asks each replica for its own state, without a token. Never throws because of a replica. */
+  /** Asks each Vault node for its own state, without a token. A failing node never causes an exception. */
   replicas(call: Call): Promise<readonly Replica[]>;
 
-  /**
-   * The Raft peers as the active replica sees them, or why they are unknown. Throws only the call's
-   * abort reason.
-   */
+  /** The Raft peers as the active node sees them, or why they are unknown. Throws only the call's abort reason. */
   raft(call: Call): Promise<RaftView>;
 
   /** The bot's own login. Makes no request. */
   session(): VaultSession;
 }
 
-/** Of Vault's database engine: it sets the password of one user, and hands it out at `MOUNT/static-creds/NAME`. */
+/** A database engine role for which Vault sets one user's password, and serves it at `MOUNT/static-creds/NAME`. */
 export interface StaticRole {
   readonly mount: VaultMount;
   readonly name: RoleName;
 }
 
-/** Of Vault's database engine: it makes another user whenever somebody reads `MOUNT/creds/NAME`. */
+/** A database engine role for which Vault creates a new user on every read of `MOUNT/creds/NAME`. */
 export interface DynamicRole {
   readonly mount: VaultMount;
   readonly name: RoleName;
 }
 
 export interface DynamicRoleStatus {
-  /** A user ends earlier if the token does that it was got by. Absent where the mount's setting counts. */
+  /**
+   * A user's longest lifetime. The user expires earlier if the token that requested it does. Absent if the mount's
+   * default applies.
+   */
   readonly longestMs?: number;
 }
 
@@ -109,9 +112,9 @@ export function newUserPath({ mount, name }: DynamicRole): string {
 }
 
 /**
- * What Vault makes credentials for at `MOUNT/creds/NAME`, for each who reads there. People can be let in for a while: an AppRole of
- * their own at `auth/lease/MOUNT/NAME` takes their role id, which only they can read, and a ticket, which only others can
- * register.
+ * A role for which Vault issues credentials on every read of `MOUNT/creds/NAME`. People can get temporary access
+ * through their own AppRole at `auth/lease/MOUNT/NAME`. Logging in takes the role ID, which only they can read, and a
+ * ticket, which only other people can register.
  */
 export interface AccessRole {
   readonly mount: RoleName;
@@ -119,18 +122,18 @@ export interface AccessRole {
 }
 
 export interface AccessTerms {
-  /** Absent: Vault's own limit, of weeks. */
+  /** The longest allowed access. Absent if only Vault's own limit of several weeks applies. */
   readonly maxMs?: number;
-  /** Whether a ticket is good for a single login, as it has to be. */
+  /** Whether a ticket is valid for a single login, which the bot requires. */
   readonly isOnce: boolean;
 }
 
 export interface StaticRoleStatus {
-  /** As the database knows it. */
+  /** The username in the database. */
   readonly user: string;
-  /** When Vault last set the password, as it writes it. */
+  /** When Vault last set the password, in Vault's own format. */
   readonly lastRotation: string;
-  /** After how long Vault sets the next one by itself; absent where a schedule says when. */
+  /** The interval at which Vault rotates the password automatically. Absent if the role has a schedule instead. */
   readonly periodMs?: number;
 }
 
@@ -139,7 +142,7 @@ export function credentialsPath({ mount, name }: StaticRole): string {
   return `${mount}/static-creds/${name}`;
 }
 
-/** The names that lead to one value, as Vault has them: `['token']` or `['smtp', 'password']`. */
+/** The keys that lead to one value in Vault: `['token']` or `['smtp', 'password']`. */
 export type KeyPath = readonly string[];
 
 export type SecretValues = ReadonlyMap<PropertyName, SecretValue>;
@@ -158,9 +161,12 @@ export interface WrittenVersion {
 export interface SecretMetadata {
   readonly currentVersion: number;
   readonly oldestVersion: number;
-  /** How many versions are kept. The mount's setting counts too, and the bot may not read it. */
+  /** How many versions are kept. The mount's setting also applies, but the bot may lack permission to read it. */
   readonly maxVersions: number;
-  /** exact: older ones are gone. minimum: the mount may keep more. default: KV v2's, if it says nothing. */
+  /**
+   * exact: older versions are gone. minimum: the mount may keep more. default: the KV v2 default, unless the mount
+   * overrides it.
+   */
   readonly maxVersionsIs: 'exact' | 'minimum' | 'default';
   readonly casRequired: boolean;
   readonly updatedTime: string;
@@ -168,7 +174,7 @@ export interface SecretMetadata {
   readonly custom: Readonly<Record<string, string>>;
 }
 
-/** What a person runs to bring a deleted version back. `where`: `kv/media/jellyfin`. */
+/** The command that restores a deleted version. `where` is a full path such as `kv/media/jellyfin`. */
 export function undeleteCommand(where: string, version: number): string {
   return `bao kv undelete -versions=${version} ${where}`;
 }
@@ -184,8 +190,8 @@ export function describeMaxVersions({
 }
 
 /**
- * What a person with a share runs to unseal a replica: in its pod, if the address names one, since few machines reach
- * that address from outside. The share is typed at the prompt.
+ * The command that a key holder runs to unseal a Vault node. If the URL names a pod, the command runs in that pod,
+ * because few machines can reach that URL from outside. The unseal key is typed at the prompt.
  */
 export function unsealCommand(address: string): string {
   const target = podTarget(address);
@@ -226,18 +232,21 @@ export interface Replica {
   readonly state: 'active' | 'standby' | 'sealed' | 'uninitialised' | 'unreachable';
   readonly version?: string;
   readonly clusterName?: string;
-  /** While sealed, if shares unseal it: how many were given so far, and how many are needed. */
+  /**
+   * The unseal progress of a sealed node that uses unseal keys: how many were entered, how many are required, and how
+   * many exist.
+   */
   readonly unseal?: { readonly given: number; readonly needed: number; readonly of: number };
-  /** What unseals it at startup, if shares don't: `transit key`, `AWS KMS key`. */
+  /** The auto-unseal mechanism, if there is one: `transit key`, `AWS KMS key`. */
   readonly unsealKey?: string;
-  /** Why it is unreachable, in words. */
+  /** Why the node is unreachable. */
   readonly why?: string;
 }
 
 export type RaftView =
   | {
       readonly state: 'known';
-      /** How many peers may be lost while secrets are still served. */
+      /** How many peers can fail without an outage. */
       readonly mayLose: number;
       /** Sorted by name. */
       readonly peers: readonly RaftPeer[];
@@ -245,14 +254,14 @@ export type RaftView =
   | { readonly state: 'unknown'; readonly why: string };
 
 export interface RaftPeer {
-  /** Its node id: the replica's name, as Vault's chart sets it up. */
+  /** The Raft node ID, which the Vault chart sets to the pod's name. */
   readonly name: string;
   readonly role: 'leader' | 'voter' | 'non-voter';
-  /** By the limits of Vault's autopilot. */
+  /** Whether Vault's autopilot considers the peer healthy. */
   readonly healthy: boolean;
-  /** Log entries that it lacks. */
+  /** The number of log entries that the peer is missing. */
   readonly entriesBehind: number;
-  /** Since its last contact with the leader. */
+  /** The time since the peer's last contact with the leader. */
   readonly lastContactMs?: number;
 }
 
@@ -261,7 +270,7 @@ export interface VaultSession {
   readonly method: 'kubernetes' | 'token-file';
   readonly role?: string;
   readonly policies?: readonly string[];
-  /** ISO 8601; absent for a token that never ends. */
+  /** ISO 8601; absent for a token that never expires. */
   readonly expires?: string;
   readonly why?: string;
 }

@@ -4,19 +4,19 @@ import type { Call } from '../core/call.ts';
 import type { ObjectName } from '../core/names.ts';
 import { Namespace, ResourceName } from '../core/names.ts';
 
-/** The workloads that use Secrets, and their restarts. */
 export interface Workloads {
-  /** Workloads that use a Secret, each listed once with all the ways it does. */
+  /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
   workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
 
   /**
-   * Starts a rolling restart by a pod-template annotation of the bot's own, or has Flux reconcile a
-   * Kustomization. Safe to repeat with the same mark: no second rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
+   * Starts a rolling restart by annotating the pod template, or asks Flux to reconcile a Kustomization. Safe to
+   * repeat: the same mark starts no second rollout. Throws policy-not-enforced, kubernetes-missing,
+   * kubernetes-denied.
    */
   restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
-  /** Returns a ticket for a rollout that Reloader or Flux starts. Take it before the Secret changes. */
+  /** Records the baseline for a rollout that Reloader or Flux will start. Call it before the Secret changes. */
   watchRollout(workload: WorkloadName, call: Call): Promise<RolloutBaseline>;
-  /** Waits until the rollout is complete, or until the signal ends the wait (state 'late'). */
+  /** Waits until the rollout is complete. Returns the state 'late' if the call times out first. */
   awaitRollout(ticket: RolloutBaseline, call: Call): Promise<RolloutOutcome>;
 }
 
@@ -24,7 +24,9 @@ export interface WorkloadName extends ObjectName {
   readonly kind: WorkloadKind;
 }
 
-/** What uses a Secret: pods, or an object of Flux that fills its values into what it applies. */
+/**
+ * The kinds that can use a Secret: those that run pods, and Flux objects that insert its values into what they apply.
+ */
 export const workloadKinds = [
   'Deployment',
   'StatefulSet',
@@ -44,33 +46,36 @@ export function isFluxKind(kind: WorkloadKind): kind is FluxKind {
 
 export interface Workload extends WorkloadName {
   readonly uses: readonly SecretUse[];
-  /** The keys of the Secret that a HelmRelease takes; absent for others, of which any key counts. */
+  /** The Secret keys that a HelmRelease uses. Absent for other kinds, which are affected by every key. */
   readonly keys?: readonly string[];
   /**
-   * reloader: Reloader restarts it by itself. flux: Flux reconciles it by itself. bot: the bot can do either. no: why not,
-   * in words.
+   * reloader: Reloader restarts it automatically. flux: Flux reconciles it automatically. bot: the bot can restart or
+   * reconcile it. no: nothing does, for the reason in `why`.
    */
   readonly restartedBy:
     | { readonly who: 'reloader' | 'flux' | 'bot' }
     | { readonly who: 'no'; readonly why: string };
   readonly replicas: number;
-  /** How many of its pods run. */
+  /** The number of ready pods. */
   readonly ready: number;
-  /** The mark of the bot's last restart. */
+  /** The annotation value with which the bot last restarted the workload. */
   readonly restartMark?: string;
-  /** When its last rollout completed, or Flux last applied it, ISO 8601; of pods only Deployments report it. */
+  /**
+   * When the last rollout completed, or when Flux last applied the object (ISO 8601). Among the kinds that run pods,
+   * only Deployments report this.
+   */
   readonly rolledOutAt?: string;
   /** When the object was created, ISO 8601. Only for kinds that run pods but don't report their rollouts. */
   readonly createdAt?: string;
-  /** An init container of its pods sets a password in PostgreSQL at every start. */
+  /** Set if an init container sets a password in PostgreSQL every time a pod starts. */
   readonly setsPassword?: true;
   /** Its containers' images. Absent for Flux objects. */
   readonly images?: readonly string[];
 }
 
 /**
- * env and subPath never update in a running pod; volume does, later; image pull is read at pod start. The last two are
- * Flux's, which reads them when it applies.
+ * The ways to use a Secret. `env` and `subPath` never update in a running pod. `volume` updates after a delay. `image
+ * pull` is read when a pod starts. Flux reads `substituteFrom` and `valuesFrom` when it applies the object.
  */
 export const secretUses = ['env', 'volume', 'subPath', 'image pull', 'substituteFrom', 'valuesFrom'] as const;
 
@@ -81,9 +86,9 @@ export interface RolloutBaseline {
   readonly uid: string;
   /** The rollout has at least this generation. */
   readonly generation: number;
-  /** A Kustomization: the request that Flux has to answer. */
+  /** For a Kustomization: the reconcile request that Flux has to handle. */
   readonly mark?: string;
-  /** A HelmRelease: the digest of its values before the Secret changed. */
+  /** For a HelmRelease: the digest of its values before the Secret changed. */
   readonly values?: string;
 }
 

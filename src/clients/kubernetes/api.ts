@@ -1,3 +1,5 @@
+/** The complete list of requests that the bot can send to the API server. */
+
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
@@ -8,9 +10,8 @@ import type { ResourceKind, Where } from './resources.ts';
 import { describeWhere, pathOf, resources } from './resources.ts';
 
 /**
- * Everything that the bot can ask of the API server. It can really patch only a few annotations, and the
- * condition that makes cert-manager renew a certificate. Specs can be changed only in dry runs, and Secret is
- * not among the kinds.
+ * The only real patches are a few annotations and the condition that makes cert-manager renew a certificate. Specs
+ * can be changed only in dry runs, and Secret is not among the kinds.
  */
 export interface KubernetesApi {
   /** An object, or the whole response for a collection. Safe to repeat. */
@@ -40,7 +41,8 @@ export interface KubernetesApi {
 export interface Annotation {
   readonly where: Where;
   /**
-   * sync: `force-sync` on an ExternalSecret. revalidate: on a store. reconcile: for Flux. restart: in a pod.
+   * Selects the annotation. sync: `force-sync` on an ExternalSecret. revalidate: on a store. reconcile: on a Flux
+   * object. restart: in a pod template.
    */
   readonly what: keyof typeof ownAnnotations | 'restart';
   readonly mark: string;
@@ -213,7 +215,10 @@ export const ownAnnotations = {
   reconcile: 'reconcile.fluxcd.io/requestedAt',
 } as const;
 
-/** The pod template annotation that restarts a workload. Not kubectl's own, because Flux removes that. */
+/**
+ * The pod template annotation that restarts a workload. The bot doesn't use kubectl's annotation, because Flux
+ * removes that one.
+ */
 export const restartAnnotation = 'chatelaine.dev/restarted-by';
 
 function annotationPatch({
@@ -242,7 +247,7 @@ function describeLeaseRequest(where: Where, doing: string) {
   return { where, doing: `${doing} ${describeWhere(where)}` };
 }
 
-/** What the cache knows of an object, which is enough for a first attempt without reading it. */
+/** An object's cached state, which is enough to attempt the annotation without reading the object first. */
 export interface KnownState {
   readonly resourceVersion: string;
   readonly mark?: string;
@@ -250,7 +255,7 @@ export interface KnownState {
 
 const StringMap = z.record(z.string(), z.string()).optional();
 
-/** An annotated object with its complete metadata, from which the proof of a sync is computed. */
+/** An annotated object with its complete metadata, which is needed to verify a sync. */
 const Annotated = z.object({
   metadata: z.object({
     uid: z.string(),
@@ -270,10 +275,9 @@ export type Annotated = z.infer<typeof Annotated>;
 const maxAttempts = 3;
 
 /**
- * Sets a mark unless the object already has it, so it is safe to repeat. Every attempt names the
- * resourceVersion that it has read (optimistic concurrency). Threat: a replica that wakes from a long pause
- * overwrites the mark of the replica that took over. Throws kubernetes-conflict if somebody else's mark has
- * appeared in between.
+ * Sets an annotation to `mark` unless it already has that value, so it is safe to repeat. Every attempt sends the
+ * resourceVersion that it read (optimistic concurrency). Threat: a pod that wakes from a long pause overwrites the
+ * mark of the pod that took over. Throws kubernetes-conflict if someone else's mark has appeared in between.
  */
 export async function annotateOnce(
   api: KubernetesApi,
@@ -302,7 +306,7 @@ export async function annotateOnce(
 }
 
 interface CheckedAnnotation extends Omit<Annotation, 'resourceVersion'> {
-  /** Called with each version of the object that is read before it is annotated. Throws to leave it alone. */
+  /** Called with each version of the object that is read before annotating. Throw to prevent the annotation. */
   readonly check?: ((object: unknown) => void) | undefined;
 }
 
@@ -347,7 +351,7 @@ export async function listIfInstalled<T>(
   return (await undefinedIfMissing(listAll(send, kind, read, call)))?.items;
 }
 
-/** The response. Undefined if there is no such object, or no such kind. */
+/** Returns the response, or undefined if the object or its kind doesn't exist. */
 export async function undefinedIfMissing<T>(response: Promise<T>): Promise<T | undefined> {
   try {
     return await response;
@@ -363,8 +367,8 @@ const Page = z.object({
 });
 
 /**
- * All objects of a kind. Each is reduced as soon as its page arrives, so that ten thousand full objects are
- * never in memory. Throws whatever `send` throws, also if the list expires between two pages.
+ * Lists all objects of a kind. Each is reduced as soon as its page arrives, so that ten thousand full objects are
+ * never in memory. Throws the errors of `send`, including when the list expires between two pages.
  */
 export async function listAll<T>(
   send: Send,
@@ -390,7 +394,7 @@ export async function listAll<T>(
 
 type FetchPage = (query: Readonly<Record<string, string>>) => Promise<unknown>;
 
-/** A list, page by page. Throws whatever `fetch` throws. */
+/** Yields a list page by page. Throws the errors of `fetch`. */
 export async function* listPages(asked: Asked, fetch: FetchPage): AsyncGenerator<z.infer<typeof Page>> {
   let limit = 500;
   for (let next: string | undefined; ; ) {
@@ -405,8 +409,8 @@ export async function* listPages(asked: Asked, fetch: FetchPage): AsyncGenerator
 }
 
 /**
- * Asks for fewer objects if a page can't be read. Threat: whoever may create objects of the maximum size
- * could make a page too long, and so hide all other objects.
+ * Retries with a smaller page if a page can't be read. Threat: anyone who can create very large objects could make a
+ * page too long, and so hide all other objects.
  */
 async function fetchPage(
   fetch: FetchPage,
@@ -417,7 +421,7 @@ async function fetchPage(
     const query = { limit: String(limit), ...(next === undefined ? {} : { continue: next }) };
     return { answer: await fetch(query), limit };
   } catch (error) {
-    // With a status, the request was refused, whatever its length.
+    // An error with an HTTP status is a refusal, which a smaller page won't fix.
     if (limit === 1 || !isKnownError(error, 'kubernetes-unexpected') || error.status !== undefined)
       throw error;
     return fetchPage(fetch, Math.ceil(limit / 10), next);
@@ -435,7 +439,8 @@ const Managed = z.object({
 });
 
 /**
- * When the API server stored our mark, in whole seconds of its own clock: it records this per field manager.
+ * When the API server stored the bot's annotation, in whole seconds of its own clock. It records this time for each
+ * field manager.
  */
 export function annotatedAt(object: unknown): number | undefined {
   const fields = Managed.safeParse(object).data?.metadata.managedFields ?? [];

@@ -4,7 +4,7 @@ import type { Clock } from '../../core/call.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ResourceKind } from './resources.ts';
 
-/** Notifies whoever is waiting for an object when the cache receives a change to it. */
+/** Notifies the listeners of an object when the cache receives a change to it. */
 export class Changes {
   readonly #listeners = new Map<string, Set<() => void>>();
 

@@ -1,3 +1,5 @@
+/** Keeps the pooled, authenticated connection to the API server. */
+
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { AgentOptions } from 'node:https';
@@ -12,7 +14,7 @@ import { clockSkew } from '../../ports/doctor.ts';
 
 /** The connection pool and the token that requests and watches share. */
 export interface Connection {
-  /** Watches also get their headers from it. Everything goes through one dispatcher. */
+  /** Watches get their headers from this configuration too. All traffic goes through one dispatcher. */
   readonly config: KubeConfig;
   readonly server: string;
   /** Headers and dispatcher for one request. Throws if a token or certificate file can't be read. */
@@ -59,8 +61,9 @@ export function openConnection(config: KubeConfig, clock: Clock, userAgent: stri
 type CreateDispatcher = (cluster: Cluster | null, options: AgentOptions) => Dispatcher | undefined;
 
 /**
- * The API server closes idle connections after 90 s. With undici's default of 4 s, every rotation would need
- * a handshake. Without HTTP/2: Node 24.21 has been seen to write empty frames of it without end, and the bot stood still.
+ * The API server closes idle connections after 90 s. With undici's default of 4 s, every rotation would need a new
+ * handshake. HTTP/2 is off because Node 24.21 has been seen to write empty HTTP/2 frames endlessly, which hung the
+ * bot.
  */
 const keepAlive = { keepAliveTimeout: 30_000, keepAliveMaxTimeout: 60_000, allowH2: false };
 
@@ -97,19 +100,19 @@ class Pools {
     return this.dispatcher(this.#config.getCurrentCluster(), {});
   }
 
-  /** Later requests fail at once. */
+  /** Closes the pool. Later requests fail immediately. */
   async close(): Promise<void> {
     await (this.#pool?.dispatcher ?? this.plain()).destroy();
     this.#closed = true;
   }
 }
 
-/** A smaller difference doesn't matter to anything that is timed by wall clocks. */
+/** A smaller skew doesn't affect anything that relies on wall-clock time. */
 const toleratedSkewMs = 5_000;
 
 /**
- * The API server's wall clock, taken from the `Date` of its answers. Replicas store times for each other: one
- * whose machine is an hour off would drop requests as too old, expire links early and miscount rotations.
+ * The API server's wall clock, taken from the `Date` header of its responses. Bot pods store times for each other, so
+ * a pod whose machine is an hour off would drop requests as too old, expire links early and miscount rotations.
  */
 export class ServerClock implements Clock {
   readonly #machine: Clock;
@@ -133,7 +136,7 @@ export class ServerClock implements Clock {
     return this.#machine.sleep(milliseconds, signal);
   }
 
-  /** Starts reading one answer. The returned function takes its `Date` header. */
+  /** Call this before sending a request, and pass the response's `Date` header to the returned function. */
   startReading(): (date: unknown) => void {
     const before = this.#machine.now();
     return (date) => {
@@ -155,7 +158,7 @@ export class ServerClock implements Clock {
 
 const authProviderName = 'chatelaine-token-file';
 
-/** Well below the ten minutes of the shortest-lived token. The kubelet replaces it after 80 % of its life. */
+/** Well below ten minutes, the shortest token lifetime. The kubelet replaces a token after 80% of its lifetime. */
 const tokenCacheMs = 20_000;
 
 /**
@@ -199,7 +202,7 @@ export type ClusterAccess =
   | { readonly how: 'in-cluster' }
   /** Like kubectl, with the current context or the named one. `file` may name several, as KUBECONFIG does: `one:other`. */
   | { readonly how: 'kubeconfig'; readonly file: string; readonly context?: string }
-  /** By address. Plain http is allowed on loopback only. */
+  /** By URL. Plain HTTP is allowed only on loopback. */
   | {
       readonly how: 'server';
       readonly server: string;
@@ -270,7 +273,7 @@ function loadAddress(
   if (!URL.canParse(server)) throw invalid("the API server's address is not a URL");
   const { protocol, hostname } = new URL(server);
   const plain = protocol === 'http:';
-  // Threat: the token is sent over a network in clear text.
+  // Threat: the token is sent over a network in plaintext.
   if (plain && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname)) {
     throw invalid("the API server's address must begin with https:// unless it is on loopback");
   }

@@ -8,7 +8,7 @@ import { retryAfterMs } from '../http.ts';
 import type { ResourceKind, Where } from './resources.ts';
 import { resources } from './resources.ts';
 
-/** A request to the API server, in words for people. */
+/** Describes a request to the API server, for error messages. */
 export interface Asked {
   readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
   readonly where: Where | 'version';
@@ -18,7 +18,7 @@ export interface Asked {
 
 const nothingChanged = 'Nothing changed.';
 
-/** The error for an unsuccessful answer, whose body is only searched for a policy's name and never shown. */
+/** Builds the error for an unsuccessful response. The body is only searched for a policy name, and is never shown. */
 export function refusalFault(asked: Asked, answer: HttpResponse, now: number): ChatelaineError {
   const { status } = answer;
   const denial = policyDenial(answer);
@@ -146,7 +146,7 @@ function isRead({ verb }: Asked): boolean {
   return verb === 'get' || verb === 'list' || verb === 'watch';
 }
 
-/** The error for a request that got no answer. */
+/** Builds the error for a request that got no response. */
 export function noAnswerFault(asked: Asked, { isSent, why }: NoResponse): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unreachable',

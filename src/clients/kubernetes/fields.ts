@@ -25,23 +25,23 @@ export function listOf<Item extends z.ZodType>(item: Item) {
     .transform((items) => items ?? []);
 }
 
-/** Longer than any name, path or address that we can use. */
+/** Longer than any name, path or URL that the bot can use. */
 const maxTextLength = 2_048;
 
 /**
- * A text from an object that we don't control, cut to a maximum length. Threat: a single object with a
- * megabyte in each field, cached in every replica.
+ * A string from an untrusted object, truncated to a maximum length. Threat: a single object with a megabyte in each
+ * field, cached in every bot pod.
  */
 export function boundedText() {
   return z.string().transform(bounded);
 }
 
 export function bounded(text: string): string {
-  // No valid name or path contains the mark, so a cut one can't be mistaken for another.
+  // No valid name or path contains the ellipsis, so a truncated one can't be mistaken for another.
   return text.length > maxTextLength ? copyOf(`${text.slice(0, maxTextLength)}…`) : text;
 }
 
-/** Part of a string would keep the whole string in memory. */
+/** Copies a substring, which would otherwise keep the whole original string in memory. */
 export function copyOf(part: string): string {
   return Buffer.from(part).toString();
 }

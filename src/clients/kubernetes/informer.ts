@@ -1,3 +1,5 @@
+/** An informer that restarts itself after any failure. */
+
 import { ListWatch, Watch } from '@kubernetes/client-node';
 import { z } from 'zod';
 import type { Backoff } from '../../core/backoff.ts';
@@ -24,13 +26,13 @@ export interface InformerContext {
 /** Reads and stores the objects of one kind. */
 export interface ObjectHandler<T> {
   readonly kind: ResourceKind;
-  /** Reduces an object to what we keep of it. An object for which this throws is left out. */
+  /** Reduces an object to the summary that is cached. If this throws, the object is skipped. */
   read(object: unknown): T;
   put(summary: T): void;
   remove(name: { readonly namespace: string; readonly name: string }): void;
 }
 
-/** The problem of an informer that hasn't had an answer yet. */
+/** The `problem` of an informer that hasn't received its first list yet. */
 export const notListed = 'not listed yet';
 
 const restartBackoff: Backoff = { initialMs: 250, maxMs: 30_000, jitter: [0.5, 1.5] };
@@ -96,7 +98,10 @@ export class SupervisedInformer<T> {
     };
   }
 
-  /** A watch starts only after its list has arrived (`listing`), and it works once it has been answered. */
+  /**
+   * Records progress. `listing` is true when the list has arrived and the watch is about to start, and false when the
+   * API server has accepted the watch.
+   */
   #recover(listing: boolean): void {
     if (!this.#listed) {
       this.#context.log.info(
@@ -154,7 +159,7 @@ export class SupervisedInformer<T> {
     if (this.#stop.signal.aborted) return;
     const status = statusOf(error);
     if (status === 401) this.#context.connection.forgetToken();
-    // A kind that the cluster lacks doesn't appear because the API server is away.
+    // An outage of the API server says nothing about whether a missing kind has been installed.
     const isAnswer = status !== undefined && status !== 429 && status < 500;
     if (isAnswer || !this.#permanent) this.#permanent = status === 403 || status === 404;
     this.#problem = describeProblem(this.#handler.kind, error, status);
@@ -195,7 +200,7 @@ export interface WatchEvents {
   starting(): void;
   /** The API server has started to answer. */
   connected(): void;
-  /** No answer came at all. */
+  /** The watch request timed out without any response. */
   unanswered(): void;
 }
 
@@ -273,9 +278,9 @@ export interface InformerState {
   readonly kind: ResourceKind;
   /** Whether the cache has been filled at least once. */
   readonly listed: boolean;
-  /** Retrying won't help: the cluster doesn't know the kind, or the bot may not list it. */
+  /** Whether retrying won't help, because the cluster doesn't have the kind or the bot lacks permission to list it. */
   readonly permanent: boolean;
-  /** What is wrong now, in words. */
+  /** A description of the current problem, if there is one. */
   readonly problem?: string;
 }
 

@@ -1,3 +1,5 @@
+/** Sends one request to the API server, with retries. */
+
 import type { Call, Clock } from '../../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
@@ -13,7 +15,7 @@ export interface SendOptions {
   readonly clock: Clock;
   readonly serverClock: ServerClock;
   readonly log: Log;
-  /** From 0 to 1. */
+  /** Returns a number from 0 to 1, for jitter. */
   readonly random: () => number;
   readonly userAgent: string;
 }
@@ -27,17 +29,17 @@ export interface Ask extends Asked {
   readonly query?: Readonly<Record<string, string>>;
   readonly body?: unknown;
   readonly contentType?: string;
-  /** For all attempts together. Default: 10 s. */
+  /** The timeout for all attempts together. Default: 10 s. */
   readonly timeoutMs?: number;
-  /** Nothing is stored, whatever the method. */
+  /** Set if the request stores nothing, whatever its HTTP method, so that it is safe to retry. */
   readonly onlyAsks?: boolean;
 }
 
 const defaultTimeoutMs = 10_000;
 
 /**
- * The only place that sends requests to the API server, and that turns its refusals into errors for people.
- * Bodies of refusals are searched for a policy's name and go nowhere else.
+ * The only place that sends requests to the API server and turns its refusals into errors for users. The body of a
+ * refusal is searched for a policy name, and goes nowhere else.
  */
 export function createSend(options: SendOptions): Send {
   const { clock, random, log } = options;
@@ -73,7 +75,7 @@ function bodyOf(ask: Ask, answer: HttpResponse, now: number): unknown {
   return answer.body;
 }
 
-/** A request refused for its token was not carried out, so even a write is sent again with a new token. */
+/** A request whose token was rejected had no effect, so even a write is safe to resend with a new token. */
 async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<HttpResponse> {
   const answer = await send(options, ask, call);
   if (answer.status !== 401) return answer;

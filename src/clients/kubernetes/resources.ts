@@ -2,7 +2,6 @@
 
 import type { StoreName } from '../../ports/secret-sync.ts';
 
-/** Every kind that the bot asks the API server for, and where its objects are. */
 export const resources = {
   ExternalSecret: { base: '/apis/external-secrets.io/v1', plural: 'externalsecrets' },
   SecretStore: { base: '/apis/external-secrets.io/v1', plural: 'secretstores' },
@@ -22,17 +21,18 @@ export const resources = {
   CertificateRequest: { base: '/apis/cert-manager.io/v1', plural: 'certificaterequests' },
   Issuer: { base: '/apis/cert-manager.io/v1', plural: 'issuers' },
   ClusterIssuer: { base: '/apis/cert-manager.io/v1', plural: 'clusterissuers' },
-  // CloudNativePG's.
+  // These two belong to CloudNativePG.
   Cluster: { base: '/apis/postgresql.cnpg.io/v1', plural: 'clusters' },
   DatabaseRole: { base: '/apis/postgresql.cnpg.io/v1', plural: 'databaseroles' },
-  // Several groups have a User. MariaDB's own object isn't asked for: its status has a hash of root's password.
+  // Several API groups have a kind named User. The MariaDB kind is never read, because its status contains a hash of
+  // the root password.
   'MariaDB User': { base: '/apis/k8s.mariadb.com/v1alpha1', plural: 'users' },
   'RabbitMQ User': { base: '/apis/rabbitmq.com/v1beta1', plural: 'users' },
   Job: { base: '/apis/batch/v1', plural: 'jobs' },
   ServiceAccount: { base: '/api/v1', plural: 'serviceaccounts' },
   Event: { base: '/api/v1', plural: 'events' },
   Lease: { base: '/apis/coordination.k8s.io/v1', plural: 'leases' },
-  // Only with a person's own kubeconfig, before the bot is installed.
+  // These two are read only with the user's own kubeconfig, before the bot is installed.
   Namespace: { base: '/api/v1', plural: 'namespaces' },
   Pod: { base: '/api/v1', plural: 'pods' },
   // Reviews of the caller's own account, which anybody may create and which are not stored.
@@ -48,7 +48,7 @@ export interface Where {
   readonly kind: ResourceKind;
   readonly namespace?: string;
   readonly name?: string;
-  /** Only the object's status, which needs a separate right. */
+  /** Addresses only the object's status, which requires a separate permission. */
   readonly subresource?: 'status';
 }
 
@@ -64,7 +64,7 @@ export function whereOfStore({ kind, namespace, name }: StoreName): Where {
   return { kind, name, namespace };
 }
 
-/** For people: `ExternalSecret media/jellyfin`, `deployments`. */
+/** Describes a resource for messages: `ExternalSecret media/jellyfin`, `deployments`. */
 export function describeWhere({ kind, namespace, name }: Where): string {
   if (name !== undefined) return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
   return `${resources[kind].plural}${namespace === undefined ? '' : ` in ${namespace}`}`;

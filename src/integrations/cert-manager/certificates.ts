@@ -1,3 +1,5 @@
+/** Implements the Certificates port. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listIfInstalled, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
@@ -195,8 +197,8 @@ const RawCertificate = z.object({
 const maxAttempts = 3;
 
 /**
- * A merge patch replaces the whole list of conditions. So it names the version that was read, and nobody
- * else's change gets lost.
+ * A merge patch replaces the whole list of conditions. It therefore sends the resourceVersion that was read, so that
+ * nobody else's change is lost.
  */
 async function renew(
   { api, guard, clock }: CertificatesContext,
@@ -260,7 +262,7 @@ async function refetch(
   }
 }
 
-/** The outcome once the Certificate has answered the ticket; undefined until then. */
+/** Returns the outcome once the renewal has succeeded or failed, and undefined until then. */
 export function evaluateRenewal(
   certificate: Certificate | undefined,
   ticket: RenewalTicket,
@@ -277,7 +279,7 @@ export function evaluateRenewal(
   return undefined;
 }
 
-/** What a Certificate was doing when time ran out. */
+/** Describes the state of a Certificate at the timeout. */
 export function describeWait(certificate: Certificate | undefined): string {
   if (certificate === undefined) return 'cert-manager has not answered yet';
   const { issuing, ready } = certificate;

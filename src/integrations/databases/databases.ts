@@ -1,3 +1,5 @@
+/** Implements the Databases port. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listPages, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
@@ -46,7 +48,8 @@ export function createDatabases(context: DatabasesContext): Databases {
     passwordsSetAtStart: (change, call) => findSetAtStart(context, change, call),
     async seenSecret(user, call) {
       const progress = await readProgress(context, user, call);
-      // Either may be behind the other. Threat: it catches up with the old password, and that is taken for the new one.
+      // Both versions are recorded, because either may lag behind the other. Threat: the lagging one catches up with
+      // the old password, and that is mistaken for the new one.
       const versions = new Set([progress?.seen, progress?.set].filter((each) => each !== undefined));
       return versions.size === 0 ? undefined : [...versions].join('+');
     },
@@ -65,13 +68,13 @@ function isOfPostgres(kind: DatabaseKind): kind is keyof typeof cloudNativePg {
   return kind in cloudNativePg;
 }
 
-/** An object, and whom it declares. */
+/** An operator's object with the users that it declares. */
 interface Declaring extends ObjectName {
   readonly kind: DatabaseKind;
   readonly users: readonly DeclaredUser[];
 }
 
-/** How long a kind that the cluster lacks isn't looked for again. */
+/** How long to wait before looking again for a kind that the cluster lacks. */
 const missingMs = 60_000;
 
 async function listDeclaring(
@@ -122,7 +125,8 @@ async function findUsers(
       });
     }),
   );
-  // Threat: somebody declares so many users that nobody sees whom a rotation would lock out.
+  // Users that block a rotation come first. Threat: someone declares so many users that the list hides one whom a
+  // rotation would lock out.
   const rank = ({ final, username }: DatabaseUser): number =>
     final !== undefined || username.length > 0 ? 0 : 1;
   return fed
@@ -131,7 +135,7 @@ async function findUsers(
     .slice(0, maxUsers);
 }
 
-/** More than one password ever has. */
+/** More users than ever share one password in practice. */
 const maxUsers = 20;
 
 async function findSetAtStart(
@@ -179,7 +183,7 @@ async function findSetByPods(
   };
 }
 
-/** Whether a pod will start after a rotation: without one, nothing sets the new password. */
+/** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */
 function startsAnew({ kind, replicas, restartedBy }: Workload): boolean {
   return kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'no';
 }
@@ -228,7 +232,10 @@ function whyNotTaken(
 
 const Named = z.object({ metadata: z.object({ namespace: Namespace, name: ResourceName }) });
 
-/** Undefined if the cluster doesn't have the kind, or the bot may not read it, which the doctor reports. */
+/**
+ * Returns undefined if the cluster doesn't have the kind, or if the bot lacks permission to read it, which the doctor
+ * reports.
+ */
 async function listObjects(
   api: KubernetesApi,
   where: { readonly kind: DatabaseKind; readonly namespace?: Namespace },
@@ -252,7 +259,7 @@ async function listObjects(
   });
 }
 
-/** None for an object that can't be read. Threat: long names, which would be stored. */
+/** Returns no users for an object that can't be parsed. Threat: overlong names, which would be stored in journals. */
 function readUsers(kind: DatabaseKind, object: unknown): readonly DeclaredUser[] {
   try {
     return operators[kind]
@@ -263,9 +270,12 @@ function readUsers(kind: DatabaseKind, object: unknown): readonly DeclaredUser[]
   }
 }
 
-/** A user whose password an operator sets from a Secret, or whom CloudNativePG made as the owner of the Cluster's own database. */
+/**
+ * A user whose password an operator sets from a Secret, or whom CloudNativePG created as the owner of a Cluster's
+ * initial database.
+ */
 export interface OperatedUser extends DatabaseUserName {
-  /** `CloudNativePG` */
+  /** For example `CloudNativePG`. */
   readonly operator: string;
   readonly isOwner: boolean;
 }
@@ -275,8 +285,8 @@ const Owner = z.object({
 });
 
 /**
- * Of the whole cluster, and of databases whose passwords Vault could set, too. Empty if it has none, or the bot may not read
- * them.
+ * Lists the operator-managed users in all namespaces, for the database types whose passwords Vault could also set.
+ * Empty if there are none, or if the bot lacks permission to read them.
  */
 export async function listOperatedUsers(api: KubernetesApi, call: Call): Promise<readonly OperatedUser[]> {
   const kinds = databaseKinds.filter((kind) => operators[kind].server !== 'RabbitMQ');
@@ -294,14 +304,14 @@ export async function listOperatedUsers(api: KubernetesApi, call: Call): Promise
   return found.flatMap((users) => users ?? []);
 }
 
-/** PostgreSQL's own is 63 bytes. */
+/** PostgreSQL's own limit is 63 bytes. */
 const maxUserLength = 128;
 
-/** What an ExternalSecret puts into its Secret. */
+/** Describes the Secret that an ExternalSecret creates. */
 interface Content {
-  /** Templates by key of the Secret. */
+  /** The template for each key of the Secret. */
   readonly data: Readonly<Record<string, string>>;
-  /** Whether it also has what was read, each by its own key. */
+  /** Whether the Secret also holds the values that were read, under their own keys. */
   readonly isCopied: boolean;
   readonly labels: Readonly<Record<string, string>>;
 }
@@ -333,14 +343,14 @@ async function readContent({ api }: DatabasesContext, reader: SyncedSecret, call
   };
 }
 
-/** Which of these properties a key of the Secret is made from. */
+/** Returns the changed Vault keys that one key of the Secret is built from. */
 function propertiesIn(
   { data, isCopied }: Content,
   key: string,
   { reads }: SyncedSecret,
   { path, properties }: ValueChange,
 ): readonly PropertyName[] {
-  // Threat: a key called `constructor`, in an object of somebody who may write to one namespace.
+  // Threat: someone with write access to one namespace names a key `constructor`.
   const text = Object.hasOwn(data, key) ? data[key] : undefined;
   if (text === undefined && !isCopied) return [];
   const used = text === undefined ? [key] : propertiesInTemplate({ data: { [key]: text }, templateFrom: [] });
@@ -371,10 +381,13 @@ async function readProgress(
     : readUsers(kind, object).find((each) => each.user === user)?.progress;
 }
 
-/** Usually it takes less than a second. */
+/** The operator usually needs less than a second. */
 const firstPauseMs = 50;
 
-/** For an operator that doesn't say what it has done: by its source it begins as soon as the Secret changes. */
+/**
+ * How long to wait for an operator that doesn't report its progress. According to its source code, it starts as soon
+ * as the Secret changes.
+ */
 const silentMs = 3_000;
 
 async function awaitPassword(
@@ -405,7 +418,7 @@ function silentOutcome(operator: string, problem: string | undefined): PasswordO
   return { state: 'unprovable', why };
 }
 
-/** `late` for as long as it isn't decided. */
+/** Returns `late` until the outcome is known. */
 function outcomeOf(
   { operator, server, isSilent }: DatabaseOperator,
   before: readonly string[],

@@ -1,3 +1,5 @@
+/** Assembles the doctor checks for credentials from the Vault database engine. */
+
 import pLimit from 'p-limit';
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
@@ -38,9 +40,9 @@ export interface DatabasesInspection {
   readonly send: Send;
   readonly vault: VaultIdentity;
   readonly replicas: (call: Call) => Promise<readonly Replica[]>;
-  /** Undefined if the bot has no Vault. Throws what the port does. */
+  /** Returns undefined if the bot has no Vault. Throws the same errors as the Vault port. */
   readonly staticRole: (role: StaticRole, call: Call) => Promise<StaticRoleStatus | undefined>;
-  /** The same. */
+  /** Behaves like `staticRole`. */
   readonly dynamicRole: (role: DynamicRole, call: Call) => Promise<DynamicRoleStatus | undefined>;
   /** Throws cache-not-ready. */
   readonly workloadsUsing: (
@@ -53,8 +55,8 @@ export interface DatabasesInspection {
 const findings = findingsFor('Databases');
 
 /**
- * Inspects the logins that External Secrets reads from Vault's database engine: whether something ends them while an app still
- * uses them. Finds nothing where it reads none.
+ * Checks the credentials that External Secrets reads from the Vault database engine, for anything that would revoke
+ * them while an app still uses them. Reports nothing if no such credentials are read.
  */
 export function createDatabasesInspector(inspection: DatabasesInspection): DoctorCheck {
   return {
@@ -83,7 +85,10 @@ export function createDatabasesInspector(inspection: DatabasesInspection): Docto
   };
 }
 
-/** Other inspectors say what keeps us from seeing it: the API server, Vault, a right. */
+/**
+ * Returns the fallback on a known error. Other checks already report the cause: the API server, Vault or a missing
+ * permission.
+ */
 async function orIfUnseen<Seen>(seen: Promise<Seen>, otherwise: Seen, { signal }: Call): Promise<Seen> {
   try {
     return await seen;
@@ -93,17 +98,17 @@ async function orIfUnseen<Seen>(seen: Promise<Seen>, otherwise: Seen, { signal }
   }
 }
 
-/** What one ExternalSecret reads of one role. */
+/** The credentials that one ExternalSecret reads from one role. */
 interface Login extends EngineLogin {
   readonly reader: SecretSummary;
   readonly through: Through;
-  /** Whether its Secret gets the time that is left until the next rotation. */
+  /** Whether the Secret receives `ttl`, the time left until the next rotation. */
   readonly takesTtl: boolean;
 }
 
 interface Through extends VaultClient {
   readonly isGenerator: boolean;
-  /** How a generator logs in, if by Kubernetes. */
+  /** A generator's Kubernetes auth settings, if it uses that method. */
   readonly auth?: InspectedStore['auth'];
 }
 
@@ -112,7 +117,7 @@ async function findLogins(
   replicas: readonly Replica[],
   call: Call,
 ): Promise<readonly Login[]> {
-  // A store that names a single replica is to be found, too.
+  // Also match stores that point at a single Vault node.
   const identity = { ...vault, addresses: [...vault.addresses, ...replicas.map(({ address }) => address)] };
   const look = async (): Promise<readonly Login[]> => {
     const [stores, generators] = await Promise.all([
@@ -124,7 +129,7 @@ async function findLogins(
       try {
         return readLogins(object, { identity, stores, generators });
       } catch {
-        // The cache leaves out what can't be read, too, and says so in the log.
+        // The cache also skips objects that can't be parsed, and logs them.
         return undefined;
       }
     };
@@ -133,7 +138,7 @@ async function findLogins(
   return orIfUnseen(look(), [], call);
 }
 
-/** Those that ask the bot's Vault. */
+/** Lists the generators that read from the bot's Vault. */
 async function listGenerators(
   send: Send,
   identity: VaultIdentity,
@@ -208,7 +213,7 @@ function generatedLogin(
   ];
 }
 
-/** What a KV is called by habit. It may have a folder `creds`, which holds nothing that ends. */
+/** The usual names of KV mounts. Such a mount may have a folder named `creds`, but its values don't expire. */
 const kvMount = /^(?:kv|secret)/;
 
 function storedLogin(
@@ -243,13 +248,13 @@ function bringsTtl(reference: Reference, template: Template): boolean {
   return reference.property === 'ttl' && takes(template, reference.secretKey ?? '');
 }
 
-/** Whether a property gets into the Secret. With `templateFrom` that isn't known. */
+/** Whether a property ends up in the Secret. Returns false with `templateFrom`, where that is unknown. */
 function takes(template: Template, property: string): boolean {
   if (template !== undefined && template.templateFrom.length > 0) return false;
   return propertiesInTemplate(template)?.includes(property) ?? true;
 }
 
-/** Each in words, once. */
+/** Describes each login once. */
 function describeLogins(logins: readonly Login[]): string {
   return listSome([...new Set(logins.map(describeLogin))]);
 }
@@ -262,13 +267,13 @@ function pathOf(role: StaticRole, kind: Login['kind']): string {
   return kind === 'static' ? credentialsPath(role) : `${role.mount}/creds/${role.name}`;
 }
 
-/** A static role as Vault has it. */
+/** A static role with its settings in Vault. */
 interface SeenRole extends StaticRoleStatus {
   readonly role: StaticRole;
   readonly path: string;
 }
 
-/** One request each. */
+/** Each role costs one request to Vault. */
 const maxRoles = 50;
 
 async function readRoles(
@@ -291,8 +296,9 @@ async function readRoles(
 }
 
 /**
- * An operator doesn't notice that Vault has set another password. At its next look it puts its own back, and Vault goes on handing
- * out the dead one: CloudNativePG looks when its Cluster changes or PostgreSQL starts, mariadb-operator every ten hours.
+ * Finds users whose password both Vault and an operator set. The operator doesn't notice Vault's new password. At its
+ * next reconcile it restores its own, and Vault keeps serving the invalid one. CloudNativePG reconciles when its
+ * Cluster changes or PostgreSQL starts; mariadb-operator every ten hours.
  */
 function checkTwoMasters(roles: readonly SeenRole[], users: readonly OperatedUser[]): readonly Finding[] {
   return roles.flatMap(({ user, path }) => {
@@ -323,7 +329,10 @@ function separate({ kind, namespace, name, user, isOwner }: OperatedUser, path: 
   return [`In ${object}, take `, { code: field }, ` from ${place}: then only Vault sets it`];
 }
 
-/** External Secrets revokes its token after each read through a store, and Vault what was made with it; it stays Ready. */
+/**
+ * After each read through a store, External Secrets revokes its token, and Vault drops the user that the token
+ * created. The ExternalSecret stays Ready.
+ */
 function checkEndedAtOnce(logins: readonly Login[]): readonly Finding[] {
   const ended = logins.filter(({ kind, through }) => kind === 'dynamic' && !through.isGenerator);
   const [first] = ended;
@@ -341,7 +350,7 @@ function checkEndedAtOnce(logins: readonly Login[]): readonly Finding[] {
   ];
 }
 
-/** A user whom Vault ends before the next one is read. */
+/** A dynamic user that expires before External Secrets reads the next one. */
 interface ShortLived {
   readonly login: Login;
   readonly longestMs: number;
@@ -382,7 +391,7 @@ function checkLives(shortLived: readonly ShortLived[]): readonly Finding[] {
   ];
 }
 
-/** A user ends with the token that made it. How long that lives is known to Vault alone. */
+/** A dynamic user expires with the token that created it, and only Vault knows that token's lifetime. */
 function checkTokens(logins: readonly Login[]): readonly Finding[] {
   const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
   const once = made.filter(({ reader }) => refreshMs(reader) === undefined);
@@ -433,7 +442,7 @@ function lengthenToken(logins: readonly Login[]): Text {
   ];
 }
 
-/** Undefined if it is read only once. */
+/** Returns undefined if the ExternalSecret doesn't refresh periodically. */
 function refreshMs(reader: SecretSummary | undefined): number | undefined {
   const interval = parseDuration(reader?.refreshInterval ?? '');
   return reader?.refreshPolicy === 'Periodic' && interval > 0 ? interval : undefined;
@@ -454,7 +463,7 @@ function checkTtl(logins: readonly Login[]): readonly Finding[] {
   ];
 }
 
-/** A login, and an app that keeps the old one when it changes. */
+/** A login, with a workload that keeps the old credentials when they change. */
 interface Forgotten extends Login {
   readonly workload: Workload;
 }
@@ -474,13 +483,15 @@ async function findForgotten(
   return found.flat();
 }
 
-/** Until somebody restarts it. The next run of a CronJob reads the new one. */
+/**
+ * Whether the workload keeps the old value until someone restarts it. A CronJob reads the new value on its next run.
+ */
 function keepsOldValue({ kind, uses, replicas, restartedBy }: Workload): boolean {
   const isFixed = uses.includes('env') || uses.includes('subPath');
   return isFixed && kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'reloader';
 }
 
-/** Apps of a homelab are restarted for some other reason within that time. */
+/** Within a year, homelab apps are restarted for some other reason anyway. */
 const longMs = 365 * 24 * 3_600_000;
 
 function checkRotated(forgotten: readonly Forgotten[], roles: readonly SeenRole[]): readonly Finding[] {
@@ -509,7 +520,7 @@ function checkRotated(forgotten: readonly Forgotten[], roles: readonly SeenRole[
   ];
 }
 
-/** Threat: a database's user whose name runs something in the shell of whoever pastes the command. */
+/** Threat: a database username that runs code in the shell of the person who pastes the command. */
 function shellWord(text: string): string {
   return /^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

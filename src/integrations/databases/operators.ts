@@ -1,40 +1,45 @@
+/** Describes how each supported database operator declares users in its objects. */
+
 import { z } from 'zod';
 import { listOf } from '../../clients/kubernetes/fields.ts';
 import type { UpdateBlocker } from '../../ports/secret-sync.ts';
 
 /**
- * How an operator takes a user's password from a Secret of the same namespace to its database, read from one kind of object.
- * A new operator is a definition below, and its cases in the contract.
+ * Describes one kind of object through which an operator sets a user's password from a Secret in the same namespace.
+ * To support a new operator, add a definition below and add its cases to the contract tests.
  */
 export interface DatabaseOperator {
-  /** `CloudNativePG` */
+  /** For example `CloudNativePG`. */
   readonly operator: string;
-  /** `PostgreSQL` */
+  /** For example `PostgreSQL`. */
   readonly server: string;
-  /** The label without which the operator doesn't notice a change of the Secret. */
+  /** The operator only notices changes to Secrets that have this label. */
   readonly label: string;
-  /** Its status never says which password the database has, only whether something is wrong. */
+  /** Set if the status never says which password the database has, only whether something is wrong. */
   readonly isSilent?: true;
-  /** Whom the object declares. Throws a ZodError for one that it can't read. */
+  /** Returns the users that the object declares. Throws a ZodError if the object can't be parsed. */
   read(object: unknown): readonly DeclaredUser[];
 }
 
 export interface DeclaredUser {
   readonly user: string;
   readonly secret: string;
-  /** The Secret's keys. Without one for the name, the object itself has it. */
+  /** The keys in the Secret. Without a `username` key, the object itself holds the name. */
   readonly keys: { readonly password: string; readonly username?: string };
   readonly progress: Progress;
-  /** Why this one never takes a new password, whatever the Secret's labels. */
+  /** Why this user never gets a new password, whatever the Secret's labels. */
   readonly final?: UpdateBlocker | undefined;
 }
 
-/** How far the operator is, in versions of the Secret. */
+/** The operator's progress, as resourceVersions of the Secret. */
 export interface Progress {
   readonly seen?: string | undefined;
-  /** The one whose password the database has. */
+  /** The version whose password the database has. */
   readonly set?: string | undefined;
-  /** Why it can't go on, in our own words: an operator's message may quote a statement with the password. */
+  /**
+   * Why the operator is stuck, in the bot's own words, because an operator's message may quote a statement that
+   * contains the password.
+   */
   readonly problem?: string | undefined;
 }
 
@@ -79,7 +84,10 @@ const DatabaseRole = z.object({
 
 const postgres = { operator: 'CloudNativePG', server: 'PostgreSQL', label: 'cnpg.io/reload' };
 
-/** What CloudNativePG 1.30 was seen to write, and in which order. `byStatus` says `reconciled` too early. */
+/**
+ * Based on the status that CloudNativePG 1.30 was observed to write, and in which order. `byStatus` is ignored
+ * because it says `reconciled` too early.
+ */
 export const cloudNativePg = {
   Cluster: {
     ...postgres,
@@ -111,14 +119,14 @@ export const cloudNativePg = {
   },
 } satisfies Record<string, DatabaseOperator>;
 
-/** What an object's status says of a user, as the operator writes it. */
+/** A user's status, as the operator writes it. */
 interface Reported {
   readonly seen: string | null | undefined;
   readonly set: string | null | undefined;
   readonly refusal: string | null | undefined;
 }
 
-/** None for a user without a Secret. */
+/** Returns nothing for a user without a Secret. */
 function declare(
   user: string,
   passwordSecret: z.infer<typeof SecretRef>,
@@ -127,7 +135,7 @@ function declare(
   if (passwordSecret == null) return [];
   const { seen, set, refusal } = report(passwordSecret);
   const secret = passwordSecret.name;
-  // Anything else passes by itself, such as a database that is down.
+  // Any other error is temporary, such as a database that is down.
   const problem = /does not match/.test(refusal ?? '')
     ? `the Secret ${secret} names another user than ${user}`
     : undefined;
@@ -135,7 +143,7 @@ function declare(
   return [{ user, secret, keys, progress: { seen: versionIn(seen), set: versionIn(set), problem } }];
 }
 
-/** Threat: whoever may write the object puts a long text there, which would be stored. */
+/** Threat: anyone who can write the object puts a long string there, which would be stored in journals. */
 function versionIn(text: string | null | undefined): string | undefined {
   return text != null && /^[\w.-]{1,64}$/.test(text) ? text : undefined;
 }
@@ -152,8 +160,8 @@ const MariaDbUser = z.object({
 });
 
 /**
- * As mariadb-operator 0.0.30 to 26.6 do it, by their source: each change of the Secret is an ALTER USER, which leaves no trace in
- * the status unless it fails. The first user of a MariaDB has such an object, too.
+ * Based on the source of mariadb-operator 0.0.30 to 26.6. Each change to the Secret runs an ALTER USER, which leaves
+ * no trace in the status unless it fails. A MariaDB's initial user has such an object too.
  */
 export const mariadb = {
   'MariaDB User': {
@@ -164,7 +172,7 @@ export const mariadb = {
     read(object) {
       const { metadata, spec, status } = MariaDbUser.parse(object);
       const { passwordSecretKeyRef: ref, passwordHashSecretKeyRef: hash, passwordPlugin: plugin } = spec;
-      // Either is taken in place of the password.
+      // The operator uses a hash or a plugin instead of the password.
       if (ref == null || hash != null || plugin?.pluginNameSecretKeyRef != null) return [];
       const isFailing = status?.conditions.some((each) => each.type === 'Ready' && each.status === 'False');
       const problem =
@@ -187,8 +195,9 @@ const RabbitMqUser = z.object({
 });
 
 /**
- * As messaging-topology-operator does it, by its source. From 1.20 on it follows the Secret, and its condition `PasswordSynced`
- * keeps the time of the first password. Before that it made a copy of the Secret, and followed only that.
+ * Based on the source of messaging-topology-operator. Version 1.20 and later watch the Secret, and their condition
+ * `PasswordSynced` keeps the time of the first password. Earlier versions copied the Secret and watched only the
+ * copy.
  */
 export const rabbitmq = {
   'RabbitMQ User': {

@@ -1,3 +1,5 @@
+/** Doctor checks for External Secrets. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
@@ -22,7 +24,7 @@ export interface SecretsInspection {
   readonly role?: string;
   readonly replicas: (call: Call) => Promise<readonly Replica[]>;
   readonly failures: (call: Call) => Promise<readonly SyncFailure[]>;
-  /** ExternalSecrets of merged proposals whose values aren't in Vault yet. */
+  /** ExternalSecrets from merged pull requests whose values aren't in Vault yet. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
   /** References into the mount whose path Chatelaine doesn't accept. */
   readonly unsupportedReferences: () => { readonly references: number; readonly names: readonly string[] };
@@ -30,7 +32,7 @@ export interface SecretsInspection {
 
 const findings = findingsFor('External Secrets');
 
-/** Inspects whether the External Secrets API is fully served, and whether its stores use the bot's Vault. */
+/** Checks that the External Secrets API is fully served, and that its stores use the bot's Vault. */
 export function createSecretsInspector(inspection: SecretsInspection): DoctorCheck {
   return {
     area: 'External Secrets',
@@ -106,7 +108,7 @@ const Auth = z.object({
   }),
 });
 
-/** Read from the API server, so that stores are known even if the caches never fill. */
+/** Reads the stores from the API server, so that they are known even if the caches never fill. */
 export async function readStores(api: KubernetesApi, call: Call): Promise<readonly InspectedStore[]> {
   const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
   const found = await Promise.all(
@@ -128,7 +130,7 @@ export interface StoreExpectations {
 
 const storeManifest = 'manifests/external-secrets/cluster-secret-store.yaml';
 
-/** Which Vault the stores use, and whether they are Ready. */
+/** Checks which Vault the stores use, and whether they are Ready. */
 export function checkStores(
   stores: readonly InspectedStore[],
   { vault, role }: StoreExpectations,
@@ -198,7 +200,7 @@ function checkStore(store: InspectedStore, role: string | undefined): readonly F
   ];
 }
 
-/** Through which External Secrets reads Vault: `ClusterSecretStore vault`. */
+/** A store or generator through which External Secrets reads Vault. `what` names it: `ClusterSecretStore vault`. */
 export interface VaultClient {
   readonly what: string;
   readonly server: string;
@@ -209,8 +211,8 @@ export function vaultClientOf(store: StoreSummary): VaultClient {
 }
 
 /**
- * Whether a standby may answer External Secrets. Since OpenBao 2.5, standbys serve reads themselves, with
- * some delay: a sync right after a write can then deliver the old value and still be Ready.
+ * Checks whether External Secrets may read from a standby node. Since OpenBao 2.5, standbys serve reads themselves,
+ * with some lag. A sync right after a write can then deliver the old value and still be Ready.
  */
 export function checkStandbyReads(
   clients: readonly VaultClient[],
@@ -251,7 +253,8 @@ function checkPinned({ what }: VaultClient, { name, state, address }: Replica): 
 }
 
 /**
- * OpenBao's versions start at 2.0. HashiCorp's Vault is at 1.x, and only its Enterprise edition does this.
+ * Only OpenBao is detected, whose versions start at 2.0. HashiCorp Vault is at 1.x, and only its Enterprise edition
+ * serves reads from standbys.
  */
 function standbyServesReads(version: string): boolean {
   const [major = 0, minor = 0] = version.split('.').map(Number);

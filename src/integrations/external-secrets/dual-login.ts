@@ -9,7 +9,10 @@ import type { LayoutLookup } from './key-paths.ts';
 import { rawPath } from './key-paths.ts';
 import { parsePath } from './names.ts';
 
-/** Undefined unless it reads the passwords of two roles, and which of them is in use. */
+/**
+ * Returns undefined unless the ExternalSecret reads the passwords of two roles, plus the metadata key that says which
+ * one is active.
+ */
 export function findTurns(
   summary: SecretSummary,
   layoutOf: LayoutLookup,
@@ -22,16 +25,16 @@ export function findTurns(
   const fields = loginFields(summary, layoutOf);
   const passwords = fields.filter(({ property }) => property === 'password');
   if (passwords.length !== 2) return undefined;
-  // Threat: a key that always has the same login, which ends one day.
+  // Threat: another key of the Secret always holds the same login, whose password a later rotation invalidates.
   const mayHaveOthers = summary.templateProperties === undefined || fields.some(({ key }) => key === '');
   if (mayHaveOthers) return { path, logins: [] };
   const [one, other] = passwords.map((each) => loginInTurn(each, fields, choice));
   return { path, logins: one === undefined || other === undefined ? [] : [one, other] };
 }
 
-/** What an ExternalSecret reads of a static role. */
+/** One field that an ExternalSecret reads from a static role. */
 interface LoginField {
-  /** By which its template knows it; empty for an `extract`, which has several. */
+  /** The field's name in the template. Empty for an `extract`, which supplies several names. */
   readonly key: string;
   readonly property: string | undefined;
   readonly role: StaticRole;
@@ -46,7 +49,10 @@ function loginFields({ name, references }: SecretSummary, layoutOf: LayoutLookup
   });
 }
 
-/** Undefined if the Secret wouldn't have this login alone while `active` says its key, as far as can be told. */
+/**
+ * Evaluates the template with `active` set to this login's key. Returns undefined unless the Secret would then
+ * demonstrably hold only this login.
+ */
 function loginInTurn(
   { key, role }: LoginField,
   fields: readonly LoginField[],
@@ -67,7 +73,7 @@ function loginInTurn(
   return { key, role, text: text.join('') };
 }
 
-/** Texts, and actions without their spaces: `{{if eq .active "a"}}`. */
+/** Splits a template into literal text and actions. Actions lose their padding: `{{if eq .active "a"}}`. */
 function templateParts(template: string): readonly string[] {
   return template
     .split(/(\{\{[^{}]*\}\})/)
@@ -78,7 +84,10 @@ function templateParts(template: string): readonly string[] {
     );
 }
 
-/** Takes a side of each `{{if eq .NAME "text"}}…{{else}}…{{end}}`. What else has conditions keeps them. */
+/**
+ * Replaces each `{{if eq .NAME "text"}}…{{else}}…{{end}}` with the branch that applies. Other conditionals are left
+ * as they are.
+ */
 function choose(parts: readonly string[], name: string, value: string): readonly string[] {
   const start = parts.findIndex((part) => part.startsWith(`{{if eq .${name} "`));
   const other = parts.indexOf('{{else}}', start);

@@ -6,14 +6,17 @@ import type { StaticRole } from '../../ports/vault.ts';
 import type { Reference } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
 
-/** A login that one of Vault's engines hands out. */
+/** Credentials issued by a Vault secrets engine. */
 export interface EngineLogin {
-  /** static: one user, whose password Vault changes. dynamic: another user at each read, until the reader's token ends. */
+  /**
+   * static: one user, whose password Vault rotates. dynamic: a new user on every read, which lasts until the reader's
+   * token expires.
+   */
   readonly kind: 'static' | 'dynamic';
   readonly role: StaticRole;
 }
 
-/** A store with version v1 reads any path as it stands: so the logins of the database engine, too. */
+/** A store with version v1 reads any path verbatim, so it can read database engine credentials too. */
 export function readLogin(reference: Reference, { path, version }: VaultLayout): EngineLogin | undefined {
   if (reference.how === 'find' || version !== 'v1') return undefined;
   const key = trimSlashes(reference.key);
@@ -22,7 +25,7 @@ export function readLogin(reference: Reference, { path, version }: VaultLayout):
   return parseLogin(full);
 }
 
-/** `database/static-creds/paperless` or `database/creds/paperless`, as it is sent to Vault. */
+/** Parses a Vault request path such as `database/static-creds/paperless` or `database/creds/paperless`. */
 export function parseLogin(path: string): EngineLogin | undefined {
   const [, engine, kind, role] = /^(.+)\/(static-creds|creds)\/([^/]+)$/.exec(trimSlashes(path)) ?? [];
   const [mount, name] = [VaultMount.safeParse(engine), RoleName.safeParse(role)];

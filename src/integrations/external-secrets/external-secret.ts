@@ -1,3 +1,5 @@
+/** Parses an ExternalSecret into the summary that is cached. */
+
 import { z } from 'zod';
 import {
   bounded,
@@ -23,7 +25,7 @@ import {
   SecretTemplate,
 } from './template.ts';
 
-/** What is cached of an ExternalSecret: everything that doesn't depend on its stores. */
+/** The cached part of an ExternalSecret: everything that doesn't depend on its stores. */
 export interface SecretSummary {
   readonly name: ObjectName;
   readonly uid: string;
@@ -32,7 +34,7 @@ export interface SecretSummary {
   readonly mark?: string;
   readonly store: StoreRef;
   readonly references: readonly Reference[];
-  /** The VaultDynamicSecrets of its namespace that it takes values from. Absent if there are none. */
+  /** The VaultDynamicSecrets in its namespace that it takes values from. Absent if there are none. */
   readonly generators?: readonly string[];
   /** The values that every sync replaces. Absent if there are none. */
   readonly generated?: readonly GeneratedValue[];
@@ -42,15 +44,15 @@ export interface SecretSummary {
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
-  /** Whether its Secret has `reloader.stakater.com/match`, as External Secrets copies annotations there. */
+  /** Whether its Secret has the annotation `reloader.stakater.com/match`, which External Secrets copies there. */
   readonly matchedByReloader: boolean;
   /** Whether its Secret has the label `reconcile.fluxcd.io/watch: Enabled`. */
   readonly watchedByFlux: boolean;
-  /** Whether its Secret has just what it reads, each by its own key. */
+  /** Whether its Secret holds exactly the values that are read, under their own keys. */
   readonly isPlain: boolean;
   /** The properties that its template uses. Absent if it may use all of them. */
   readonly templateProperties?: readonly string[];
-  /** Where it reads which of two logins is in use, and the templates that choose by it. */
+  /** For a dual login: the reference that reads which login is active, and the templates that choose by that value. */
   readonly choice?: {
     readonly by: Reference & { readonly how: 'data' };
     readonly templates: readonly string[];
@@ -60,7 +62,7 @@ export interface SecretSummary {
   readonly refreshPolicy: SyncedSecret['refreshPolicy'];
   readonly refreshInterval: string;
   readonly owner?: ResourceName;
-  /** Whether only Flux has set what it reads. */
+  /** Whether only Flux has set the fields that determine what it reads. */
   readonly isAsApplied: boolean;
   readonly deleting: boolean;
   readonly ready: ReadyCondition;
@@ -83,7 +85,7 @@ export type Reference =
       readonly secretKey?: string;
       readonly version?: string;
       readonly decoding?: Decoding;
-      /** It reads custom_metadata instead of values. */
+      /** Set if the reference reads custom_metadata instead of values. */
       readonly isMetadata?: true;
     }
   | { readonly how: 'find'; readonly store: StoreRef; readonly path?: string; readonly regexp?: string };
@@ -100,7 +102,7 @@ const Remote = z.object({
 
 const SourceRef = z.object({ storeRef: Ref.optional(), generatorRef: Ref.optional() }).optional();
 
-/** The part of an ExternalSecret's spec that says what it reads. */
+/** The part of an ExternalSecret's spec that determines what it reads. */
 export const ReadingSpec = z.object({
   secretStoreRef: Ref.optional(),
   data: listOf(z.object({ secretKey: boundedText(), remoteRef: Remote, sourceRef: SourceRef })),
@@ -213,8 +215,9 @@ function valueTransformsOf(
 }
 
 /**
- * All entries that read values, so no generators. If there are too many, the rest count as one search of
- * everything in each store. Threat: a few objects with tens of thousands of entries, cached in every replica.
+ * Returns all entries that read from a store, which excludes generators. If there are too many, the rest count as one
+ * `find` of everything in each store. Threat: a few objects with tens of thousands of entries, cached in every bot
+ * pod.
  */
 export function referencesOf(spec: ReadingSpec): readonly Reference[] {
   const all = allReferences(spec);
@@ -249,7 +252,7 @@ function readsValues({ metadataPolicy }: z.infer<typeof Remote>): boolean {
   return metadataPolicy !== 'Fetch';
 }
 
-/** More than anybody writes to choose between two logins. */
+/** Longer than any realistic template that chooses between two logins. */
 const maxTemplateLength = 4_096;
 
 function choiceOf({ secretStoreRef, data, target }: Manifest['spec']): Pick<SecretSummary, 'choice'> {
@@ -268,7 +271,7 @@ const clusterStores = new Map<string, StoreRef>();
 
 const namespacedStores = new Map<string, StoreRef>();
 
-/** Without a kind, it is a SecretStore in the ExternalSecret's own namespace (tested on a real operator). */
+/** A reference without a kind means a SecretStore in the ExternalSecret's own namespace (tested on a real operator). */
 function toStoreRef({ kind, name }: z.infer<typeof Ref>): StoreRef {
   const stores = kind === 'ClusterSecretStore' ? clusterStores : namespacedStores;
   const store: StoreRef = stores.get(name) ?? {

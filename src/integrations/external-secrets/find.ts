@@ -6,11 +6,13 @@ import type { Reference } from './external-secret.ts';
 
 /** A `dataFrom.find` that searches the bot's mount. */
 export interface FindSearch {
-  /** Where it searches, below the mount; `''` for all of it. */
+  /** The folder that is searched, relative to the mount; `''` for the whole mount. */
   readonly folder: string;
-  /** What External Secrets prepends to each name that it finds: the folder as written and a slash, or nothing. */
+  /**
+   * The prefix that External Secrets adds to each name that it finds: the folder as written plus a slash, or nothing.
+   */
   readonly prefix: string;
-  /** An RE2 over the whole relative name. Absent for a search by tags or for everything. */
+  /** An RE2 pattern that is matched against the whole relative name. Absent for a search by tags or for everything. */
   readonly regexp?: string;
 }
 
@@ -35,8 +37,8 @@ export function mayFind(find: FindSearch, path: string): boolean {
 }
 
 /*
- * RE2, which External Secrets uses as well: the same syntax, and linear in time. Threat: with JavaScript's own engine,
- * anybody who may write an ExternalSecret could hang the bot with a pattern.
+ * Patterns are compiled with RE2, like in External Secrets, which gives the same syntax and linear time. Threat: with
+ * JavaScript's own engine, anyone who can write an ExternalSecret could hang the bot with a pattern.
  */
 const patterns = new LRUCache<string, RE2JS | 'invalid'>({ max: 500 });
 

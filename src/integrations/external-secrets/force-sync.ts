@@ -1,3 +1,5 @@
+/** Forces an ExternalSecret to sync by annotating it. */
+
 import { annotatedAt, annotateOnce } from '../../clients/kubernetes/api.ts';
 import { ChangeWaiter } from '../../clients/kubernetes/changes.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
@@ -108,7 +110,10 @@ class SyncWatch {
     return this.#failure ?? lateSync(this.#latest, this.#context.cache.secrets.stores());
   }
 
-  /** The cache may be older than our mark. Only an object that has the mark is certainly newer. */
+  /**
+   * The cache may be older than the bot's annotation. Only a cached object that has the annotation is certainly
+   * recent enough.
+   */
   #checkCache(): SyncOutcome | undefined {
     const secret = this.#context.cache.secrets.summary(this.#ticket.name);
     if (secret === undefined || secret.uid !== this.#ticket.uid || secret.mark !== this.#ticket.mark)
@@ -118,13 +123,13 @@ class SyncWatch {
 
   #evaluate(secret: SecretSummary): SyncOutcome | undefined {
     this.#latest = secret;
-    // All that External Secrets still does is remove its finalizer.
+    // External Secrets no longer syncs an object that is being deleted; it only removes its finalizer.
     if (secret.deleting) return { state: 'gone' };
     const unprovable = this.#context.cache.secrets.view(secret)?.secret.unprovable ?? [];
     return evaluateStatus(secret, this.#ticket, unprovable);
   }
 
-  /** Polls occasionally, and sooner after a failure, because the watch doesn't report a repeated one. */
+  /** Polls occasionally, and sooner after a failure, because the watch doesn't report a repeated failure. */
   async #checkServer(): Promise<SyncOutcome | undefined> {
     if (this.#msUntilRead() > 0) return undefined;
     const object = await this.#read();
@@ -191,7 +196,7 @@ export interface Observation extends EventSummary {
   readonly secret: SecretSummary;
 }
 
-/** The outcome if the status didn't answer the ticket in time, and no new failure was observed. */
+/** The outcome if the status didn't reflect the forced sync in time, and no new failure was observed. */
 export function lateSync(latest: SecretSummary | undefined, stores: readonly Store[]): SyncOutcome {
   const { reason, message, status } = latest?.ready ?? { reason: '', message: '', status: 'Unknown' };
   const store = latest === undefined ? undefined : storeProblem(latest, stores);
@@ -215,9 +220,9 @@ function storeProblem({ store, name }: SecretSummary, stores: readonly Store[]):
 }
 
 /**
- * The outcome once the status has answered the ticket; undefined until then. Any status but the one in the
- * PATCH's response is newer: if an older object is being reconciled, writing its status fails with a
- * conflict. So a later change by somebody else does no harm. Even with Ready=True, the reason can say that
+ * Returns the outcome once the status reflects the forced sync, and undefined until then. Any status other than the
+ * one in the PATCH response is newer, because a reconcile of an older version fails with a conflict when it writes
+ * the status. A later change by someone else therefore does no harm. Even with Ready=True, the reason can say that
  * nothing was written.
  */
 export function evaluateStatus(
@@ -248,9 +253,9 @@ function parseSecret(object: unknown): SecretSummary | undefined {
 }
 
 /**
- * The failure, if it came after the mark: judged by its time, or because the first observation didn't show
- * it. Times are in whole seconds, so one in the mark's own second counts. External Secrets gets time to
- * recover from it.
+ * Returns the failure if it happened after the annotation, judged by its timestamp or by its absence from the first
+ * observation. Timestamps are in whole seconds, so a failure in the same second as the annotation counts. The caller
+ * gives External Secrets time to recover from it.
  */
 export function newerFailure(
   { secret, warning }: Observation,

@@ -21,7 +21,10 @@ interface GeneratingSpec {
   };
 }
 
-/** Threat: an object with thousands of generators, cached in every pod. One is enough to stop a sync. */
+/**
+ * Threat: an object with thousands of generators, cached in every bot pod. A single listed generator is enough to
+ * block a sync.
+ */
 const maxListed = 20;
 
 /**

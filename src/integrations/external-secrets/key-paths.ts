@@ -8,7 +8,7 @@ export type LayoutLookup = (store: StoreRef, namespace: string) => VaultLayout |
 
 /** The settings of a Vault store that decide which path a key means. */
 export interface VaultLayout {
-  /** The store's mount, as written; absent if keys begin with it. */
+  /** The store's mount, as written. Absent if the keys start with the mount instead. */
   readonly path?: string;
   readonly version: 'v1' | 'v2';
 }
@@ -21,7 +21,7 @@ export function rawPath(reference: Reference, layout: VaultLayout, mount: string
 }
 
 /**
- * The folder below the mount that a `find` with this path lists (`''` for the mount's root); undefined if it searches
+ * The folder under the mount that a `find` with this path lists (`''` for the mount's root). Undefined if it searches
  * elsewhere.
  */
 export function normaliseFolder(
@@ -46,9 +46,9 @@ function relativeTo(path: string, root: string): string | undefined {
 }
 
 /**
- * The path below the mount that a key reads; undefined if it reads elsewhere. Vault's Go client cleans the whole
- * request path before it sends it, so `/x`, `kv//x`, `kv/data/a/../x` and `x/` all read `x`, and enough `..` leave the
- * mount. The result is plain text: VaultPath decides whether Chatelaine accepts it.
+ * The path under the mount that a key reads, or undefined if it reads elsewhere. Vault's Go client cleans the whole
+ * request path before sending it, so `/x`, `kv//x`, `kv/data/a/../x` and `x/` all read `x`, and enough `..` segments
+ * leave the mount. The result is not validated: VaultPath decides whether Chatelaine accepts it.
  */
 export function normaliseKey(layout: VaultLayout, key: string, mount: string): string | undefined {
   return relativeTo(buildPath(layout, key), `${mount}/data`);

@@ -6,7 +6,6 @@ import type { Call } from '../../core/call.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
 import type { DeliveryContext } from '../delivery-context.ts';
 
-/** Annotates a store, so that External Secrets validates it again. */
 export async function revalidateStore(
   { api, guard }: DeliveryContext,
   store: StoreName,

@@ -17,21 +17,18 @@ import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
 import { layoutInOwnVault, pointsAtMount } from './stores.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
-  /** What it reads from the bot's own Vault. */
+  /** The credentials that the generator reads, if they come from the bot's own Vault. */
   readonly login: EngineLogin | undefined;
 }
 
-/** What an ExternalSecret reads by, in its own namespace. */
+/** A store or generator that an ExternalSecret uses in its own namespace. */
 interface OwnSource {
   readonly kind: 'SecretStore' | 'VaultDynamicSecret';
   readonly name: string;
   readonly isAsApplied: boolean;
 }
 
-/**
- * Indexes ExternalSecrets by name, by the paths that they read and by their stores. After an object or one of
- * its stores has changed, its view is rebuilt on the next lookup.
- */
+/** After an ExternalSecret or one of its stores has changed, its view is rebuilt on the next lookup. */
 export class SecretIndex {
   readonly #identity: VaultIdentity;
   readonly #stores = new Map<string, StoreSummary>();
@@ -41,9 +38,9 @@ export class SecretIndex {
   readonly #stale = new Set<string>();
   readonly #byPath = new MultiMap();
   readonly #byStore = new MultiMap();
-  /** By target Secret: only ExternalSecrets that put Reloader's match annotation on it. */
+  /** Maps a target Secret to the ExternalSecrets that put Reloader's match annotation on it. */
   readonly #matchedTargets = new MultiMap();
-  /** Likewise with Flux's label. */
+  /** Maps a target Secret to the ExternalSecrets that put Flux's watch label on it. */
   readonly #watchedTargets = new MultiMap();
   readonly #withFind = new Set<string>();
   #all: readonly SyncedSecret[] | undefined;
@@ -95,7 +92,7 @@ export class SecretIndex {
     if (this.#generators.delete(key)) this.#storeChanged(key);
   }
 
-  /** As last reported by the API server, whether or not it reads the bot's mount. */
+  /** The ExternalSecret as last reported by the API server, whether or not it reads the bot's mount. */
   summary(name: ObjectName): SecretSummary | undefined {
     return this.#summaries.get(formatObjectName(name));
   }
@@ -127,7 +124,8 @@ export class SecretIndex {
   }
 
   /**
-   * Those that fail, or are Ready without a Secret, and that read the bot's mount or name a missing store.
+   * The ExternalSecrets that are failing or are Ready without a Secret, among those that read the bot's mount or name
+   * a missing store.
    */
   failing(): readonly SecretSummary[] {
     this.#refresh();
@@ -139,7 +137,7 @@ export class SecretIndex {
     });
   }
 
-  /** The view of an object that was just read, as the cache may still have an older version. */
+  /** Builds the view from this summary, which may be newer than the cached one. */
   view(summary: SecretSummary): SecretView | undefined {
     const layoutOf: LayoutLookup = (store, namespace) =>
       layoutInOwnVault(this.#stores.get(storeKey(store, namespace)), this.#identity);
@@ -220,7 +218,7 @@ export class SecretIndex {
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
     return [...this.#summaries.values()]
       .filter(({ name, references, choice }) =>
-        // Threat: who may switch the login that others have.
+        // The reference to the active login counts too. Threat: someone switches a login that other namespaces use.
         [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = this.#stores.get(storeKey(reference.store, name.namespace));
           if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
@@ -236,7 +234,7 @@ export class SecretIndex {
     return this.#matchedTargets.has(`${namespace}/${secret}`);
   }
 
-  /** Whether an ExternalSecret puts the label on this Secret that has Flux watch it. */
+  /** Whether an ExternalSecret puts Flux's watch label on this Secret. */
   watchedByFlux(namespace: Namespace, secret: ResourceName): boolean {
     return this.#watchedTargets.has(`${namespace}/${secret}`);
   }
@@ -313,7 +311,7 @@ function targetOf({ name, targetSecret }: SecretSummary): string {
   return `${name.namespace}/${targetSecret}`;
 }
 
-/** `secret retained` is no failure: the Secret keeps what it had before External Secrets found no data. */
+/** `secret retained` is not a failure: External Secrets found no data, and the Secret keeps its previous content. */
 function isFailing({ ready }: SecretSummary): boolean {
   return ready.status === 'False' || ready.reason === 'SecretMissing' || ready.reason === 'SecretDeleted';
 }

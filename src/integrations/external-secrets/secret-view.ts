@@ -1,3 +1,5 @@
+/** Resolves an ExternalSecret's references against its stores, to find what it reads from the bot's Vault. */
+
 import type { VaultPath } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
@@ -14,7 +16,7 @@ import { parsePath, parseProperty } from './names.ts';
 import type { StoreSummary } from './stores.ts';
 import { finalReason, unprovableReasons, unsyncableReason } from './sync-rules.ts';
 
-/** An ExternalSecret as the port returns it, and what is needed to find the readers of a path. */
+/** An ExternalSecret as the port returns it, plus the data that is needed to find the readers of a path. */
 export interface SecretView {
   readonly secret: SyncedSecret;
   readonly finds: readonly FindSearch[];
@@ -24,7 +26,7 @@ export interface SecretView {
   readonly unsupportedPaths: number;
 }
 
-/** Undefined if it reads nothing from the bot's mount, nor a login from an engine of the same Vault. */
+/** Returns undefined if the ExternalSecret reads neither the bot's mount nor credentials from the same Vault. */
 export function viewSecret(
   summary: SecretSummary,
   layoutOf: LayoutLookup,
@@ -72,13 +74,13 @@ function passwordDecoding(
   return isDecoded ? { decodesPassword: true } : {};
 }
 
-/** A store would end a dynamic role's user as soon as it is read: it revokes its token. */
+/** Ignores dynamic roles: a store revokes its token after each read, which immediately drops a dynamic user. */
 function staticLogin(reference: Reference, layout: VaultLayout | undefined): readonly EngineLogin[] {
   const login = layout && readLogin(reference, layout);
   return login?.kind === 'static' ? [login] : [];
 }
 
-/** Each once. Most ExternalSecrets have none. */
+/** Lists each role once. Most ExternalSecrets have none. */
 function rolesOf(logins: readonly EngineLogin[]): Pick<SyncedSecret, 'staticRoles' | 'dynamicRoles'> {
   if (logins.length === 0) return {};
   const of = (kind: EngineLogin['kind']): readonly EngineLogin['role'][] => {
@@ -93,8 +95,9 @@ function rolesOf(logins: readonly EngineLogin[]): Pick<SyncedSecret, 'staticRole
 }
 
 /**
- * Whether a reference could mean a path of the bot's mount, whichever address its store has. One without a known store
- * of Vault may write the key in any of the usual ways. Threat: a path that is deleted while somebody still reads it.
+ * Whether a reference might refer to a path in the bot's mount, whatever its store's URL. If the store isn't a known
+ * Vault store, all the usual ways to write the key are tried. Threat: a path is deleted while an ExternalSecret still
+ * reads it.
  */
 export function mayReferTo(
   reference: Reference,
@@ -104,12 +107,12 @@ export function mayReferTo(
   const layouts: readonly VaultLayout[] =
     store?.vault === undefined ? [{ path: mount, version: 'v2' }, { version: 'v2' }] : [store.vault];
   return layouts.some((layout) => {
-    // A mount of a Vault namespace can be written with it: `team/kv`.
+    // A mount may be written with its Vault namespace as a prefix: `team/kv`.
     const written = layout.path === undefined ? mount : trimSlashes(layout.path);
     if (written !== mount && !written.endsWith(`/${mount}`)) return false;
     const raw = rawPath(reference, layout, written);
     if (raw === undefined) return false;
-    // Another provider's `find` searches no Vault, and would fit nearly everything.
+    // Another provider's `find` doesn't search Vault, and would match almost every path.
     return reference.how === 'find'
       ? store?.isOtherProvider !== true && mayFind(toFindSearch(reference, raw), path)
       : raw === path;
@@ -123,8 +126,8 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   const decoding = reference.decoding === undefined ? {} : { decoding: reference.decoding };
   const selector = reference.property ? { selector: reference.property } : {};
   if (how === 'extract') return { path, how, ...version, ...decoding, ...selector };
-  // A property may be an expression that selects a part of a value. If it is no plain name, the whole secret counts as
-  // read.
+  // A property may be an expression that selects part of a value. If it isn't a plain name, the whole secret counts
+  // as read.
   const property = reference.property === undefined ? undefined : parseProperty(reference.property);
   return {
     path,
@@ -162,7 +165,10 @@ function toExternalSecret(summary: SecretSummary, reads: readonly SecretRead[], 
   };
 }
 
-/** A Secret that External Secrets doesn't own alone may keep what was there before. */
+/**
+ * The template is reported only if External Secrets fully controls the Secret. A shared Secret may keep earlier
+ * values.
+ */
 function templateFields({
   templateProperties,
   isCurrent,

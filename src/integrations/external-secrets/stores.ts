@@ -9,13 +9,13 @@ import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import type { StoreRef } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
 
-/** What is cached of a SecretStore or a ClusterSecretStore. */
+/** The cached part of a SecretStore or a ClusterSecretStore. */
 export interface StoreSummary extends StoreRef {
   readonly namespace?: Namespace;
   readonly ready: ReadyCondition;
-  /** Whether it reads something else than Vault or OpenBao. */
+  /** Whether the store's provider is neither Vault nor OpenBao. */
   readonly isOtherProvider: boolean;
-  /** Whether nobody but Flux has set what it reads by. */
+  /** Whether only Flux has set the store's provider. */
   readonly isAsApplied: boolean;
   /** Absent for a store of another provider. */
   readonly vault?: VaultLayout & { readonly server: string; readonly namespace: string };
@@ -65,19 +65,22 @@ export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary
   };
 }
 
-/** What is known of a VaultDynamicSecret: which path of which Vault it reads, and how it logs in there. */
+/** The cached part of a VaultDynamicSecret: which path it reads from which Vault, and how it logs in. */
 export interface Generator {
   readonly namespace: Namespace;
   readonly name: string;
   readonly path: string;
   readonly vault: VaultLayout & { readonly server: string; readonly namespace: string };
-  /** Whether only Flux has set what it reads. */
+  /** Whether only Flux has set the generator's spec. */
   readonly isAsApplied: boolean;
-  /** Absent if it doesn't log in by Kubernetes. */
+  /** Absent unless the generator uses Kubernetes auth. */
   readonly auth?: { readonly mountPath: string; readonly role: string } | undefined;
 }
 
-/** Threat: a tenant's own object, whose names would run something for the administrator who pastes a command with them. */
+/**
+ * The names are validated because the doctor prints them in a command. Threat: a tenant picks names that run code in
+ * the shell of the admin who pastes it.
+ */
 const KubernetesAuth = z.object({ kubernetes: z.object({ mountPath: VaultMount, role: RoleName }) });
 
 const VaultDynamicSecret = z.object({
@@ -106,17 +109,17 @@ export function readGenerator(object: unknown): Generator {
   };
 }
 
-/** The Vault that the bot writes to, to tell its stores from others. */
+/** Identifies the Vault that the bot writes to, so that its stores can be told from others. */
 export interface VaultIdentity {
-  /** Every address by which stores may name it: `http://vault.security.svc:8200`. */
+  /** Every URL that stores may use for this Vault, such as `http://vault.security.svc:8200`. */
   readonly addresses: readonly string[];
-  /** Vault's own namespace, where it has any. */
+  /** The Vault namespace, if there is one. */
   readonly namespace?: string;
-  /** The KV v2 mount, without slashes at its ends. */
+  /** The KV v2 mount, without leading or trailing slashes. */
   readonly mount: string;
 }
 
-/** Whether a store is for the bot's mount: its path says so, or leaves the mount to the keys. */
+/** Whether a store can read the bot's mount: its path is that mount, or it has no path and the keys name the mount. */
 export function pointsAtMount(store: StoreSummary, identity: VaultIdentity): boolean {
   const layout = layoutInOwnVault(store, identity);
   if (layout === undefined) return false;
@@ -142,8 +145,8 @@ function sameAddress(one: string, other: string): boolean {
 }
 
 /**
- * Letter case in the host, the scheme's default port and a slash at the end make no difference. Nor does how much of its
- * name a Service is called by: `vault.security`, `vault.security.svc`, `vault.security.svc.cluster.local`.
+ * Ignores the host's letter case, the scheme's default port and a trailing slash. Also treats the forms of a Service
+ * name as equal: `vault.security`, `vault.security.svc`, `vault.security.svc.cluster.local`.
  */
 function normaliseAddress(text: string): string | undefined {
   if (!URL.canParse(text)) return undefined;

@@ -1,3 +1,5 @@
+/** Lists the failing ExternalSecrets, each with its reason. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { listPages } from '../../clients/kubernetes/api.ts';
@@ -12,13 +14,13 @@ export interface FailuresContext {
   readonly cache: ClusterCache;
 }
 
-/** A warning about an object. `message` may quote a value, so it must only be matched. */
+/** A Warning Event about an object. `message` may quote a secret value, so match it but never show it. */
 export interface Warning {
   readonly reason: string;
   readonly message: string;
   /** Milliseconds since 1970, by the reporter's clock. Often rounded to seconds. */
   readonly at: number;
-  /** How often it was reported. */
+  /** How many times the Event was reported. */
   readonly count: number;
 }
 
@@ -34,7 +36,7 @@ export async function listFailures(
   return failing.map((secret) => failureOf(secret, warnings.get(secret.uid)));
 }
 
-/** Enough to group the failures. */
+/** Enough pages of Events to group the failures. */
 const maxPages = 10;
 
 async function fetchWarnings(api: KubernetesApi, call: Call): Promise<ReadonlyMap<string, Warning>> {
@@ -113,7 +115,7 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
     return { ...base, group: missing, says: missing, fix, bySeal: false, noSecret: true };
   }
   const { causedByVault = false, ...why } = withPath(explainOrUnknown(ready.message, warning), secret);
-  // If a store can't reach Vault, all failures that this causes are one group, whatever each message says.
+  // If a store can't reach Vault, all the failures that this causes form one group, whatever each message says.
   return {
     ...base,
     ...why,
@@ -123,16 +125,16 @@ function failureOf(secret: SecretSummary, warning: Warning | undefined): SyncFai
   };
 }
 
-/** A failure of External Secrets, in our own words. */
+/** An External Secrets failure, in the bot's own words. */
 export interface Explanation {
   readonly says: string;
-  /** What a person does about it, as a sentence without its full stop. */
+  /** What the user should do, as a sentence without a full stop. */
   readonly fix?: string;
-  /** The cause is Vault or the connection to it, not what is being read. */
+  /** Set if the cause is Vault or the connection to it, rather than the path being read. */
   readonly causedByVault?: true;
-  /** Vault lacks what is being read. */
+  /** Set if the path or key is missing in Vault. */
   readonly lacksValue?: true;
-  /** It passes by itself, because External Secrets retries. */
+  /** Set if the failure is temporary, so that External Secrets' own retries resolve it. */
   readonly isTransient?: true;
 }
 
@@ -146,9 +148,9 @@ function explainOrUnknown(status: string, warning: Warning | undefined): Explana
 }
 
 /*
- * External Secrets has no codes for why a sync failed, only the text of an Event. That text is matched and
- * never shown. Threat: an error in a template or in decoding can quote the value that it failed on, and no
- * value must ever get into Slack. For unknown failures, people are told where to read the Events.
+ * External Secrets has no error codes for a failed sync, only the text of an Event. That text is matched but never
+ * shown. Threat: a template or decoding error can quote the value that it failed on, and no value may ever reach
+ * Slack. For an unknown failure, users are told where to read the Events.
  */
 const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
   {
@@ -255,7 +257,7 @@ export function explainFailure(text: string): Explanation | undefined {
   return explained;
 }
 
-/** Names what it reads, as the ExternalSecret does. */
+/** Replaces `PATH` in the fix with the first key that the ExternalSecret reads, as written there. */
 export function withPath<T extends Explanation | undefined>(why: T, { references }: SecretSummary): T {
   const keys = references.flatMap((each) => (each.how === 'find' ? [] : each.key));
   const fix = why?.fix?.replace('PATH', keys[0] ?? 'it');

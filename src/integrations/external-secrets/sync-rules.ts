@@ -5,15 +5,15 @@ import type { SecretRead, UpdateBlocker } from '../../ports/secret-sync.ts';
 import type { SecretSummary } from './external-secret.ts';
 
 /**
- * Why no sync can be requested; undefined if it can. Follows shouldRefresh of External Secrets, and was tested on a
- * real one.
+ * Why a sync can't be forced; undefined if it can. Follows shouldRefresh in External Secrets, and was tested against
+ * the real operator.
  */
 export function unsyncableReason(summary: SecretSummary): string | undefined {
   if (summary.deleting) return 'it is being deleted';
   if (summary.owner !== undefined) {
     return `ClusterExternalSecret ${summary.owner} owns it and overwrites its annotations; that one must be annotated`;
   }
-  // One that has never synced is read once all the same.
+  // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
   if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
   if (summary.refreshPolicy === 'CreatedOnce') {
     return 'its refreshPolicy is CreatedOnce: External Secrets never reads it again';
@@ -24,12 +24,12 @@ export function unsyncableReason(summary: SecretSummary): string | undefined {
   return undefined;
 }
 
-/** Why its Secret stays as it is for good, whatever is in Vault. */
+/** Why the Secret never changes again, whatever is written to Vault. */
 export function finalReason(summary: SecretSummary): UpdateBlocker | undefined {
   const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
   if (creationPolicy === 'None')
     return { why: 'it makes no Secret', fix: 'set spec.target.creationPolicy to Owner' };
-  // One that has never synced is read once all the same.
+  // An ExternalSecret that has never synced is still synced once, whatever its refresh policy.
   if (summary.syncedResourceVersion === undefined || summary.syncedResourceVersion === '') return undefined;
   if (immutable) return { why: 'its Secret is immutable', fix: 'take out spec.target.immutable' };
   if (refreshPolicy === 'CreatedOnce')
@@ -39,7 +39,7 @@ export function finalReason(summary: SecretSummary): UpdateBlocker | undefined {
   return undefined;
 }
 
-/** Why Ready=True would not prove that the new value is in the Secret. */
+/** The reasons why Ready=True wouldn't verify that the new value is in the Secret. */
 export function unprovableReasons(
   summary: SecretSummary,
   reads: readonly Pick<SecretRead, 'path' | 'version'>[],

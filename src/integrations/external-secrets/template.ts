@@ -22,7 +22,7 @@ export const SecretTemplate = z.object({
 
 export type SecretTemplate = z.infer<typeof SecretTemplate>;
 
-/** More than anybody writes in one object. */
+/** More references than any realistic object has. */
 export const maxReferences = 500;
 
 /** If a rewrite or a variable hides which value is decoded, every value counts as decoded. */
@@ -59,8 +59,8 @@ export function makesKeys(template: SecretTemplate | undefined): boolean {
 }
 
 /**
- * The properties that a template uses. String literals count, because they may be names. Undefined without a
- * template, or if the template may use everything: then whatever is read may end up in the Secret.
+ * The properties that a template uses. String literals count, because they may be names. Undefined if there is no
+ * template or it may use everything; any value that is read may then end up in the Secret.
  */
 export function propertiesInTemplate(template: SecretTemplate | undefined): readonly string[] | undefined {
   if (template === undefined || template.templateFrom.length > 0 || template.mergePolicy === 'Merge') {
@@ -84,7 +84,7 @@ const byIndex = /\b(?:index|get)\s+\.\s+(?="|`)/g;
 /** A string literal of a Go template. */
 const literal = /"[^"]*"|`[^`]*`/g;
 
-/** A dot without a name after it, or `$`: both are the root, which has every property. */
+/** Whether an action uses a bare dot or `$`. Both refer to the root, which has every property. */
 function mayUseEverything(action: string): boolean {
   const bare = action.replace(byIndex, '').replace(literal, '');
   return /\$|(?<![\w)\]])\.(?![A-Za-z_0-9])/.test(bare);

@@ -1,3 +1,5 @@
+/** Implements the Snapshots port. */
+
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
@@ -55,9 +57,9 @@ const enforcedCacheMs = 5 * 60_000;
 const probeMark = 'probe000';
 
 /**
- * Checks that the policy which limits the bot to copies of the CronJob's Job is enforced, with a dry run of a
- * Job that differs. Threat: without the policy, the right to create a Job is the right to run anything in
- * that namespace, under any of its accounts. So without it, no Job is created.
+ * Checks that the policy that limits the bot to copies of the CronJob's Job is enforced, with a dry run of a
+ * different Job. Threat: without the policy, permission to create a Job is permission to run anything in that
+ * namespace, under any of its ServiceAccounts. So without the policy, no Job is created.
  */
 export class SnapshotGuard {
   readonly #context: SnapshotContext;
@@ -83,7 +85,7 @@ export class SnapshotGuard {
     return guard;
   }
 
-  /** Throws policy-not-enforced unless the policy is enforced. Rethrows a transient fault of the test. */
+  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
   async require(doing: string, call: Call): Promise<void> {
     const guard = await this.#cachedOrProbe(call).catch((error: unknown) => {
       if (isTransient(error)) throw error;
@@ -260,7 +262,7 @@ function findCondition({ status }: SnapshotJob, type: string): Conditions[number
 
 const JobList = z.object({ items: z.array(SnapshotJob) });
 
-/** The namespace's quota allows fewer. */
+/** The namespace's quota allows fewer Jobs than this. */
 const maxJobs = '100';
 
 /** All Jobs in the CronJob's namespace. */
@@ -285,7 +287,10 @@ function noCronJobFault({ cronJob }: SnapshotContext, doing: string): Chatelaine
   });
 }
 
-/** The same mark gives the same name: if the CronJob controls such a Job, it was requested earlier. */
+/**
+ * The same mark gives the same name. If the CronJob already controls a Job with that name, an earlier attempt created
+ * it.
+ */
 async function createJob(
   context: SnapshotContext,
   cronJob: SnapshotCronJob,
@@ -313,7 +318,7 @@ async function createJob(
   throw unexpectedAnswer({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'making a Job' });
 }
 
-/** The API server answers 403 in both cases. */
+/** The API server returns 403 both for a missing permission and for an exhausted quota. */
 function deniedOrQuotaFault({ doing, wrong }: ChatelaineError, namespace: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-denied',
@@ -337,7 +342,7 @@ async function awaitJob(
   return outcome ?? { state: 'late' };
 }
 
-/** Undefined while the API server doesn't answer, as the Job continues without it. */
+/** Returns undefined while the API server is unreachable, because the Job keeps running regardless. */
 async function fetchJob(
   { api, cronJob }: SnapshotContext,
   { job }: SnapshotTicket,

@@ -3,15 +3,17 @@
 import type { WorkloadKind } from '../../ports/workloads.ts';
 import { PodSpec } from './pod-spec.ts';
 
-/** A key of a Secret from which a server takes the password that it asks of others. */
+/** A Secret key from which a database server reads the password that it requires of its clients. */
 export interface OwnPassword {
   readonly secret: string;
   readonly key: string;
-  /** start: of each pod. once: when the server makes its database, and never again. */
+  /** start: read every time a pod starts. once: read only when the server initializes its database. */
   readonly taken: 'start' | 'once';
 }
 
-/** By the names of their variables, whatever the image is called. Dragonfly's operator sets `DFLY_requirepass`. */
+/**
+ * Variables that only servers have, so the image name doesn't matter. The Dragonfly operator sets `DFLY_requirepass`.
+ */
 const ownVariables = new Map<string, OwnPassword['taken']>([
   ['DFLY_requirepass', 'start'],
   ['DFLY_PASSWORD', 'start'],
@@ -19,7 +21,7 @@ const ownVariables = new Map<string, OwnPassword['taken']>([
   ['MYSQL_ROOT_PASSWORD', 'once'],
 ]);
 
-/** Apps have these, too, as what they log in with. */
+/** Apps use the additional variables too, for their own login, so these count only in a known server image. */
 const serverVariables = new Map<string, OwnPassword['taken']>([
   ...ownVariables,
   ['POSTGRES_PASSWORD', 'once'],
@@ -27,7 +29,7 @@ const serverVariables = new Map<string, OwnPassword['taken']>([
   ['MYSQL_PASSWORD', 'once'],
 ]);
 
-/** The official images, and those that are built on them. */
+/** Matches the official database images, and images that are built on them. */
 const serverImage =
   /(?:^|\/)(?:dragonfly|mariadb|mysql|postgres|postgresql|postgis|pgvector|pgvecto-rs|timescaledb(?:-ha)?)(?:[:@]|$)/;
 
@@ -35,7 +37,7 @@ export function ownPasswordsOf(
   kind: WorkloadKind,
   { containers }: PodSpec,
 ): { readonly ownPasswords?: readonly OwnPassword[] } {
-  // What a Job has for variables is what it logs in with.
+  // A Job is a client, so its variables hold the password that it logs in with.
   if (kind === 'CronJob') return {};
   const found = containers.flatMap(({ image, env, envFrom }) => {
     const isServer = serverImage.test(image);
@@ -46,7 +48,7 @@ export function ownPasswordsOf(
         ? []
         : { secret: secretKeyRef.name, key: secretKeyRef.key, taken };
     });
-    // The Secret's keys are the variables.
+    // With `envFrom`, the Secret's keys are the variable names.
     const copied = (isServer ? envFrom : []).flatMap(({ secretRef }) =>
       [...variables].map(([key, taken]) => ({ secret: secretRef.name, key, taken })),
     );
@@ -55,5 +57,5 @@ export function ownPasswordsOf(
   return found.length === 0 ? {} : { ownPasswords: found.slice(0, maxOwnPasswords) };
 }
 
-/** More than a pod ever has. */
+/** More passwords than any realistic pod has. */
 const maxOwnPasswords = 50;

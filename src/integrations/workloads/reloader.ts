@@ -50,7 +50,7 @@ function isTrue(text: string | undefined): boolean {
   return text !== undefined && ['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text);
 }
 
-/** Threat: each entry is compiled as a pattern, and an annotation has room for a hundred thousand. */
+/** Threat: each entry is compiled as a pattern, and an annotation has room for a hundred thousand entries. */
 const maxListed = 200;
 
 function splitList(text: string | undefined): readonly string[] {

@@ -1,4 +1,4 @@
-/** Restarts a workload, then follows its rollout. */
+/** Restarts a workload by annotating it. */
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { annotateOnce } from '../../clients/kubernetes/api.ts';
@@ -48,7 +48,7 @@ function notRestartable(kind: 'CronJob' | 'HelmRelease', doing: string): Chatela
   });
 }
 
-/** A ticket for the next rollout, no matter who starts it. */
+/** Records the baseline for the next rollout, no matter who starts it. */
 export async function watchRollout(
   { api }: DeliveryContext,
   workload: WorkloadName,
@@ -107,7 +107,10 @@ class RolloutWatch {
       : lateRollout(this.#workload?.rollout, this.#ticket.generation);
   }
 
-  /** The cache may be older than what was last read, or than our mark. Of a HelmRelease nothing would show that. */
+  /**
+   * Uses the cached object only if it is at least as new as the last read and the bot's annotation. A HelmRelease has
+   * no field that would show this, so it is always read from the API server.
+   */
   #updateFromCache(): void {
     const { workload, uid, mark } = this.#ticket;
     if (workload.kind === 'HelmRelease') return;
@@ -154,7 +157,7 @@ export function lateRollout(rollout: RolloutStatus | undefined, minGeneration: n
       message: "the cluster's controller has not taken it up",
     };
   }
-  // Old pods may be ready, too, but whatever exceeds their number must be new.
+  // Old pods may be ready too, so only the ready pods beyond their number are certainly new.
   const readyOfNew = Math.max(0, Math.min(ready - oldPodCount(rollout), updated));
   return { state: 'late', ready: readyOfNew, wanted: desired, message: describeProgress(rollout) };
 }

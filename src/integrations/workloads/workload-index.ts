@@ -18,11 +18,11 @@ function upgradedWithin(progress: FluxProgress | undefined): string {
   return `Flux upgrades it in its own time${within}`;
 }
 
-/** What a Secret itself asks for. */
+/** Looks up the annotations and labels with which a Secret asks for its users to be updated. */
 export interface SecretMarks {
-  /** Whether it has the annotation that Reloader searches for. */
+  /** Whether the Secret has the annotation that Reloader searches for. */
   matchedByReloader(namespace: Namespace, secret: ResourceName): boolean;
-  /** Whether it has the label with which Flux reconciles what uses it as soon as it changes. */
+  /** Whether the Secret has the label that makes Flux reconcile its users as soon as it changes. */
   watchedByFlux(namespace: Namespace, secret: ResourceName): boolean;
 }
 
@@ -150,8 +150,8 @@ function keysOf({ keys }: WorkloadSummary, secret: ResourceName): Pick<Workload,
 }
 
 /**
- * A HelmRelease doesn't say when Flux last looked at it and found nothing to change. But it looks at every interval, so one
- * that is Ready has what its Secrets held then.
+ * A HelmRelease doesn't record when Flux last reconciled it without finding a change. But Flux reconciles it at every
+ * interval, so a Ready release has at least the values that its Secrets held one interval ago.
  */
 function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: number): string | undefined {
   const intervalMs = parseDuration(flux?.interval ?? '');
@@ -161,10 +161,10 @@ function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: numb
   return looked > Date.parse(rolledOutAt) ? new Date(looked).toISOString() : rolledOutAt;
 }
 
-/** Flux spreads its work by so much of an interval, and takes a moment for each. */
+/** The fraction of an interval to allow for Flux's jitter and for the time that a reconcile takes. */
 const jitter = 0.1;
 
-/** Flux may have failed on a request. */
+/** A Flux object's annotation counts only if Flux has handled that request successfully. */
 function markOf({ mark, flux }: WorkloadSummary): string | undefined {
   return flux === undefined || (flux.isAnswered && flux.ready.status === 'True') ? mark : undefined;
 }

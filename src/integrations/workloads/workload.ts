@@ -1,3 +1,5 @@
+/** Parses a workload into the summary that is cached. */
+
 import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { bounded, boundedText, intern, listOf } from '../../clients/kubernetes/fields.ts';
@@ -13,7 +15,7 @@ import { PodSpec, secretUsesOf } from './pod-spec.ts';
 import type { ReloaderSettings } from './reloader.ts';
 import { reloaderSettings } from './reloader.ts';
 
-/** What is cached of a workload. */
+/** The cached part of a workload. */
 export interface WorkloadSummary {
   readonly workload: WorkloadName;
   readonly uid: string;
@@ -22,7 +24,7 @@ export interface WorkloadSummary {
   /** The ServiceAccount whose image pull Secrets its pods get. Absent if the pods name their own. */
   readonly imagePullAccount?: string;
   readonly reloader?: ReloaderSettings;
-  /** Why neither Reloader nor the bot restarts it. */
+  /** Why neither Reloader nor the bot restarts the workload. */
   readonly notRestartedReason?: string;
   readonly replicas: number;
   readonly mark?: string;
@@ -30,12 +32,12 @@ export interface WorkloadSummary {
   readonly createdAt?: string;
   readonly setsPassword?: true;
   readonly images?: readonly string[];
-  /** What it takes as a database's own password. */
+  /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
   readonly rollout: RolloutStatus;
-  /** By Secret: the keys that it takes; none if any counts. */
+  /** Maps each Secret to the keys that the workload uses. The list is empty if every key counts. */
   readonly keys?: ReadonlyMap<string, readonly string[]>;
-  /** Of an object of Flux, which has no pods. */
+  /** Present only for a Flux object, which has no pods. */
   readonly flux?: FluxProgress;
 }
 
@@ -187,7 +189,7 @@ const noPods = {
   conditions: [],
 } as const;
 
-/** `ghcr.io/home-operations/postgres-init`, and copies of it: at every start it sets the password of the app's user. */
+/** Matches `ghcr.io/home-operations/postgres-init` and its copies, which set the app user's password on every start. */
 const postgresInit = /(?:^|\/)postgres-init(?:[:@]|$)/;
 
 function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest): RolloutStatus {
@@ -202,7 +204,7 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
     return {
       ...general,
       desired: status.desiredNumberScheduled,
-      // A DaemonSet doesn't count its pods, but the nodes that have one, new or old.
+      // A DaemonSet doesn't count its pods. It counts the nodes that run one, new or old.
       total: status.currentNumberScheduled,
       updated: status.updatedNumberScheduled,
       ready: status.numberReady,

@@ -1,6 +1,8 @@
+import { parseArgs } from 'node:util';
 import { buildBundle } from './build-bundle.ts';
 import { describeLoad, describeMachine } from './describe-machine.ts';
 import { measureAcknowledgement } from './measure-acknowledgement.ts';
+import { measureAgainst } from './measure-against.ts';
 import { measureFullCache } from './measure-cache.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
@@ -47,9 +49,15 @@ async function measureStandIns(): Promise<readonly Row[]> {
   return rows;
 }
 
+function measure(): Promise<readonly Row[]> {
+  const { values } = parseArgs({ options: { real: { type: 'boolean' }, against: { type: 'string' } } });
+  if (values.against !== undefined) return measureAgainst(values.against);
+  return values.real === true ? measureReal(say) : measureStandIns();
+}
+
 console.log(describeMachine());
 const began = performance.now();
-const rows = process.argv.includes('--real') ? await measureReal(say) : await measureStandIns();
+const rows = await measure();
 console.log(`\n${formatReport(rows)}`);
 console.log(`${((performance.now() - began) / 1000).toFixed(0)} s, ${describeLoad()} at the end`);
 process.exit();

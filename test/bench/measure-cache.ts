@@ -80,7 +80,7 @@ function memoryRows(idle?: number, afterwards?: number, plain?: number): readonl
 }
 
 /** Memory once it has not moved by more than a hundredth for two seconds, or after ten. */
-async function settledMemory(bot: Child): Promise<number | undefined> {
+export async function settledMemory(bot: Child): Promise<number | undefined> {
   let last = bot.residentMb();
   let calm = 0;
   for (let look = 0; look < 20 && calm < 4; look += 1) {

@@ -1,0 +1,114 @@
+/** Compares this checkout with another one, by running their bundles in turn against the same mock servers. */
+import { freePort } from '../../playground/configuration.ts';
+import { seedHomelab } from '../../playground/kubernetes/seed.ts';
+import { seedSynthetic } from '../../playground/kubernetes/seed-synthetic.ts';
+import { channels, people } from '../../playground/slack/seed.ts';
+import { stateOf } from '../../playground/text-client.ts';
+import { startWorld, type World } from '../../playground/world.ts';
+import { buildBundle } from './build-bundle.ts';
+import { settledMemory } from './measure-cache.ts';
+import type { Row } from './report.ts';
+import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
+import { type Child, startChild, untilReady } from './start-child.ts';
+import { median } from './statistics.ts';
+
+const rounds = 10;
+const rotationsPerRound = 8;
+const fullCacheRounds = 4;
+const externalSecrets = 10_000;
+const maxRatio = 1.05;
+
+type Side = 'ours' | 'theirs';
+
+type AddSample = (what: string, value: number | undefined) => void;
+
+export async function measureAgainst(checkout: string): Promise<readonly Row[]> {
+  const bundles = { ours: buildBundle(), theirs: buildBundle(checkout) };
+  const samples = new Map<string, { ours: number[]; theirs: number[] }>();
+  const inTurn = async (
+    count: number,
+    run: (bundle: string, record: AddSample) => Promise<void>,
+  ): Promise<void> => {
+    for (let round = 0; round < count; round += 1) {
+      // The order alternates, so that a machine that gets slower or faster favours neither side.
+      const sides: readonly Side[] = round % 2 === 0 ? ['ours', 'theirs'] : ['theirs', 'ours'];
+      for (const side of sides) {
+        await run(bundles[side], (what, value) => {
+          const both = samples.get(what) ?? { ours: [], theirs: [] };
+          if (value !== undefined) samples.set(what, { ...both, [side]: [...both[side], value] });
+        });
+      }
+    }
+  };
+  await inTurn(rounds, measureRotations);
+  await inTurn(fullCacheRounds, measureFullCache);
+  return [...samples].map(([what, { ours, theirs }]) => {
+    const ratio = median(ours) / median(theirs);
+    const measured = `${ratio.toFixed(3)} (medians ${median(ours).toFixed(0)} and ${median(theirs).toFixed(0)}, n = ${ours.length})`;
+    return { what, measured, target: `≤ ${maxRatio}`, met: ratio <= maxRatio };
+  });
+}
+
+async function measureRotations(bundle: string, record: AddSample): Promise<void> {
+  const options = {
+    seed: clusterSeed(rotationsPerRound + 1),
+    vaultSeed: vaultSeed(rotationsPerRound + 1),
+    // External Secrets takes as long as the real one does; pods are ready at once.
+    timing: { reconcileMs: 85, spreadMs: 0, rolloutMs: 1 },
+  };
+  await withBot(bundle, options, async (world, bot, startMs) => {
+    record('start to ready, ms', startMs);
+    for (let app = 0; app <= rotationsPerRound; app += 1) {
+      const took = await rotate(world, appName(app));
+      // The first rotation warms the process up.
+      if (app > 0) record('rotation, from the command to the success message, ms', took);
+    }
+    record('resident memory after the rotations, MB', bot.residentMb());
+  });
+}
+
+async function measureFullCache(bundle: string, record: AddSample): Promise<void> {
+  const objects = [...seedHomelab().objects, ...seedSynthetic(externalSecrets).objects];
+  await withBot(bundle, { seed: { objects } }, async (_world, bot, startMs) => {
+    record(`start to ready with ${externalSecrets} ExternalSecrets, ms`, startMs);
+    record(`resident memory with ${externalSecrets} ExternalSecrets, MB`, await settledMemory(bot));
+  });
+}
+
+async function withBot(
+  bundle: string,
+  options: Parameters<typeof startWorld>[0],
+  measure: (world: World, bot: Child, startMs: number) => Promise<void>,
+): Promise<void> {
+  const port = await freePort();
+  const grants = [{ to: [people.admin], may: ['read', 'rotate'], namespaces: ['*'] }];
+  const world = await startWorld({
+    ...options,
+    rateLimits: false,
+    configuration: { web: { port }, grants, alerts: undefined },
+  });
+  const began = performance.now();
+  const bot = startChild([bundle, '--config', world.config], { env: world.env });
+  try {
+    await untilReady(port, bot);
+    await measure(world, bot, performance.now() - began);
+  } finally {
+    await bot.stop();
+    await world.close();
+  }
+}
+
+async function rotate({ slack }: World, app: string): Promise<number> {
+  const began = performance.now();
+  const isDone = (): boolean =>
+    slack
+      .conversation(people.admin, channels.platform)
+      .some(({ fromApp, text }) => fromApp && text.includes(app) && stateOf(text) === 'success');
+  await slack.say({
+    user: people.admin,
+    channel: channels.platform,
+    text: `/secret rotate bench/${app} api-key`,
+  });
+  await slack.until(isDone, `the rotation of ${app}`, 30_000);
+  return performance.now() - began;
+}

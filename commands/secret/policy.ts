@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Card, Text } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { say, suggest } from '../../src/core/message.ts';
 import type { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { count, plural } from '../../src/core/text.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -169,7 +170,7 @@ async function rememberRoles(
       doing: `saying who else has the password of ${name}`,
       wrong: 'Vault itself sets it in a database, so that is known',
       state: 'Nothing changed.',
-      next: `To have it rotated: \`/secret policy ${name} every 90d --auto\`.`,
+      next: say`To have it rotated: ${suggest(`/secret policy ${name} every 90d --auto`)}.`,
     });
   }
   for (const role of roles) {
@@ -235,11 +236,11 @@ function notByItself(
     kept === undefined
       ? {
           wrong: `nobody has said yet that only Vault has ${properties.join(', ')}`,
-          next: `If so: \`/secret policy ${target} ${names} --location vault-only\`.`,
+          next: say`If so: ${suggest(`/secret policy ${target} ${names} --location vault-only`)}.`,
         }
       : {
           wrong: `a database would keep the old ${kept}`,
-          next: `\`/secret rotate ${target} ${kept}\` says what to do instead.`,
+          next: say`${suggest(`/secret rotate ${target} ${kept}`)} says what to do instead.`,
         };
   return new ChatelaineError({
     code: 'not-rotatable',

@@ -1,9 +1,12 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import type { Wording } from '../../src/core/message.ts';
+import { commandExample, say, suggest } from '../../src/core/message.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
-import { type SecretMetadata, undeleteCommand } from '../../src/ports/vault.ts';
+import type { SecretMetadata } from '../../src/ports/vault.ts';
+import { undeleteCommand } from '../../src/ports/vault.ts';
 import { readProvenBefore, readProvenVersion } from '../../src/secrets/metadata.ts';
 import { planSet, restoreCommand } from '../../src/secrets/set.ts';
 import { switchLogins } from './rotate.ts';
@@ -64,7 +67,7 @@ function withoutVersions(target: string): ChatelaineError {
   return noVersion(
     target,
     'a database login has no versions',
-    `Without \`--version\`, apps get the user back that they had before: \`/secret undo ${target} --overlap\`.`,
+    say`Without \`--version\`, apps get the user back that they had before: ${suggest(`/secret undo ${target} --overlap`)}.`,
   );
 }
 
@@ -74,7 +77,7 @@ function whichOfBoth(target: string): ChatelaineError {
     doing: `going back with ${target}`,
     wrong: 'it has values and a database login',
     state: 'Nothing changed.',
-    next: `Say which: \`/secret undo ${target} --overlap\` for the login, or \`--version N\` for the values.`,
+    next: say`Say which: ${suggest(`/secret undo ${target} --overlap`)} for the login, or \`--version N\` for the values.`,
   });
 }
 
@@ -91,7 +94,7 @@ function findVersion(
   const version = wanted ?? known;
   const found = earlier.find((each) => each.version === version);
   if (found?.state === 'live') return found.version;
-  const history = `See what there is with \`/secret history ${target}\`.`;
+  const history = say`See what there is with ${suggest(`/secret history ${target}`)}.`;
   if (found !== undefined) {
     const undelete = `Somebody who may can bring it back first: \`${undeleteCommand(where, found.version)}\`.`;
     const next = found.state === 'deleted' ? undelete : history;
@@ -99,11 +102,11 @@ function findVersion(
   }
   if (version !== undefined)
     throw noVersion(target, `Vault has no v${version} of ${where} before the current one`, history);
-  const next = `Name one: \`/secret undo ${target} --version N\`. ${history}`;
+  const next = say`Name one: ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
   throw noVersion(target, 'it isn’t known which earlier version ran everywhere', next);
 }
 
-function noVersion(target: string, wrong: string, next: string): ChatelaineError {
+function noVersion(target: string, wrong: string, next: Wording): ChatelaineError {
   const doing = `going back with ${target}`;
   return new ChatelaineError({ code: 'bad-argument', doing, wrong, state: 'Nothing changed.', next });
 }

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import type { Card, Step, Text } from '../../src/core/card.ts';
 import { stepMark } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
+import { commandExample } from '../../src/core/message.ts';
 import { count, trimEndSlashes } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
@@ -11,8 +12,7 @@ export const readiness = defineCommand({
   name: 'vault readiness',
   notDone: () => 'Whether Vault could be recovered can’t be shown',
   summary: 'Show what a recovery of Vault needs, each with its evidence or who confirmed it, and when',
-  details:
-    'Snapshots and replicas are looked at. What the bot has no right to see is confirmed by a person with `/vault confirm`, and holds for a while.',
+  details: `Snapshots and replicas are looked at. What the bot has no right to see is confirmed by a person with ${commandExample('/vault confirm')}, and holds for a while.`,
   examples: ['vault readiness'],
   permission: 'read',
   writes: false,

@@ -2,6 +2,7 @@ import type { Backoff } from './backoff.ts';
 import { backoff } from './backoff.ts';
 import type { ErrorCode } from './errors.ts';
 import { ChatelaineError, isKnownError, isTransient } from './errors.ts';
+import { say, suggest } from './message.ts';
 import type { Actor } from './names.ts';
 
 /** Time, passed in so that tests can control it. */
@@ -54,7 +55,7 @@ export function withDeadline(
         doing,
         wrong: `it took longer than ${Math.round(milliseconds / 1000)} s`,
         state: 'What was done until then stays as it is.',
-        next: 'Look at `/secret status` for where things are now.',
+        next: say`Look at ${suggest('/secret status')} for where things are now.`,
         outcomeUnknown: true,
       }),
     );

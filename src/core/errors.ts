@@ -3,6 +3,10 @@
  * A `ChatelaineError` is written for people: everything in it may be shown to them and logged.
  * Anything else that is thrown becomes a generic reply with a request id, and a log line.
  */
+
+import type { Wording } from './message.ts';
+import { Message, toMessage } from './message.ts';
+
 export const errorCodes = [
   // what a person asked for
   'bad-argument',
@@ -82,8 +86,8 @@ export interface ErrorDetails {
   readonly wrong: string;
   /** What state things are in now: "nothing changed". */
   readonly state: string;
-  /** What the person can do next. */
-  readonly next: string;
+  /** What the person can do next. Build it with `say` to suggest commands or mention people. */
+  readonly next: Wording;
   /** It may have been done all the same, or still be: the answer was lost, or somebody else goes on with it. */
   readonly outcomeUnknown?: boolean;
   /** For the program, never shown: an HTTP status, the candidates for an ambiguous name. */
@@ -106,6 +110,10 @@ export class ChatelaineError extends Error implements ErrorDetails {
   readonly wrong: string;
   readonly state: string;
   readonly next: string;
+  /** The commands in `next` that may become buttons, without their slash. */
+  readonly suggestions: readonly string[];
+  /** The Slack user IDs in `next`. */
+  readonly mentions: readonly string[];
   readonly outcomeUnknown?: boolean;
   readonly status?: number;
   readonly candidates?: readonly string[];
@@ -118,13 +126,21 @@ export class ChatelaineError extends Error implements ErrorDetails {
     this.doing = fault.doing;
     this.wrong = fault.wrong;
     this.state = fault.state;
-    this.next = fault.next;
+    const { text, suggestions, mentions } = toMessage(fault.next);
+    this.next = text;
+    this.suggestions = suggestions;
+    this.mentions = mentions;
     if (fault.outcomeUnknown === true) this.outcomeUnknown = true;
     if (fault.status !== undefined) this.status = fault.status;
     if (fault.candidates !== undefined) this.candidates = fault.candidates;
     if (fault.argument !== undefined) this.argument = fault.argument;
     if (fault.retryAt !== undefined) this.retryAt = fault.retryAt;
   }
+}
+
+/** An error's `next` with its suggestions and mentions, for another error that repeats it. */
+export function adviceOf(error: ChatelaineError): Message {
+  return new Message(error.next, error);
 }
 
 /** Whether a caught value is ours and has one of the codes. */

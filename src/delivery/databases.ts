@@ -2,6 +2,8 @@ import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import type { Ports, StepContext } from '../engine/operation.ts';
@@ -81,7 +83,7 @@ export function assertNotLockedOut(
   { users, atStart }: DatabaseSide,
   existing: readonly PropertyName[],
 ): void {
-  const refuse = (wrong: string, next: string): ChatelaineError =>
+  const refuse = (wrong: string, next: Wording): ChatelaineError =>
     new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
@@ -103,7 +105,7 @@ export function assertNotLockedOut(
     throw refuse(
       `${server} would keep the old ${password.join(', ')}: ${final.why}`,
       final.isAdoptable
-        ? `Have that proposed: \`/secret adopt ${target} ${password.join(' ')}\`. It would ${final.fix}. Then rotate it again.`
+        ? say`Have that proposed: ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. It would ${final.fix}. Then rotate it again.`
         : `In Git, ${final.fix}. Then rotate it again.`,
     );
   }
@@ -111,7 +113,7 @@ export function assertNotLockedOut(
   if (superuser !== undefined) {
     throw refuse(
       `\`${superuser}\` is the password of PostgreSQL’s superuser, which nothing sets there, so apps couldn’t start`,
-      `Change it in PostgreSQL first, then enter it: \`/secret set ${target} ${superuser}\`.`,
+      say`Change it in PostgreSQL first, then enter it: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
   // The first value is what a new database waits for. Another one locks out mariadb-operator, too, if it is root's.
@@ -119,7 +121,7 @@ export function assertNotLockedOut(
   if (once !== undefined) {
     throw refuse(
       `the server of the database took \`${once}\` when it was new, and takes no other one from its Secret`,
-      `Change it in the database first, then enter it: \`/secret set ${target} ${once}\`. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
+      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${once}`)}. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
     );
   }
 }
@@ -133,7 +135,7 @@ export function assertNoQuotes(target: string, { atStart }: DatabaseSide, values
     doing: `setting ${target}`,
     wrong: `${quoted} has a ' in it, and the app’s init container can’t set such a password in PostgreSQL`,
     state: 'Nothing was written.',
-    next: `Enter another one, or have one generated: \`/secret rotate ${target} ${quoted}\`.`,
+    next: say`Enter another one, or have one generated: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
   });
 }
 
@@ -177,7 +179,7 @@ export function assertNoneFails(
     doing: `rotating ${target}`,
     wrong: `External Secrets can’t sync ${name}, so its apps would not get the password that the database then wants`,
     state: 'Nothing changed.',
-    next: `Repair that first: \`/secret status ${name}\``,
+    next: say`Repair that first: ${suggest(`/secret status ${name}`)}`,
   });
 }
 
@@ -202,11 +204,11 @@ export function assertAllFollow(
   });
 }
 
-function nextFor(target: string, kind: string | undefined): string {
+function nextFor(target: string, kind: string | undefined): Wording {
   if (kind === undefined) return 'Change that first, then ask again.';
   return kind === 'HelmRelease'
     ? 'In Git, add `reconcile.fluxcd.io/watch: Enabled` to spec.target.template.metadata.labels of its ExternalSecret: then Flux upgrades it at once.'
-    : `Ask somebody who may restart it. Or ask again with \`--no-restart\`, restart it yourself, and at once the others: \`/secret sync ${target} --restart\`.`;
+    : say`Ask somebody who may restart it. Or ask again with \`--no-restart\`, restart it yourself, and at once the others: ${suggest(`/secret sync ${target} --restart`)}.`;
 }
 
 /** The progress of a database's user whose password an operator sets from a reader's Secret. */

@@ -1,5 +1,7 @@
 import { z } from 'zod';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { commandExample, say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
@@ -180,7 +182,7 @@ export async function loginOfNew(
   if (!user.success) {
     throw loginRefused(formatObjectName(target), {
       wrong: `its user would be called ${target.name}, and CloudNativePG may manage none of that name`,
-      next: `Ask for it without \`--database\`. Once it is merged, say who logs in: \`/secret adopt ${formatObjectName(target)} ${property} --user NAME\`.`,
+      next: say`Ask for it without \`--database\`. Once it is merged, say who logs in: ${commandExample(`/secret adopt ${formatObjectName(target)} ${property} --user NAME`)}.`,
       argument: 'database',
     });
   }
@@ -207,14 +209,14 @@ export async function findCluster(
       names === ''
         ? `${namespace} has no Cluster of CloudNativePG`
         : `${named === undefined ? 'there are several databases' : `there is no database ${named}`}: ${names}`,
-    next: 'Say which one checks the password: `--database NAMESPACE/NAME`. If it is none of CloudNativePG’s, change it there first, then enter it with `/secret set`.',
+    next: say`Say which one checks the password: \`--database NAMESPACE/NAME\`. If it is none of CloudNativePG’s, change it there first, then enter it with ${suggest('/secret set')}.`,
     argument: 'database',
   });
 }
 
 export function loginRefused(
   target: string,
-  fault: { readonly wrong: string; readonly next: string; readonly argument?: string },
+  fault: { readonly wrong: string; readonly next: Wording; readonly argument?: string },
 ): ChatelaineError {
   return new ChatelaineError({
     code: 'manifest-refused',

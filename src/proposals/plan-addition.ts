@@ -1,4 +1,6 @@
 import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { BranchName, formatObjectName } from '../core/names.ts';
 import { plural } from '../core/text.ts';
@@ -130,7 +132,7 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
   });
 }
 
-function refused({ wrong, next }: { readonly wrong: string; readonly next: string }): ChatelaineError {
+function refused({ wrong, next }: { readonly wrong: string; readonly next: Wording }): ChatelaineError {
   return new ChatelaineError({
     code: 'manifest-refused',
     doing: 'adding to a secret',
@@ -153,7 +155,7 @@ function assertNoneExists(
     doing: `adding to ${target}`,
     wrong: `${where} has ${taken.join(', ')} already`,
     state: 'Nothing changed.',
-    next: `Give it a new value (\`/secret rotate ${target}\` or \`/secret set ${target}\`), or choose another name.`,
+    next: say`Give it a new value (${suggest(`/secret rotate ${target}`)} or ${suggest(`/secret set ${target}`)}), or choose another name.`,
     argument: 'properties',
   });
 }
@@ -178,7 +180,7 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
     doing: `planning another property for ${target}`,
     wrong: `${names.join(', ')} ${plural(names.length, 'was merged already, and only its value is missing', 'were merged already, and only their values are missing')}`,
     state: 'Nothing changed.',
-    next: `Enter ${plural(names.length, 'it', 'them')}: \`/secret set ${target} ${names.join(' ')}\``,
+    next: say`Enter ${plural(names.length, 'it', 'them')}: ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
   });
 }
 

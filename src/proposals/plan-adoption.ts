@@ -1,4 +1,5 @@
 import { isKnownError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, RoleName, VaultPath } from '../core/names.ts';
 import { readersForDatabases } from '../delivery/databases.ts';
@@ -43,7 +44,7 @@ export async function planAdoption(
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
       wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : `, but ${known.join(', ')}`}`,
-      next: `Enter the one that works today: \`/secret set ${secret.name} ${property}\`.`,
+      next: say`Enter the one that works today: ${suggest(`/secret set ${secret.name} ${property}`)}.`,
       argument: 'property',
     });
   }
@@ -58,7 +59,7 @@ export async function planAdoption(
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
       wrong: `Git has all that ${found.database.operator} needs, and the cluster doesn’t yet`,
-      next: 'See why Flux hasn’t applied it: `/vault doctor`.',
+      next: say`See why Flux hasn’t applied it: ${suggest('/vault doctor')}.`,
     });
   }
   const facts: Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'> = {
@@ -162,7 +163,7 @@ async function findLogin(
   if (done !== undefined) {
     throw loginRefused(secret.name, {
       wrong: `nothing is missing: ${done.operator} sets it for ${done.server}’s user ${done.user}`,
-      next: `Rotate it: \`/secret rotate ${secret.name} ${property}\`.`,
+      next: say`Rotate it: ${suggest(`/secret rotate ${secret.name} ${property}`)}.`,
     });
   }
   const declared = await findDeclared(

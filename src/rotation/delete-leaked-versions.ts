@@ -3,6 +3,7 @@
 import pLimit from 'p-limit';
 import { isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { commandExample } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { oneLine, plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
@@ -87,7 +88,7 @@ function describeReason(reason: KeepReason): string {
     case 'pin-unknown':
       return `${reason.reader} has a \`remoteRef.version\` that is not a version number.`;
     case 'not-synced':
-      return `${reason.reader} may still have values from it. Run \`/secret sync ${reason.reader}\`.`;
+      return `${reason.reader} may still have values from it. Run ${commandExample(`/secret sync ${reason.reader}`)}.`;
     case 'key-in-use':
       return `${reason.reader} reads \`${reason.key}\`, which the newest version lacks. Restore or replace that key.`;
     case 'key-maybe-in-use':

@@ -1,6 +1,8 @@
 import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { isInterruption } from '../core/interruption.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -65,7 +67,7 @@ export async function requireActiveLogin(
       wrong: 'it has no second database user that apps could go over to',
       next:
         target.staticRoles?.length === 1
-          ? `Have that proposed: \`/secret adopt ${name} password --overlap\`.`
+          ? say`Have that proposed: ${suggest(`/secret adopt ${name} password --overlap`)}.`
           : 'That takes two static roles of Vault, and an ExternalSecret that reads both: docs/databases.md has what to paste.',
     });
   }
@@ -127,7 +129,7 @@ export function assertIdle(target: string, turn: ActiveLogin): void {
   const { active, idle } = turn;
   throw refused(target, {
     wrong: `some app may still log in with ${idle.role.name}, whose password would change`,
-    next: `Have every app take ${active.role.name} first: \`/secret sync ${target} --restart\`. Then ask again.`,
+    next: say`Have every app take ${active.role.name} first: ${suggest(`/secret sync ${target} --restart`)}. Then ask again.`,
   });
 }
 
@@ -143,7 +145,7 @@ export async function assertStillIdle(
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
   throw refused(target, {
     wrong: `some app may have gone over to ${user} since this was asked`,
-    next: `See what they have now: \`/secret status ${target}\`.`,
+    next: say`See what they have now: ${suggest(`/secret status ${target}`)}.`,
   });
 }
 
@@ -219,7 +221,7 @@ export async function findIdleTurn(
   if (credentialsPath(turn.active.role) === credentialsPath(role)) {
     throw refused(name, {
       wrong: `apps log in with ${role.name} right now`,
-      next: `Have them go over to a new password first: \`/secret rotate ${name} --overlap\`. Then this one can end.`,
+      next: say`Have them go over to a new password first: ${suggest(`/secret rotate ${name} --overlap`)}. Then this one can end.`,
     });
   }
   assertIdle(name, turn);
@@ -228,7 +230,7 @@ export async function findIdleTurn(
 
 export function refused(
   target: string,
-  { wrong, next }: { readonly wrong: string; readonly next: string },
+  { wrong, next }: { readonly wrong: string; readonly next: Wording },
 ): ChatelaineError {
   return new ChatelaineError({
     code: 'not-rotatable',

@@ -1,5 +1,7 @@
 /** Makes sure that a new value reaches the Secret intact when an ExternalSecret decodes what it reads. */
 import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
@@ -76,7 +78,7 @@ export function recipeThatArrives(
     throw notIntact(
       doing,
       strict,
-      `${bytes}For text, encode a value yourself and enter it with \`/secret set\`.`,
+      say`${bytes}For text, encode a value yourself and enter it with ${suggest('/secret set')}.`,
     );
   }
   const auto = decodings.find(({ decoding }) => decoding === 'Auto');
@@ -148,7 +150,7 @@ export function assertPasswordArrives(readers: readonly SyncedSecret[], doing: s
   });
 }
 
-function notIntact(doing: string, { reader, key, decoding }: KeyDecoding, next: string): ChatelaineError {
+function notIntact(doing: string, { reader, key, decoding }: KeyDecoding, next: Wording): ChatelaineError {
   const how = decoding === 'unknown' ? 'in a way that Chatelaine can’t predict' : `(${decoding})`;
   return new ChatelaineError({
     code: 'not-rotatable',

@@ -1,5 +1,7 @@
 import type { Call } from '../core/call.ts';
+import type { ErrorDetails } from '../core/errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { commandExample, joinMessages, say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { closestMatch, plural, quote } from '../core/text.ts';
@@ -284,7 +286,7 @@ function chooseProperties(choice: PropertyChoice): readonly PropertyName[] {
   });
 }
 
-type MissingChoice = Pick<ChatelaineError, 'wrong' | 'next'>;
+type MissingChoice = Pick<ErrorDetails, 'wrong' | 'next'>;
 
 function unknownProperties(
   { secret, where, words }: PropertyChoice,
@@ -293,7 +295,7 @@ function unknownProperties(
 ): MissingChoice {
   return {
     wrong: `${where} has no ${unknown.join(', ')}`,
-    next: `${suggestProperties(unknown, all)}To add a new one: \`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}\``,
+    next: say`${suggestProperties(unknown, all)}To add a new one: ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
   };
 }
 
@@ -304,20 +306,17 @@ function noneNamed(
   if (all.length === 0) {
     return {
       wrong: `${where} has no property, and no ExternalSecret asks for one by name`,
-      next: `To add the first one: \`/secret new ${secret.name} NAME${words.newFlags}\``,
+      next: say`To add the first one: ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
     };
   }
-  const command = `/secret ${words.verb} ${secret.name}`;
+  const commands = all.slice(0, 5).map((name) => suggest(`/secret ${words.verb} ${secret.name} ${name}`));
   const missing =
     expected.length === 0
       ? ''
       : ` Vault has no ${expected.join(', ')} yet: naming it writes its first value.`;
   return {
     wrong: `it has ${all.length} values, and you didn’t say which`,
-    next: `Say it: ${all
-      .slice(0, 5)
-      .map((name) => `\`${command} ${name}\``)
-      .join(' or ')}.${missing}`,
+    next: say`Say it: ${joinMessages(commands, ' or ')}.${missing}`,
   };
 }
 

@@ -5,6 +5,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
+import type { CommandNames } from '../core/command-names.ts';
+import { renameCommands } from '../core/command-names.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { PropertyName } from '../core/names.ts';
@@ -26,6 +28,8 @@ export interface PageOptions {
   readonly store: RequestStore;
   /** The handler that receives the values, for each kind of request. */
   readonly handlers: ReadonlyMap<string, ValueHandler>;
+  /** The slash commands as Slack has them, because links are requested there. */
+  readonly commandNames?: CommandNames;
   readonly clock: Clock;
   readonly log: Log;
   readonly signal: AbortSignal;
@@ -87,7 +91,7 @@ export function createPage(options: PageOptions): PageHandler {
       return await page.handle(request);
     } catch (error) {
       options.log.error({ reason: describeUnknown(error) }, 'the one-time page failed');
-      return textPage(500, 'failed');
+      return page.textPage(500, 'failed');
     }
   };
 }
@@ -104,17 +108,17 @@ class Page {
   async handle(request: IncomingMessage): Promise<Reply> {
     const path = request.url ?? '';
     const token = /^\/value\/([A-Za-z0-9_-]{1,100})$/.exec(path)?.[1];
-    if (token === undefined) return textPage(404, 'nothing');
+    if (token === undefined) return this.textPage(404, 'nothing');
     if (request.method === 'POST') return this.#post(request, token);
-    if (request.method !== 'GET' && request.method !== 'HEAD') return textPage(405, 'nothing', true);
+    if (request.method !== 'GET' && request.method !== 'HEAD') return this.textPage(405, 'nothing', true);
     return this.#show(request, token);
   }
 
   async #show(request: IncomingMessage, token: string): Promise<Reply> {
     const found = await this.#find(token);
-    if (found === 'away') return textPage(503, 'away');
+    if (found === 'away') return this.textPage(503, 'away');
     if (found === undefined) return this.#unknown(request);
-    return found.state === 'open' ? this.#form(token, found, new Map()) : textPage(410, found.state);
+    return found.state === 'open' ? this.#form(token, found, new Map()) : this.textPage(410, found.state);
   }
 
   /**
@@ -122,14 +126,14 @@ class Page {
    * up before any of the body is read.
    */
   async #post(request: IncomingMessage, token: string): Promise<Reply> {
-    if (!isSameOrigin(request, this.#options.publicUrl)) return textPage(403, 'elsewhere', true);
+    if (!isSameOrigin(request, this.#options.publicUrl)) return this.textPage(403, 'elsewhere', true);
     const found = await this.#find(token);
-    if (found === 'away') return textPage(503, 'away', true);
+    if (found === 'away') return this.textPage(503, 'away', true);
     if (found === undefined) return { ...this.#unknown(request), closeConnection: true };
     if (found.state !== 'open') {
       // Drain the body, because browsers read the response only after they finish sending.
       const { state } = await this.#bodies.read(request, token);
-      return textPage(410, found.state, state !== 'read');
+      return this.textPage(410, found.state, state !== 'read');
     }
     return this.#read(request, token, found);
   }
@@ -137,11 +141,11 @@ class Page {
   async #read(request: IncomingMessage, token: string, found: FoundRequest): Promise<Reply> {
     const { fields } = found.request;
     const body = await this.#bodies.read(request, token);
-    if (body.state === 'busy') return textPage(503, 'busy', true);
-    if (body.state === 'too-large') return textPage(413, 'large', true);
+    if (body.state === 'busy') return this.textPage(503, 'busy', true);
+    if (body.state === 'too-large') return this.textPage(413, 'large', true);
     const type = request.headers['content-type'] ?? '';
     const form = body.state === 'read' ? await readForm(body.bytes, type, fields.length) : undefined;
-    if (form === undefined) return textPage(400, 'broken');
+    if (form === undefined) return this.textPage(400, 'broken');
     const entered = await readValues(form, fields);
     if (entered.state === 'wrong') return this.#form(token, found, entered.problems);
     return this.#submit(token, found.request, entered.values);
@@ -151,13 +155,13 @@ class Page {
   async #submit(token: string, request: ValueRequest, values: SecretValues): Promise<Reply> {
     const { handlers, store, log, clock } = this.#options;
     const handler = handlers.get(request.kind);
-    if (handler === undefined) return textPage(503, 'unsupported');
+    if (handler === undefined) return this.textPage(503, 'unsupported');
     const call = this.#call(request);
     try {
-      if (!(await store.spend(token, call))) return textPage(410, 'used');
+      if (!(await store.spend(token, call))) return this.textPage(410, 'used');
     } catch (error) {
       log.warn({ requestId: request.requestId, reason: describeUnknown(error) }, 'link not used up');
-      return textPage(503, 'unspent');
+      return this.textPage(503, 'unspent');
     }
     const fields = { requestId: request.requestId, actor: request.actor.id, properties: request.fields };
     const started = clock.monotonic();
@@ -173,9 +177,10 @@ class Page {
       { ...fields, outcome: outcome.state, ms: Math.round(clock.monotonic() - started) },
       'values processed',
     );
+    const lines = this.#withCommandNames(outcome.lines);
     return outcome.state === 'refused'
-      ? { status: 409, body: renderOutcome({ ...outcome, lines: [...outcome.lines, pageTexts.usedUp] }) }
-      : { status: 200, body: renderOutcome(outcome) };
+      ? { status: 409, body: renderOutcome({ ...outcome, lines: [...lines, pageTexts.usedUp] }) }
+      : { status: 200, body: renderOutcome({ ...outcome, lines }) };
   }
 
   #form(token: string, found: FoundRequest, problems: ReadonlyMap<PropertyName, string>): Reply {
@@ -198,7 +203,17 @@ class Page {
     const address = request.socket.remoteAddress ?? '';
     const { tooMany, first } = this.#unknownTokens.count(address);
     if (first) this.#options.log.warn({ address }, 'many unknown links');
-    return tooMany ? textPage(429, 'many') : textPage(404, 'unknown');
+    return tooMany ? this.textPage(429, 'many') : this.textPage(404, 'unknown');
+  }
+
+  textPage(status: number, what: keyof typeof pageTexts.pages, closeConnection = false): Reply {
+    const { title, lines } = pageTexts.pages[what];
+    const body = renderMessage({ title, lines: this.#withCommandNames(lines), kind: 'refused' });
+    return { status, body, closeConnection };
+  }
+
+  #withCommandNames(lines: readonly string[]): readonly string[] {
+    return lines.map((line) => renameCommands(line, this.#options.commandNames ?? {}));
   }
 
   #call(request?: ValueRequest): Call {
@@ -229,14 +244,6 @@ export class UnknownTokenCounter {
     if (counted.count === 1) this.#counts.set(address, counted);
     return { tooMany: counted.count > maxUnknownTokens, first: counted.count === maxUnknownTokens + 1 };
   }
-}
-
-function textPage(status: number, what: keyof typeof pageTexts.pages, closeConnection = false): Reply {
-  return {
-    status,
-    body: renderMessage({ ...pageTexts.pages[what], kind: 'refused' }),
-    closeConnection,
-  };
 }
 
 /**

@@ -3,6 +3,8 @@
 import { z } from 'zod';
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import type { Wording } from '../../core/message.ts';
+import { say, suggest } from '../../core/message.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { retryAfterMs } from '../http.ts';
 import type { ResourceKind, Where } from './resources.ts';
@@ -71,7 +73,7 @@ function causesOf(body: unknown): readonly { readonly message: string }[] {
 interface RefusalText {
   readonly code: ErrorCode;
   readonly wrong: string;
-  readonly next: string;
+  readonly next: Wording;
   readonly state?: string;
 }
 
@@ -89,14 +91,14 @@ function describeRefusal(asked: Asked, status: number): RefusalText {
     return {
       code: 'kubernetes-denied',
       wrong: `the bot's account may not ${asked.verb} ${resourceOf(asked)}`,
-      next: 'The chart installs its roles: `/vault doctor` shows the command.',
+      next: say`The chart installs its roles: ${suggest('/vault doctor')} shows the command.`,
     };
   }
   if (status === 404) {
     return {
       code: 'kubernetes-missing',
       wrong: missingReason(asked),
-      next: 'See what there is with `/secret list`.',
+      next: say`See what there is with ${suggest('/secret list')}.`,
     };
   }
   if (status === 409) {

@@ -3,6 +3,8 @@
 import { z } from 'zod';
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import type { Wording } from '../../core/message.ts';
+import { say, suggest } from '../../core/message.ts';
 import { undeleteCommand } from '../../ports/vault.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { DeletedVersion, ErrorBody } from './schemas.ts';
@@ -25,7 +27,7 @@ export function isRedirect(status: number): boolean {
   return status >= 300 && status < 400;
 }
 
-const statusHint = '`/vault status` shows the replicas.';
+const statusHint = say`${suggest('/vault status')} shows the replicas.`;
 
 /** The error for a request that got no response. */
 export function noResponseError(
@@ -43,7 +45,7 @@ export function noResponseError(
 interface ErrorText {
   readonly code: ErrorCode;
   readonly wrong: string;
-  readonly next: string;
+  readonly next: Wording;
   /** True if it is unknown whether a write was applied. */
   readonly mayBeApplied?: boolean;
 }
@@ -70,7 +72,7 @@ export function responseError(info: RequestInfo, response: HttpResponse): Chatel
   return vaultError(info, errorTextFor(info, response), response.status);
 }
 
-const unsealHint = 'See which replicas are sealed, and what unseals them, with /vault status.';
+const unsealHint = say`See which replicas are sealed, and what unseals them, with ${suggest('/vault status', { asCode: false })}.`;
 
 /** The error text for transient failures, by HTTP status. */
 const transientErrors: Readonly<Record<number, ErrorText>> = {

@@ -1,0 +1,78 @@
+/**
+ * Builds the sentences of errors from parts, so that nobody has to search them for commands or people later.
+ * The text format is described in docs/decisions/0016-structured-messages.md.
+ */
+
+/** Text, with the commands that it suggests and the people that it mentions. */
+export class Message {
+  /** As it is stored in records. */
+  readonly text: string;
+  /** Complete commands without their slash, each fit for a button: `secret status media/jellyfin`. */
+  readonly suggestions: readonly string[];
+  /** Slack user IDs. No other word of the text is a mention. */
+  readonly mentions: readonly string[];
+
+  constructor(text: string, { suggestions = [], mentions = [] }: Partial<MessageParts> = {}) {
+    this.text = text;
+    this.suggestions = suggestions;
+    this.mentions = mentions;
+  }
+
+  toString(): string {
+    return this.text;
+  }
+}
+
+type MessageParts = Pick<Message, 'suggestions' | 'mentions'>;
+
+/** A plain string suggests nothing and mentions nobody, whatever it contains. */
+export type Wording = string | Message;
+
+export function toMessage(wording: Wording): Message {
+  return typeof wording === 'string' ? new Message(wording) : wording;
+}
+
+/** A template tag that keeps the suggestions and mentions of its parts. The linter rejects a `Message` in an untagged template. */
+export function say(strings: TemplateStringsArray, ...parts: readonly (Wording | number)[]): Message {
+  const filled = parts.map((part) => (typeof part === 'number' ? String(part) : part));
+  return joinMessages(
+    strings.flatMap((text, index) => [text, filled[index] ?? '']),
+    '',
+  );
+}
+
+export function joinMessages(parts: readonly Wording[], separator: string): Message {
+  const messages = parts.map(toMessage);
+  return new Message(messages.map(({ text }) => text).join(separator), {
+    suggestions: messages.flatMap(({ suggestions }) => suggestions),
+    mentions: messages.flatMap(({ mentions }) => mentions),
+  });
+}
+
+/** A command under its default name, which may differ from its name in Slack. */
+export type CommandLine = `/${string}`;
+
+/** A command that can run as it stands, so it may become a button. */
+export function suggest(line: CommandLine, { asCode = true } = {}): Message {
+  return new Message(asCode ? `\`${line}\`` : line, { suggestions: [line.slice(1)] });
+}
+
+/** A command that never becomes a button: it has a placeholder, or must be typed deliberately. */
+export function commandExample(line: CommandLine): string {
+  return `\`${line}\``;
+}
+
+export function mention(userId: string): Message {
+  return new Message(userId, { mentions: [userId] });
+}
+
+/**
+ * Quotes text from a user or another system. Nothing between the quotation marks is read as markup.
+ * Threat: text that closes the quotation itself, and continues as if we had written it.
+ */
+export function quoted(text: string): string {
+  return `“${text.replace(/[“”]/g, '"')}”`;
+}
+
+/** Matches a quotation. Takes linear time, because a match can't run past the next opening mark. */
+export const quotation = /“[^“”]*”/;

@@ -1,3 +1,10 @@
+/**
+ * The operation that tracks a person's temporary access to dynamic Vault credentials.
+ *
+ * A teammate approves the access in Vault, and Vault revokes it. The bot only shows the commands to run, polls Vault,
+ * and reports to the channel. A stolen bot token can do no more than that, and no access stays open if the bot dies.
+ */
+
 import { z } from 'zod';
 import type { Clock } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
@@ -11,35 +18,33 @@ import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { AccessRole } from '../ports/vault.ts';
 
-/*
- * A person's access to what Vault makes credentials for, for a while. Another person lets them in, and Vault ends it. The bot says
- * what to run, looks, and tells the channel: a stolen token of its own can do no more, and nothing is left open if it dies.
- */
-
-/** They are of people whom others have let in. */
+/** The limit on stored logins of other people with the same role. */
 const maxOtherLogins = 200;
 
 export const AccessState = z.strictObject({
   role: z.strictObject({ mount: RoleName, name: RoleName }),
-  /** Their name in Vault. */
+  /** The requester's name in Vault. */
   person: RoleName,
   asker: StoredActor,
-  /** As Vault takes it: `1h`, `30m`. */
+  /** The duration in Vault's format, such as `1h` or `30m`. */
   length: z.string().max(8),
   reason: z.string().max(300),
-  /** Who can let them in; empty if they are too many to be named. */
+  /** The people who can approve the request. Empty if there are too many to name. */
   approvers: z.array(StoredActor).max(3),
-  /** What is registered in Vault for this request alone. It is no secret: nobody else can log in with it. */
+  /**
+   * The AppRole secret ID that the approver registers for this request. It is not secret, because nobody else can log
+   * in with it.
+   */
   ticket: z.string().max(64),
   askedUntil: z.string().max(64),
-  /** Until when the ticket is good. */
+  /** When the secret ID expires. */
   fetchUntil: z.string().max(64).optional(),
-  /** Logins that were open when it was registered: those of others. */
+  /** The logins that already existed at approval, which therefore belong to other people. */
   otherLogins: z.array(z.string().max(200)).max(maxOtherLogins).optional(),
   login: z.string().max(200).optional(),
-  /** When Vault ends the login. */
+  /** When Vault revokes the login. */
   endsAt: z.string().max(64).optional(),
-  /** Its time is over, and Vault has not said yet that it has ended. */
+  /** True if the login has expired but Vault hasn't reported its revocation yet. */
   isOverdue: z.boolean().optional(),
   outcome: z.enum(['not approved', 'not used', 'ended']).optional(),
 });
@@ -66,18 +71,20 @@ export const access = defineOperation({
       : [{ state: 'info', title: [{ person: actor }, endWords(outcome, formatRole(role))] }],
 });
 
-/** `database/readonly` */
+/** Formats a role like `database/readonly`. */
 export function formatRole({ mount, name }: AccessRole): string {
   return `${mount}/${name}`;
 }
 
-/** What somebody else runs: how long a login lasts, then the ticket for it. */
+/** The command for the approver. It sets the login's duration, then registers the secret ID. */
 function approveCommand({ role, person, length, ticket }: AccessState): string {
   const path = `auth/lease/${formatRole(role)}/role/${person}`;
   return `bao write ${path}/token-ttl token_ttl=${length} && bao write ${path}/custom-secret-id secret_id=${ticket}`;
 }
 
-/** What the person runs then. The token stays in the shell, so that `bao token revoke -self` can end it earlier. */
+/**
+ * The command for the requester. The token stays in the shell, so that `bao token revoke -self` can revoke it early.
+ */
 function fetchCommand({ role, person, ticket }: AccessState): string {
   const path = `auth/lease/${formatRole(role)}`;
   return `token=$(bao write -field=token ${path}/login secret_id=${ticket} role_id=$(bao read -field=role_id ${path}/role/${person}/role-id)) && export BAO_TOKEN=$token && bao read ${role.mount}/creds/${role.name}`;
@@ -108,7 +115,7 @@ async function awaitApproval(work: Work): Promise<void> {
   await work.reply(approvedCard({ ...state, fetchUntil }), 'is approved');
 }
 
-/** Vault names a ticket that is too old until it tidies up, and its clock may differ from ours. */
+/** Vault reports an expired secret ID until it tidies up, and its clock may differ from the bot's. */
 const clockSkewMs = 30_000;
 
 function isPast(clock: Clock, time: string): boolean {
@@ -125,11 +132,11 @@ async function awaitLogin(work: Work): Promise<void> {
     await work.save({ login, endsAt });
     log.info({ requestId, actor: actor.id, path: formatRole(state.role) }, 'access began');
   }
-  // Whoever has lost their shell can ask again: it takes another approval.
+  // Release the lock, so that a requester who lost their shell can ask again. That needs another approval.
   await work.lock([]);
 }
 
-/** Undefined if nobody has used the ticket in time. */
+/** Returns undefined if nobody logged in with the secret ID in time. */
 async function findLogin(work: Work): Promise<string | undefined> {
   const { vault, clock, call, state } = work;
   const { role, person, ticket, fetchUntil = '', otherLogins = [] } = state;
@@ -142,9 +149,10 @@ async function findLogin(work: Work): Promise<string | undefined> {
       others = before;
       return undefined;
     }
-    // If somebody else has logged in within the same seconds, their end may be shown here, and ours there.
+    // If someone else logged in within the same few seconds, the two logins may be mixed up, and each card then shows
+    // the other's end.
     const found = (await vault.accessLogins(role, call)).find((each) => !others.includes(each));
-    // Vault takes the ticket a moment before it lists the login.
+    // Vault consumes the secret ID a moment before it lists the login, so check once more.
     const isLastLook = isGone;
     isGone = true;
     return found ?? (isLastLook ? 'none' : undefined);
@@ -158,11 +166,11 @@ async function awaitEnd(work: Work): Promise<void> {
   const { clock, log, state, requestId, actor } = work;
   const { role, login, endsAt = '' } = state;
   if (login === undefined) return;
-  // A replica that died may have seen it begin, and not said so.
+  // A pod that died may have saved the login without showing it.
   work.show({});
   await waitUntil(work, { intervalMs: endPollMs }, async () => {
     if (await hasEnded(work, login)) return true;
-    // Nobody is to think that it is over because the clock says so.
+    // The card must not say that the access has ended until Vault confirms it.
     if (isPast(clock, endsAt) && work.state.isOverdue !== true) work.show({ isOverdue: true });
     return false;
   });
@@ -206,7 +214,7 @@ function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card
 
 type Fields = Card['fields'];
 
-/** The bot can't look any more. */
+/** Shown when an error stops the bot from tracking the access. */
 function unseenCard({ role, length, fetchUntil }: AccessState, why: readonly Text[]): Card {
   const name = formatRole(role);
   if (fetchUntil === undefined)
@@ -273,14 +281,14 @@ function askAgain({ role, length }: AccessState): Action {
   };
 }
 
-/** After the person's name. */
+/** Returns the part of the title that follows the person's name. */
 function endWords(outcome: NonNullable<AccessState['outcome']>, name: string): string {
   switch (outcome) {
     case 'ended':
       return ` has no access to ${name} any more`;
     case 'not used':
       return ` got no access to ${name}`;
-    // Who logs in the very moment that it is approved is faster than the bot looks.
+    // The wording is cautious, because the bot misses an approval that is used before its next poll.
     case 'not approved':
       return `’s request for ${name} has expired`;
   }
@@ -292,7 +300,7 @@ const endLines: Readonly<Record<NonNullable<AccessState['outcome']>, string>> = 
   'not used': 'It was approved, and nobody logged in with it in time. Ask again if it is still needed.',
 };
 
-/** `@bob or @carol` */
+/** Formats names like `@bob or @carol`. */
 function namesOf(approvers: readonly Actor[]): readonly Inline[] {
   if (approvers.length === 0) return ['Anybody else who has access to it'];
   return approvers.flatMap((person, index): Inline[] => [
@@ -301,7 +309,7 @@ function namesOf(approvers: readonly Actor[]): readonly Inline[] {
   ]);
 }
 
-/** `1 h` */
+/** Formats `1h` as `1 h`. */
 export function describeLength(length: string): string {
   return length.replace(/^(\d+)(h|m)$/, (_all, amount: string, unit: string) =>
     unit === 'h' ? `${amount} h` : `${amount} min`,

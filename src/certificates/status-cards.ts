@@ -65,7 +65,7 @@ function timeFields({ notBefore, notAfter, renewalTime, lastFailure }: Certifica
   ];
 }
 
-/** What cert-manager says is wrong. */
+/** Returns the problems that cert-manager reports. */
 async function problemLines(
   { certificates, call }: RequestContext,
   certificate: Certificate,

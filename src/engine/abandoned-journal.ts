@@ -1,23 +1,25 @@
+/**
+ * Decides whether the operation behind an unsigned journal has stopped.
+ *
+ * This release never resumes such an operation, so its locks would be held forever. But during an upgrade, a pod of
+ * the older release may still be working on it.
+ */
+
 import type { Call, Clock } from '../core/call.ts';
 import { poll } from '../core/poll.ts';
 import type { Lease, Leases } from '../ports/leases.ts';
 
-/*
- * Decides whether the operation behind an unsigned journal has stopped. This release never resumes one, so its
- * locks would be held for ever. But during an upgrade, a pod of the older release may still be working on it.
- */
-
-/** The clocks of two machines differ by less than this. */
+/** The assumed maximum difference between the clocks of two machines. */
 const maxClockSkewMs = 10 * 60_000;
 
-/** A person is waiting for the answer. */
+/** The longest Lease duration that is waited out, because a user is waiting for the answer. */
 const maxWaitMs = 60_000;
 
 const pollMs = 500;
 
 /**
- * Whether nobody has renewed the Lease for its duration, by which time its pod has given up. If the last
- * renewal is recent, this watches the Lease for that long. Throws what Leases throw.
+ * Whether the Lease has gone unrenewed for its whole duration, by which time its pod has given up. If the last
+ * renewal is recent, this watches the Lease for one duration. Throws Kubernetes errors.
  */
 export async function isAbandoned(
   journal: Lease,

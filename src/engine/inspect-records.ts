@@ -1,3 +1,5 @@
+/** The doctor check for stored records that the bot can't use. */
+
 import { isKnownError } from '../core/errors.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
@@ -7,8 +9,6 @@ import type { Operation } from './operation.ts';
 import { whyNotResumable } from './operation.ts';
 import type { RecordKind, RecordStore } from './records.ts';
 import type { RejectedRecord } from './rejected-record.ts';
-
-/* The doctor's check for stored records that the bot can't use. */
 
 type Problem = Pick<RejectedRecord, 'lease' | 'problem' | 'reason'>;
 

@@ -1,3 +1,5 @@
+/** Keeps an operation's journal in a Lease that only one bot pod can hold at a time. */
+
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
@@ -17,7 +19,7 @@ import { describeRejected, remedyFor } from './rejected-record.ts';
 export interface JournalOptions {
   readonly records: RecordStore;
   readonly clock: Clock;
-  /** Identifies this process. Never used again by a later one. */
+  /** Identifies this process. No later process uses the same value. */
   readonly holder: string;
   readonly durationSeconds: number;
   /** How long to retry creating a journal while the API server is unavailable. */
@@ -29,8 +31,8 @@ const writeBackoff: Backoff = { initialMs: 100, maxMs: 1_000 };
 const strings = z.record(z.string(), z.string());
 
 /**
- * Everything that another replica needs to continue an operation, and no secret value. Somebody can put back
- * an old version of it, so the actor's right is checked again whenever a replica continues the operation.
+ * Everything that another bot pod needs to resume an operation. It contains no secret value. An attacker can restore
+ * an old version of the entry, so the actor's permission is checked again whenever a pod resumes the operation.
  */
 export const JournalEntry = z.strictObject({
   kind: z.string(),
@@ -39,9 +41,9 @@ export const JournalEntry = z.strictObject({
   replyTo: strings,
   startedAt: z.iso.datetime(),
   locks: z.array(z.strictObject({ key: z.string(), what: z.string() })),
-  /** The step to run next. */
+  /** The index of the step to run next. */
   step: z.int().min(0),
-  /** ended: only the locks are to be released and the last card to be shown. closed: that was done, too. */
+  /** `ended`: the locks still have to be released and the final card shown. `closed`: that is done too. */
   phase: z.enum(['working', 'ended', 'closed']),
   takenOver: z.int().min(0),
   tookMs: z.number().optional(),
@@ -68,12 +70,12 @@ export const journals: RecordKind<JournalEntry> = {
 };
 
 /**
- * An operation's journal, held as a Lease by the replica that works on it.
+ * An operation's journal, held as a Lease by the bot pod that runs the operation.
  *
- * The threat is a replica that was paused past its lease and wakes up after another has taken over. Every
- * save carries the resourceVersion of the last one, so the API server refuses it (409) once somebody else has
- * written. And a replica that could not renew for most of the lease's duration, by a clock that keeps running
- * while the process is paused, gives up before another may take over.
+ * Threat: a pod is paused until its lease expires, and wakes up after another pod has taken over. Every save carries
+ * the resourceVersion of the previous one, so the API server rejects it (409) once anyone else has written. In
+ * addition, a pod that couldn't renew for most of the lease duration gives up before another pod may take over. It
+ * measures that with a clock that keeps running while the process is paused.
  */
 export class Journal {
   readonly #options: JournalOptions;
@@ -81,7 +83,7 @@ export class Journal {
   #lease: Lease;
   #entry: JournalEntry;
   #renewedAt: number;
-  /** When the first write was sent whose answer is still missing: any since then may have succeeded. */
+  /** When the oldest unanswered write was sent. Any write since then may have succeeded. */
   #unansweredSince: number | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   #keeping: AbortController | undefined;
@@ -94,7 +96,9 @@ export class Journal {
     this.#renewedAt = renewedAt;
   }
 
-  /** Begins a journal. Throws kubernetes-conflict if this id has one: the same request, delivered twice. */
+  /**
+   * Creates a journal. Throws kubernetes-conflict if the id already has one, because the request was delivered twice.
+   */
   static async begin(options: JournalOptions, id: string, entry: JournalEntry, call: Call): Promise<Journal> {
     const at = options.clock.monotonic();
     const { records, holder, durationSeconds } = options;
@@ -111,7 +115,7 @@ export class Journal {
     return new Journal(options, created, entry, at);
   }
 
-  /** Takes over the journal of a replica that is gone. Throws kubernetes-conflict if another was faster. */
+  /** Takes over the journal of a pod that is gone. Throws kubernetes-conflict if another pod was faster. */
   static async takeOver(options: JournalOptions, lease: Lease, call: Call): Promise<Journal> {
     const { records, holder, durationSeconds } = options;
     const before = records.decode(journals, lease);
@@ -137,23 +141,23 @@ export class Journal {
     return this.#entry;
   }
 
-  /** Aborts with lease-lost as soon as this replica may no longer work on the operation. */
+  /** Aborts with lease-lost as soon as this pod may no longer work on the operation. */
   get signal(): AbortSignal {
     return this.#lost.signal;
   }
 
-  /** Whether this replica may still work on the operation, even if it was just paused. */
+  /** Whether this pod may still work on the operation. It is correct even right after the process was paused. */
   get isHeld(): boolean {
     return !this.#lost.signal.aborted && this.#silent() <= this.#mostSilent();
   }
 
-  /** Throws lease-lost unless this replica may still work on the operation, even if it was just paused. */
+  /** Throws lease-lost unless `isHeld` is true. */
   assertHeld(): void {
     if (this.#lost.signal.aborted) throw this.#lost.signal.reason as Error;
     if (this.#silent() > this.#mostSilent()) throw this.#loseSilent();
   }
 
-  /** Whether somebody removed the Lease while this replica held it: then nobody else can continue it. */
+  /** Whether someone deleted the Lease while this pod held it. No other pod can resume the operation then. */
   get removed(): boolean {
     return this.#removed;
   }
@@ -176,7 +180,7 @@ export class Journal {
     }
   }
 
-  /** A renewal that hangs must not keep this replica at work for longer than it holds the lease. */
+  /** Gives up the lease when it is about to expire, so that a hanging renewal can't keep this pod working. */
   async #watch(signal: AbortSignal): Promise<void> {
     for (;;) {
       const left = this.#mostSilent() - this.#silent();
@@ -188,7 +192,7 @@ export class Journal {
     }
   }
 
-  /** False if the signal ended it. */
+  /** Returns false if the signal ended the sleep. */
   #sleep(milliseconds: number, signal: AbortSignal): Promise<boolean> {
     return this.#options.clock.sleep(milliseconds, signal).then(
       () => true,
@@ -197,36 +201,39 @@ export class Journal {
   }
 
   /**
-   * Saves a change, and retries for as long as this replica holds the lease. Resolves once the API server has
-   * the change and this replica still holds the lease. Throws only lease-lost, or the call's abort reason.
+   * Saves a change, and retries for as long as this pod holds the lease. Resolves once the API server has stored the
+   * change and this pod still holds the lease. Throws only lease-lost or the call's abort reason.
    */
   save(change: Partial<JournalEntry>, call: Call): Promise<void> {
     return this.#enqueue(async () => {
       const entry = { ...this.#entry, ...change };
       await this.#write(entry, call);
-      // Not `entry`: `updateUnsaved` may have been called meanwhile.
+      // `entry` may be outdated, because `updateUnsaved` can be called during the write.
       this.#entry = { ...this.#entry, ...change };
     });
   }
 
-  /** Notes a change for the next save, such as a finished step: running it again would do no harm. */
+  /**
+   * Keeps a change in memory until the next save. Use it for changes that are safe to lose, such as the end of a
+   * repeatable step.
+   */
   updateUnsaved(change: Partial<JournalEntry>): void {
     this.#entry = { ...this.#entry, ...change };
   }
 
-  /** Releases the operation at shutdown, so that no other replica has to wait for the lease to expire. */
+  /** Releases the operation at shutdown, so that the next pod doesn't have to wait for the lease to expire. */
   async release(call: Call): Promise<void> {
     this.stopRenewing();
     if (this.#entry.phase === 'closed') return;
     await this.#enqueue(() =>
-      // With what was noted but not saved, such as where a card was shown: otherwise there would be another.
+      // Unsaved changes are included. Without the message reference, the next pod would post a second card.
       this.#write(this.#entry, call, ''),
     ).catch(() => undefined);
   }
 
   /**
-   * Reads the stored entry, even if another replica holds it; undefined if it is gone. Throws what `get`
-   * throws, and record-rejected.
+   * Reads the stored entry, even if another pod holds it. Returns undefined if it is gone. Throws Kubernetes errors
+   * and record-rejected.
    */
   async readStored(call: Call): Promise<JournalEntry | undefined> {
     const { records } = this.#options;
@@ -256,8 +263,8 @@ export class Journal {
   }
 
   /**
-   * Returns false if the write has to be retried, as it is after any other error of the API server: without
-   * its journal the operation can't continue.
+   * Returns false if the write has to be retried. API server errors are retried, because the operation can't continue
+   * without its journal.
    */
   async #tryToWrite(entry: JournalEntry, holder: string, call: Call): Promise<boolean> {
     const { clock, records } = this.#options;
@@ -281,13 +288,13 @@ export class Journal {
   #setRenewed(at: number): void {
     this.#renewedAt = at;
     this.#unansweredSince = undefined;
-    // If the process was paused after the answer came, another replica may have taken over.
+    // If the process was paused after the response arrived, another pod may have taken over.
     this.assertHeld();
   }
 
   /**
-   * After a conflict: true if the write had succeeded and only its answer was lost, false if something else
-   * about the Lease changed and it is still ours (the write is retried). Throws lease-lost otherwise.
+   * Resolves a write conflict. Returns true if our write had succeeded and only its response was lost. Returns false
+   * if something else changed but the Lease is still ours, so the write must be retried. Otherwise throws lease-lost.
    */
   async #landed(wanted: Lease, call: Call): Promise<boolean> {
     const read = await this.#read(wanted.name, call);
@@ -295,7 +302,7 @@ export class Journal {
     const { current } = read;
     if (current === undefined) throw this.#gone();
     if (!this.#isOurs(current, wanted)) throw this.#lose('another replica has gone on with it');
-    // A renewal changes nothing else. Others take over if this time stays the same.
+    // A plain renewal changes only renewTime, and other pods take over if that stays the same.
     const isRenewed = current.renewTime !== this.#lease.renewTime;
     const isSame = isDeepStrictEqual(current.annotations, wanted.annotations);
     this.#lease = current;
@@ -309,7 +316,7 @@ export class Journal {
     return isHeld && current.uid === wanted.uid && current.transitions === wanted.transitions;
   }
 
-  /** Undefined if the API server could not answer. */
+  /** Returns undefined if the API server didn't answer. */
   async #read(name: string, call: Call): Promise<{ readonly current: Lease | undefined } | undefined> {
     try {
       return { current: await this.#options.records.leases.get(name, call) };
@@ -324,12 +331,12 @@ export class Journal {
     return this.#options.clock.monotonic() - this.#renewedAt;
   }
 
-  /** 70 % of the duration: others may take over at 100 % of it, counted from a later moment. */
+  /** 70% of the lease duration. Other pods may take over at 100%, which they count from a later moment. */
   #mostSilent(): number {
     return this.#options.durationSeconds * 700;
   }
 
-  /** If we still held it, somebody removed it. If not, another replica may have ended the operation. */
+  /** If the lease hadn't expired, someone deleted the Lease. Otherwise another pod may have finished the operation. */
   #gone(): ChatelaineError {
     this.#removed = this.#silent() <= this.#mostSilent();
     return this.#lose('somebody removed its journal');
@@ -353,14 +360,14 @@ export class Journal {
   }
 }
 
-/** People are waiting. */
+/** The timeout is short because a user is waiting. */
 const usualCreateTimeoutMs = 5_000;
 
 const createPauseMs = 200;
 
 /**
- * Creates a Lease, or finds the one that an earlier attempt created if its answer was lost. Giving up then
- * would tell people that nothing was changed, while another replica begins the work a moment later.
+ * Creates a Lease, or finds the Lease created by an earlier attempt whose response was lost. Giving up in that case
+ * would tell the user that nothing changed, while another pod starts the work a moment later.
  */
 async function createOrFind(
   { records, clock, createTimeoutMs = usualCreateTimeoutMs }: JournalOptions,
@@ -373,7 +380,7 @@ async function createOrFind(
       const found = isRepeated ? await findOwn(records, lease, call) : undefined;
       return found ?? (await records.leases.create(lease, call));
     } catch (error) {
-      // An earlier attempt may arrive late, after we looked for it.
+      // An earlier attempt may reach the API server after the lookup.
       const isOpen = isTransient(error) || (isRepeated && isKnownError(error, 'kubernetes-conflict'));
       if (!isOpen || clock.monotonic() > until) throw error;
     }
@@ -381,22 +388,22 @@ async function createOrFind(
   }
 }
 
-/** Nobody else uses this holder, and no other request has this text. */
+/** Finds a Lease that this process created. No other process has this holder, and no other request has this content. */
 async function findOwn({ leases }: RecordStore, lease: NewLease, call: Call): Promise<Lease | undefined> {
   const found = await leases.get(lease.name, call);
   const isOurs = found?.holder === lease.holder && isDeepStrictEqual(found.annotations, lease.annotations);
   return isOurs ? found : undefined;
 }
 
-/** The Lease's name for an operation's id. */
+/** Returns the name of the Lease for an operation id. */
 export function journalName(id: string): string {
   return `op-${id}`;
 }
 
-/** open: the operation has yet to show its last card. unknown: its journal is unsigned or unreadable. */
+/** `open`: the operation hasn't shown its final card yet. `unknown`: its journal is unsigned or unreadable. */
 export type JournalState = 'open' | 'closed' | 'missing' | 'unknown';
 
-/** Throws what Leases throw. */
+/** Throws Kubernetes errors. */
 export async function readJournalState(records: RecordStore, id: string, call: Call): Promise<JournalState> {
   const lease = await records.leases.get(journalName(id), call);
   if (lease === undefined) return 'missing';
@@ -408,8 +415,8 @@ export async function readJournalState(records: RecordStore, id: string, call: C
 const FinishedEntry = z.object({ phase: z.enum(['ended', 'closed']) });
 
 /**
- * Undefined for a rejected journal, unless it is signed and says that its operation has finished: those two
- * phases keep their meaning in every format.
+ * Returns undefined for a rejected journal, unless it is signed and its phase is `ended` or `closed`. Those two
+ * phases keep their meaning in every record format.
  */
 export function phaseOf({ record, rejected }: ReadRecord<JournalEntry>): JournalEntry['phase'] | undefined {
   if (rejected?.problem !== 'unreadable') return record?.phase;
@@ -421,7 +428,7 @@ export interface LockOptions {
   readonly clock: Clock;
 }
 
-/** Takes every lock of an operation, or none: throws already-at-work with who holds it. Safe to repeat. */
+/** Acquires all locks of an operation, or throws already-at-work (naming the holder) and keeps none. Safe to repeat. */
 export async function acquireLocks(
   options: LockOptions,
   id: string,
@@ -431,7 +438,7 @@ export async function acquireLocks(
   try {
     for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
   } catch (error) {
-    // After any other fault it is tried again: an operation that was taken over half-way must not lose its locks by that.
+    // Other errors are retried. An operation that was taken over halfway must keep its locks through them.
     if (isKnownError(error, 'already-at-work'))
       await releaseLocks(options, id, entry, call).catch(() => undefined);
     throw error;
@@ -449,9 +456,9 @@ interface Holder {
 }
 
 /*
- * Each secret has a Lease as its lock. An operation holds it, not a replica, so a replica that takes over the
- * operation already has the lock. It therefore needs no renewal of its own, and counts as free once the
- * operation's journal has ended or is gone.
+ * Each secret is locked with a Lease. The holder is an operation, not a pod, so a pod that takes over the operation
+ * already has the lock. The lock therefore needs no renewal, and counts as free once the operation's journal has
+ * ended or is gone.
  */
 
 export const lockRole = 'lock';
@@ -490,14 +497,17 @@ async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: C
   throw atWork(lock);
 }
 
-/** `lock-` and a hash: a path has characters that a name can't have, and says more than a name should. */
+/**
+ * The key is hashed, because a Vault path has characters that a Lease name can't have, and reveals more than a name
+ * should.
+ */
 function lockName(key: string): string {
   return `lock-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
 }
 
 /**
- * Throws already-at-work unless the operation that holds the lock has ended or is gone, and record-rejected
- * if its journal doesn't tell.
+ * Throws already-at-work unless the operation that holds the lock has ended or is gone. Throws record-rejected if its
+ * journal doesn't show which is the case.
  */
 async function assertFree(
   { records, clock }: LockOptions,
@@ -543,7 +553,10 @@ function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineEr
   });
 }
 
-/** Only a hint for people: it compares the wall clocks of two machines, which no take-over relies on. */
+/**
+ * Returns a hint for users if the holder looks dead. It compares the wall clocks of two machines, so no takeover may
+ * rely on it.
+ */
 function silentWords(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);
   if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;

@@ -1,3 +1,5 @@
+/** Elects the one bot pod that runs the background tasks. */
+
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
@@ -11,30 +13,30 @@ export interface LeadershipOptions {
   readonly leases: Leases;
   readonly clock: Clock;
   readonly log: Log;
-  /** Identifies this process. Never used again by a later one. */
+  /** Identifies this process. No later process uses the same value. */
   readonly holder: string;
   readonly durationSeconds: number;
-  /** How long the API server may be unavailable before replicas that don't lead start to watch, too. */
+  /** How long the API server may be unavailable before followers start monitoring too. */
   readonly graceMs: number;
 }
 
 const leaseName = 'leader';
 
 /**
- * Elects one replica by a Lease. As with journals, clocks of different machines are never compared: a leader
- * counts as gone when its Lease has not changed for the Lease's duration by this process's own clock. The
- * leader itself gives up after 70 % of it, by a clock that continues while the process is paused.
+ * Elects one pod with a Lease. As with journals, the clocks of different machines are never compared: a leader counts
+ * as gone when its Lease hasn't changed for the lease duration, by this process's own clock. The leader itself gives
+ * up after 70% of the duration, by a clock that keeps running while the process is paused.
  *
- * Alerts must not depend on what they warn about. So while the API server does not answer, the last leader
- * continues, and the others start after a grace period, since the last leader may be gone, too. Then two
- * replicas may report the same.
+ * Alerts must not depend on the systems they warn about. So while the API server doesn't answer, the last leader
+ * continues. The other pods start after a grace period, because the last leader may be gone too. Two pods may then
+ * send the same alert.
  */
 export class Leadership {
   readonly #options: LeadershipOptions;
   #lease: Lease | undefined;
   #renewedAt = 0;
   #observed: { readonly resourceVersion: string; readonly since: number } | undefined;
-  /** When the API server last answered, and when it last failed to. */
+  /** When the API server last answered, and when a request last failed. */
   #answeredAt: number;
   #failedAt = Number.NEGATIVE_INFINITY;
   #failure = '';
@@ -45,25 +47,25 @@ export class Leadership {
     this.#answeredAt = options.clock.monotonic();
   }
 
-  /** Has to be checked each time before acting as the leader. */
+  /** Check this before every action that only the leader may take. */
   role(): Role {
     const now = this.#options.clock.monotonic();
     if (this.#lease !== undefined && now - this.#renewedAt <= this.#durationMs() * 0.7) return 'leader';
-    // A replica that was paused has seen no recent failure: it asks the API server first.
+    // A pod that was paused has no recent failure, so it stays a follower until it has tried the API server.
     const failing = this.#failedAt > this.#answeredAt && now - this.#failedAt <= this.#durationMs();
     if (!failing) return 'follower';
     const patience = this.#wasLastLeader ? this.#durationMs() * 0.7 : this.#options.graceMs;
     return now - this.#answeredAt >= patience ? 'alone' : 'follower';
   }
 
-  /** Why nobody can be elected. */
+  /** Describes why no leader can be elected, if that is the case. */
   problem(): string | undefined {
     if (this.#failedAt <= this.#answeredAt || this.role() === 'leader') return undefined;
     const alone = this.role() === 'alone' ? '; this replica watches all the same' : '';
     return `no leader can be elected (${this.#failure})${alone}`;
   }
 
-  /** Stands for election until the signal ends it. */
+  /** Takes part in the election until the signal aborts. */
   async run(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const answered = await this.campaign(signal);
@@ -72,7 +74,7 @@ export class Leadership {
     }
   }
 
-  /** Takes the Lease, renews it or follows. Returns whether the API server answered. Never throws. */
+  /** Acquires the Lease, renews it, or follows its holder. Returns whether the API server answered. Never throws. */
   async campaign(signal: AbortSignal): Promise<boolean> {
     try {
       await within({ signal, requestId: 'leader' }, this.#durationMs() / 3, 'electing a leader', (call) =>
@@ -90,7 +92,7 @@ export class Leadership {
     }
   }
 
-  /** Lets another replica lead at once. Never throws. */
+  /** Releases the Lease, so that another pod can lead at once. Never throws. */
   async stepDown(signal: AbortSignal): Promise<void> {
     const lease = this.#lease;
     this.#lease = undefined;
@@ -107,7 +109,7 @@ export class Leadership {
       else await this.#takeOrFollow(call);
     } catch (error) {
       if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-      // Somebody else wrote it, or we did, and the answer was lost.
+      // Another pod wrote the Lease, or the response to our own write was lost.
       this.#lease = undefined;
       await this.#takeOrFollow(call).catch((again: unknown) => {
         if (!isKnownError(again, 'kubernetes-conflict', 'kubernetes-missing')) throw again;
@@ -131,7 +133,7 @@ export class Leadership {
     }
   }
 
-  /** The API server refuses this (409) if anybody has written since `lease` was read. */
+  /** The API server rejects this write (409) if anyone has written since `lease` was read. */
   async #write(lease: Lease, transitions: number, call: Call): Promise<void> {
     const at = this.#options.clock.monotonic();
     this.#setLease(
@@ -154,7 +156,7 @@ export class Leadership {
     return now - this.#observed.since;
   }
 
-  /** Threat: a duration of 0, which would take it from a healthy leader. */
+  /** Threat: a duration of 0 would let this pod take the Lease from a healthy leader. */
   #durationOf({ durationSeconds }: Lease): number {
     return durationSeconds > 0 ? durationSeconds * 1000 : this.#durationMs();
   }
@@ -178,31 +180,31 @@ export class Leadership {
 }
 
 /**
- * alone: nobody can be elected, because the API server does not answer this replica, which watches all the
- * same. follower: another leads, or nobody knows yet.
+ * `alone`: this pod can't reach the API server, so no election is possible, but it monitors anyway. `follower`:
+ * another pod leads, or the leader isn't known yet.
  */
 export type Role = 'leader' | 'alone' | 'follower';
 
-/** Runs until its signal ends. */
+/** A background task that runs until its signal aborts. */
 export interface Loop {
-  /** For people: "the watch for seals". */
+  /** Shown to users, for example "the watch for seals". */
   readonly name: string;
   run(signal: AbortSignal): Promise<void>;
 }
 
 export interface LeaderTask {
-  /** For people: "the reminders of rotations". */
+  /** Shown to users, for example "the reminders of rotations". */
   readonly name: string;
   readonly everyMs: number;
-  /** For each run. */
+  /** The timeout of each run. */
   readonly timeoutMs: number;
   readonly isLeader: () => boolean;
   readonly work: (call: Call) => Promise<void>;
-  /** Drops what this replica knew as the leader: the next one knows better. */
+  /** Called while this pod isn't the leader, to drop state that the new leader makes outdated. */
   readonly forget?: () => void;
 }
 
-/** Runs a task periodically while this replica leads. If it fails, it is tried again the next time. */
+/** Runs a task periodically while this pod is the leader. A failed run is retried at the next interval. */
 export function everyWhileLeading(
   { clock, log }: { readonly clock: Clock; readonly log: Log },
   { name, everyMs, timeoutMs, isLeader, work, forget }: LeaderTask,
@@ -233,9 +235,9 @@ export function everyWhileLeading(
 }
 
 export interface Supervised {
-  /** Which loops have stopped, and why. */
+  /** Describes the loops that have stopped, with the reasons. */
   problems(): readonly string[];
-  /** Stops all of them, and resolves once they have stopped. Never throws. */
+  /** Stops all loops, and resolves once they have stopped. Never throws. */
   close(): Promise<void>;
 }
 
@@ -244,7 +246,7 @@ const restartBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 /** The backoff is reset after a loop has run for this long. */
 const stableAfterMs = 60_000;
 
-/** Runs loops, and restarts each one that ends or throws, with growing pauses. */
+/** Runs loops, and restarts with backoff any loop that ends or throws. */
 export function supervise(
   loops: readonly Loop[],
   { clock, log }: { readonly clock: Clock; readonly log: Log },

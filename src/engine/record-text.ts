@@ -1,12 +1,13 @@
-import { gunzipSync, gzipSync } from 'node:zlib';
-
-/*
- * The text of a stored record: an optional format version, then JSON, which is compressed if it is long.
- * The version is part of the text, so the signature covers it, and a release that predates versions fails to
- * parse a newer format instead of misreading it.
+/**
+ * Encodes a stored record as text: an optional format version, then JSON, which is compressed if it is long.
+ *
+ * The version is part of the text, so the signature covers it, and a release that predates versions fails to parse a
+ * newer format instead of misreading it.
  */
 
-/** The format of a text without a version. It is written without one, too. */
+import { gunzipSync, gzipSync } from 'node:zlib';
+
+/** The first format has no version prefix. */
 export const firstFormat = 1;
 
 export interface RecordText {
@@ -15,10 +16,10 @@ export interface RecordText {
   readonly content: unknown;
 }
 
-/** The API server accepts 256 KiB of annotations. Compressed, a thousand readers take some 10 KB. */
+/** The API server accepts 256 KiB of annotations. A thousand ExternalSecrets take about 10 KB when compressed. */
 export const maxPlainBytes = 100_000;
 
-/** None of our records unpacks to more than this. */
+/** No valid record is larger than this when decompressed. */
 const maxUnpackedBytes = 8 * 1024 * 1024;
 
 const packedPrefix = 'gzip:';

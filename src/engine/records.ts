@@ -1,3 +1,14 @@
+/**
+ * Stores signed records in Leases. Everything that outlives a process is such a record: journals, proposals, freezes,
+ * incidents, value requests and confirmations.
+ *
+ * Threat: bot pods carry out the work that they find in Leases. Anyone who can write Leases in the bot's namespace
+ * (the bot's ServiceAccount token is enough) could make them push a file or write a value. So a record is only
+ * trusted if it is signed with a key that this token can't read. A signature is valid for one Lease and one role, so
+ * a record can't be copied elsewhere. An old version can still be restored in the same Lease, which is why operations
+ * check the current state before they act.
+ */
+
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
@@ -11,53 +22,44 @@ import type { RejectedRecord } from './rejected-record.ts';
 import { rejectedError } from './rejected-record.ts';
 import { keepUnknownFields, safeParseStored } from './unknown-fields.ts';
 
-/*
- * Everything that outlives a process is a signed record in a Lease: journals, proposals, freezes, incidents,
- * requests for values, confirmations.
- *
- * The threat: replicas do the work that they find in Leases, so whoever may write Leases in the bot's
- * namespace (its own ServiceAccount token is enough) could have them push a file or write a value. So a
- * record counts only if it is signed with a key that this token can't read. A signature is valid for one
- * Lease and one role, so no text can be moved elsewhere. An old text can still be put back in the same Lease,
- * which is why operations check the current state before they act.
- */
-
 /** One kind of record. */
 export interface RecordKind<T> {
-  /** In the label of its Leases, and at the beginning of their names. */
+  /** The value of the role label on its Leases, and the prefix of their names. */
   readonly role: string;
   readonly schema: z.ZodType<T>;
   /** Absent if there is only one record of this kind. */
   readonly id?: (record: T) => string;
-  /** Whether the key of a terminal, or of an agent, is enough for this record. By default it never is. */
+  /** Whether a terminal or agent key may sign this record. Default: no. */
   readonly terminalMaySign?: (record: T, signer: TerminalSigner) => boolean;
   /**
    * Absent while the kind has only its first format. `of` returns the oldest format that can express a record,
    * so that older releases can read every record that doesn't use the newer feature.
    */
   readonly formats?: { readonly newest: number; readonly of: (record: T) => number };
-  /** Whether an unsigned record may be overwritten: true for bookkeeping that holds nothing a person entered. */
+  /** Whether an unsigned record may be overwritten. This is for bookkeeping that contains no user input. */
   readonly replacesUnsigned?: boolean;
   /** The annotation in which releases without signatures stored this kind. */
   readonly legacyAnnotation?: string;
 }
 
-/** Who has signing keys, the most trusted first. */
+/** The owners of signing keys, most trusted first. */
 export const signers = ['bot', 'terminal', 'agent'] as const;
 
 export type Signer = (typeof signers)[number];
 
-/** They sign what their own actor asked for, which has the same name. */
+/** These signers may only sign requests of the actor with the same name. */
 export type TerminalSigner = Exclude<Signer, 'bot'>;
 
-/** For records of a request. Threat: a stolen terminal key that signs in the name of somebody in Slack. */
+/**
+ * Whether a request's actor is the signer. Threat: a stolen terminal key signs a request in the name of a Slack user.
+ */
 export function isFromTerminal({ actor }: { readonly actor: Actor }, signer: TerminalSigner): boolean {
   return actor.surface === 'terminal' && actor.id === signer;
 }
 
 /**
- * Keys are secret texts. In each list the first key signs and all verify, so that keys can be rotated. A process has its
- * own keys and those of whom it trusts less, and none of the others.
+ * The secret keys of each signer. In each list the first key signs and all keys verify, so that keys can be rotated.
+ * A process has its own keys and those of less trusted signers, but no others.
  */
 export type SigningKeys = Readonly<Record<Signer, readonly string[]>>;
 
@@ -81,7 +83,7 @@ const notSigned = 'is not signed with a key of this installation';
 
 const signedByTerminal = 'was signed by a terminal on behalf of someone else';
 
-/** For Leases that hold no record. */
+/** Returns the labels for a Lease that holds no record. */
 export function labelsFor(role: string): Readonly<Record<string, string>> {
   return { [roleLabel]: role };
 }
@@ -92,7 +94,7 @@ const rolesWithoutRecord: readonly (string | undefined)[] = ['leader', 'lock'];
 export class RecordStore {
   readonly leases: Leases;
   readonly #options: RecordStoreOptions;
-  /** Rejected Leases that were logged, with their versions. */
+  /** The names and versions of the rejected Leases that were already logged. */
   readonly #logged = new Set<string>();
 
   constructor(options: RecordStoreOptions) {
@@ -104,12 +106,12 @@ export class RecordStore {
     return new Records(this, kind);
   }
 
-  /** All Leases of a kind, with records or without. */
+  /** Lists all Leases of a kind, whether or not they hold a valid record. */
   list({ role }: Pick<RecordKind<unknown>, 'role'>, call: Call): Promise<readonly Lease[]> {
     return this.leases.list({ key: roleLabel, value: role }, call);
   }
 
-  /** The Leases of all kinds, as they are at one moment. */
+  /** Lists the Leases of all kinds in one consistent snapshot. */
   listAll(call: Call): Promise<readonly Lease[]> {
     return this.leases.list({ key: roleLabel }, call);
   }
@@ -118,14 +120,14 @@ export class RecordStore {
     return labels[roleLabel];
   }
 
-  /** MicroTime, as Leases have it. */
+  /** Returns the current time in the MicroTime format that Leases use. */
   timestamp(): string {
     return new Date(this.#options.clock.now()).toISOString().replace('Z', '000Z');
   }
 
   /**
-   * The Lease with this record, signed. `before` is the stored Lease that it updates: fields of that record
-   * which this release doesn't know are kept.
+   * Returns the Lease with the signed record in it. `before` is the stored Lease that it updates. Fields of that
+   * record which this release doesn't know are kept.
    */
   encode<T, L extends NewLease>(kind: RecordKind<T>, lease: L, record: T, before?: Lease): L {
     if (!maySign(kind, record, this.#self)) throw notSignable(lease.name);
@@ -137,17 +139,17 @@ export class RecordStore {
     return this.#sign({ ...lease, labels: { ...lease.labels, [roleLabel]: kind.role } }, text);
   }
 
-  /** The record in a Lease, or why it can't be used. */
+  /** Returns the record in a Lease, or the reason why it can't be used. */
   read<T>(kind: RecordKind<T>, lease: Lease): ReadRecord<T> {
     const reject = (problem: RejectedRecord['problem'], reason: string): ReadRecord<T> => {
       const readContent = (): unknown => parseRecordText(unverifiedText(kind, lease)).content;
       return { lease, record: undefined, rejected: { lease, problem, reason, readContent } };
     };
     const text = lease.annotations[recordAnnotation] ?? '';
-    // Verified before anything is parsed.
+    // The signature is verified before anything is parsed.
     const signer = this.#verify(kind.role, lease, text);
     if (signer === undefined) return reject('unsigned', notSigned);
-    // What the bot signs is signed with each key, since nobody else can verify its own signature.
+    // The bot also signs with the less trusted keys, because other signers can't verify the bot's own signature.
     const isEnough = signers.indexOf(signer) <= signers.indexOf(this.#self);
     if (!isEnough && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
     const { format, content } = parseRecordText(text);
@@ -173,7 +175,7 @@ export class RecordStore {
     return read.record;
   }
 
-  /** The Leases that should hold a record, of all kinds. */
+  /** Lists the Leases of all kinds that should hold a record. */
   async listRecords(call: Call): Promise<readonly Lease[]> {
     const all = await this.listAll(call);
     return all.filter(({ labels }) => !rolesWithoutRecord.includes(labels[roleLabel]));
@@ -184,15 +186,15 @@ export class RecordStore {
     return this.#signerOf(lease) !== undefined;
   }
 
-  /** Names of Leases whose records are not trusted, because their signatures are missing or wrong. */
+  /** Returns the names of Leases whose signatures are missing or invalid. */
   async findUnsigned(call: Call): Promise<readonly string[]> {
     const all = await this.listRecords(call);
     return all.filter((lease) => !this.isSigned(lease)).map(({ name }) => name);
   }
 
   /**
-   * Signs again what was signed with an older key, so that the old key can be thrown away. Skips journals:
-   * every save signs them, and they are gone soon after their end.
+   * Re-signs records that were signed with an older key, so that the old key can be removed. Journals are skipped,
+   * because every save signs them and they are deleted soon after they end.
    */
   async renewSignatures(call: Call): Promise<void> {
     for (const lease of await this.listRecords(call)) {
@@ -202,7 +204,7 @@ export class RecordStore {
       await this.leases
         .replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call)
         .catch((error: unknown) => {
-          // Somebody else has saved it, and thereby signed it.
+          // Another process saved the record in the meantime, which signed it.
           if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
         });
     }
@@ -212,7 +214,7 @@ export class RecordStore {
     return signers.find((signer) => this.#options.keys[signer].length > 0) ?? 'agent';
   }
 
-  /** Undefined for a rejected record. Threat: forged fields that the next save would sign. */
+  /** Returns undefined for a rejected record. Threat: the next save would sign forged fields. */
   #trustedText<T>(kind: RecordKind<T>, lease: Lease): RecordText | undefined {
     if (this.read(kind, lease).rejected !== undefined) return undefined;
     return parseRecordText(lease.annotations[recordAnnotation] ?? '');
@@ -227,7 +229,10 @@ export class RecordStore {
     return annotations[signatureAnnotation] === lease.annotations[signatureAnnotation];
   }
 
-  /** Signs for terminals and agents, too: they can't verify the bot's signature, but must know of freezes. */
+  /**
+   * Also signs with the terminal and agent keys. Those signers can't verify the bot's signature, but must be able to
+   * read freezes.
+   */
   #sign<L extends NewLease & Partial<Lease>>(lease: L, text: string): L {
     const signed = signedText(lease.labels[roleLabel] ?? '', lease, lease.uid, text);
     const signatures = signers.flatMap((signer) =>
@@ -253,7 +258,7 @@ export class RecordStore {
   #logOnce({ name, resourceVersion }: Lease, reason: string): void {
     const version = `${name} ${resourceVersion}`;
     if (this.#logged.has(version)) return;
-    // Threat: a Lease that changes all the time.
+    // Threat: a Lease that changes constantly would grow this set without limit.
     if (this.#logged.size >= maxLogged) this.#logged.clear();
     this.#logged.add(version);
     this.#options.log.error({ name, reason }, 'a record was ignored');
@@ -278,9 +283,9 @@ function maySign<T>(kind: RecordKind<T>, record: T, signer: Signer): boolean {
 }
 
 /**
- * The API server gives a new Lease its uid, so the first signature can't cover it. It covers the time
- * instead, and is valid only in a Lease that was created then: nobody can reuse it later in another Lease of
- * that name. The next save covers the uid.
+ * Returns the text that a signature covers. The API server assigns a new Lease its uid, so the first signature can't
+ * cover the uid. It covers the time instead, and is only valid in a Lease created at that time. Nobody can reuse it
+ * later in another Lease with the same name. The next save covers the uid.
  */
 function signedText(role: string, lease: NewLease, uid: string | undefined, text: string): string {
   const { name, renewTime } = lease;
@@ -288,7 +293,7 @@ function signedText(role: string, lease: NewLease, uid: string | undefined, text
   return `${JSON.stringify(uid === undefined ? [role, name, 'created', renewTime] : [role, name, uid])}\n${text}`;
 }
 
-/** Clocks of two machines differ. */
+/** Allows for the difference between the clocks of the bot and the API server. */
 const maxCreationSkewMs = 10 * 60_000;
 
 function isFresh({ createdAt, renewTime }: Lease): boolean {
@@ -314,7 +319,7 @@ function notSignable(name: string): ChatelaineError {
   });
 }
 
-/** A record as stored; `lease` is the version that a change is based on. */
+/** A stored record. `lease` is the version that a change is based on. */
 export interface StoredRecord<T> {
   readonly record: T;
   readonly lease: Lease;
@@ -341,7 +346,7 @@ export class Records<T> {
     this.#kind = kind;
   }
 
-  /** Undefined only if there is no such Lease. Without an id: the only one of its kind. */
+  /** Returns undefined only if the Lease doesn't exist. Omit `id` for a kind that has a single record. */
   async get(call: Call, id?: string): Promise<ReadRecord<T> | undefined> {
     const lease = await this.#store.leases.get(this.#nameOf(id), call);
     return lease && this.#store.readAndLog(this.#kind, lease);
@@ -357,12 +362,12 @@ export class Records<T> {
     };
   }
 
-  /** Leaves out rejected records. If the absence of a record would permit or prove something, use `scan`. */
+  /** Omits rejected records. If the absence of a record would permit or verify something, use `scan`. */
   async list(call: Call): Promise<readonly StoredRecord<T>[]> {
     return (await this.scan(call)).readable;
   }
 
-  /** Stores a new record. Safe to repeat: if its id is taken, nothing changes, and undefined is returned. */
+  /** Stores a new record. Safe to repeat: if its id is taken, nothing changes and the result is undefined. */
   async keep(record: T, call: Call): Promise<StoredRecord<T> | undefined> {
     const lease = {
       name: this.#nameOf(this.#kind.id?.(record)),
@@ -375,7 +380,7 @@ export class Records<T> {
     };
     try {
       const created = await this.#store.leases.create(this.#store.encode(this.#kind, lease, record), call);
-      // Its uid is known now: see `signedText`.
+      // Sign the record again, now that the uid is known (see `signedText`).
       return await this.change({ record, lease: created }, record, call);
     } catch (error) {
       if (isKnownError(error, 'kubernetes-conflict')) return undefined;
@@ -384,8 +389,8 @@ export class Records<T> {
   }
 
   /**
-   * Returns undefined if somebody else has changed or removed it since it was read: then read it again.
-   * Throws record-rejected instead of overwriting a record that can't be used.
+   * Returns undefined if the record was changed or removed since it was read; the caller should read it again. Throws
+   * record-rejected instead of overwriting a record that can't be used.
    */
   async change(before: StoredRecord<unknown>, record: T, call: Call): Promise<StoredRecord<T> | undefined> {
     this.#assertReplaceable(before);
@@ -393,7 +398,7 @@ export class Records<T> {
   }
 
   /**
-   * Like `change`, for an unsigned record that an admin has chosen to replace. Its text stays in the Lease,
+   * Like `change`, but for an unsigned record that an admin has chosen to replace. The old text stays in the Lease,
    * under another annotation.
    */
   async replaceUnsigned(
@@ -427,7 +432,7 @@ export class Records<T> {
     }
   }
 
-  /** Creates or changes a record, as `keep` and `change` do. `before` is what `get` returned. */
+  /** Creates or changes a record. `before` is the result of `get`. */
   save(
     before: StoredRecord<unknown> | undefined,
     record: T,
@@ -436,7 +441,7 @@ export class Records<T> {
     return before === undefined ? this.keep(record, call) : this.change(before, record, call);
   }
 
-  /** Removes a record, unless somebody else has changed it since. Safe to repeat. Throws like `change`. */
+  /** Removes a record, unless it was changed since it was read. Safe to repeat. Throws like `change`. */
   async forget(stored: StoredRecord<unknown>, call: Call): Promise<void> {
     this.#assertReplaceable(stored);
     await this.#store.leases.remove(stored.lease, call).catch((error: unknown) => {
@@ -449,5 +454,5 @@ export class Records<T> {
   }
 }
 
-/** Where a request was made, or the message about it. */
+/** The stored form of a reply target or a message reference. */
 export const KeptPlace = z.record(z.string().max(40), z.string().max(200));

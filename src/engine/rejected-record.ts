@@ -1,20 +1,21 @@
+/** Describes a stored record that the bot can't use. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import type { Lease } from '../ports/leases.ts';
-
-/* A stored record that the bot can't use, and what it tells people about one. */
 
 export interface RejectedRecord {
   readonly lease: Lease;
   /**
-   * unsigned: no key that may write this record has signed it. unreadable: it is properly signed, but this
+   * `unsigned`: the record isn't signed by a key that may write it. `unreadable`: it is properly signed, but this
    * release can't interpret it.
    */
   readonly problem: 'unsigned' | 'unreadable';
   /** Completes "The Lease x …". */
   readonly reason: string;
   /**
-   * Returns the JSON in the Lease, not validated; undefined if there is none. Threat: anyone who can write Leases
-   * chooses it. Use it only to narrow a block, which they could also lift by deleting the Lease.
+   * Returns the unvalidated JSON in the Lease, or undefined if there is none. Threat: anyone who can write Leases
+   * controls this content. Use it only to narrow what the record blocks, since they could also lift the block by
+   * deleting the Lease.
    */
   readonly readContent: () => unknown;
 }
@@ -23,7 +24,7 @@ export function describeRejected({ lease, reason }: RejectedRecord): string {
   return `the Lease ${lease.name} ${reason}`;
 }
 
-/** How an admin gets rid of the block. */
+/** Tells an admin how to resolve the rejected record. */
 export function remedyFor({ lease, problem }: RejectedRecord): string {
   return problem === 'unsigned'
     ? `If a signing key was removed, add it again. Otherwise ask an admin to run \`chatelaine migrate\` and review the Lease ${lease.name}.`

@@ -1,10 +1,11 @@
+/**
+ * Preserves the fields that a newer release has added to stored data, although the schemas are strict.
+ *
+ * Only unknown field names are tolerated. An unknown enum value or union variant still fails the schema.
+ */
+
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-
-/*
- * Lets a strict schema read data to which a newer release has added fields, and writes those fields back.
- * Only field names are tolerated: an unknown enum value or union variant still fails the schema.
- */
 
 type Schema = z.core.$ZodType;
 
@@ -105,7 +106,7 @@ function mergeElements(
   return merged;
 }
 
-/** The fields by which stored objects name what they describe. */
+/** The fields that identify what a stored object describes. */
 const identifyingFields = [
   'id',
   'key',
@@ -133,7 +134,7 @@ function isSameScalar(one: unknown, other: unknown): boolean {
   return !isScalar(one) || one === other;
 }
 
-/** The option of a union that the value belongs to. */
+/** Returns the union option that the value belongs to. */
 function variantOf(schemas: readonly Schema[], value: Fields): Schema | undefined {
   const options = optionsFor(schemas, value);
   if (options.length === 1) return options[0];
@@ -141,7 +142,7 @@ function variantOf(schemas: readonly Schema[], value: Fields): Schema | undefine
   return options.find((option) => z.safeParse(option, known).success);
 }
 
-/** Unwraps optionals, defaults and unions. Of a discriminated union, only the value's own variant is left. */
+/** Unwraps optionals, defaults and unions. For a discriminated union, only the value's own variant is returned. */
 function optionsFor(schemas: readonly Schema[], value?: Fields): readonly Schema[] {
   return schemas.flatMap((schema): readonly Schema[] => {
     if (schema instanceof z.ZodDiscriminatedUnion && value !== undefined) {

@@ -1,8 +1,11 @@
+/**
+ * Describes the freezes that an unsigned record claims to contain. Anyone could have written it, so the result is
+ * bounded plain text.
+ */
+
 import { z } from 'zod';
 import { oneLine } from '../core/text.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
-
-/* Shows what an unsigned record of freezes claims. Anyone could have written it, so it is bounded plain text. */
 
 const maxShown = 10;
 

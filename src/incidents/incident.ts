@@ -1,11 +1,13 @@
+/**
+ * The state that all kinds of incident share.
+ *
+ * It is plain data, stored in a Lease so that another bot pod can continue with the same message. Threat: anyone with
+ * a signing key can forge an incident. It is parsed with its schema, so the worst result is wrong text in the alerts
+ * channel.
+ */
+
 import { z } from 'zod';
 import type { Action, Card, Text } from '../core/card.ts';
-
-/*
- * What all incidents have in common: plain data, stored in a Lease so that another replica can carry on with
- * the same message. Threat: whoever has a signing key can forge an incident. It is parsed with its schema,
- * and the worst result is a wrong text in the alerts channel.
- */
 
 export const timestamp = z.iso.datetime();
 
@@ -15,10 +17,10 @@ export const shortText = z.string().max(300);
 const Entry = z.strictObject({
   at: timestamp,
   words: shortText,
-  /** What led to it. */
+  /** The change that caused the entry. */
   line: shortText.optional(),
   state: z.enum(['failure', 'warning', 'success']),
-  /** It got worse, and somebody has to act: the channel sees the entry, and people are mentioned. */
+  /** True if things got worse and someone has to act. The entry is then sent to the channel, with mentions. */
   mention: z.boolean(),
 });
 export type Entry = z.infer<typeof Entry>;
@@ -36,7 +38,7 @@ export const incidentFields = {
   entries: z.array(Entry).max(40),
   mentionedAt: timestamp.optional(),
   endedAt: timestamp.optional(),
-  /** The message, once it has been posted, and the time when that was. */
+  /** The message and the time it was posted. Both are absent until then. */
   messageRef: z.record(z.string().max(40), z.string().max(200)).optional(),
   publishedAt: timestamp.optional(),
 } as const;
@@ -64,8 +66,8 @@ export function newIncident(number: number, at: number): Omit<PublishableInciden
 }
 
 /**
- * Counts a change, and adds an entry about it unless there were too many recently. Threat: something that
- * flaps all night would make a thread that nobody can read.
+ * Counts a change, and adds an entry about it unless there were too many recently. Threat: a component that flaps all
+ * night would produce an unreadable thread.
  */
 export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, entry: Entry): I {
   const at = Date.parse(entry.at);
@@ -73,7 +75,7 @@ export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, 
   const changed = { ...incident, changes: incident.changes + 1, recent };
   if (recent.length < maxEntriesPerWindow)
     return addEntry({ ...changed, recent: addRecent(recent, entry.at) }, entry);
-  // Not counted: one more than the limit means that people were told of the limit.
+  // This entry isn't added to `recent`, where one entry above the limit means that the limit was announced.
   if (entry.mention) return addEntry(changed, entry);
   const suppressed = { ...changed, suppressed: incident.suppressed + 1 };
   if (recent.length > maxEntriesPerWindow) return suppressed;
@@ -96,8 +98,8 @@ export function addEntry<I extends PublishableIncident>(incident: I, entry: Entr
 }
 
 /**
- * Records the message of an incident, and when it was first published. It calls the people itself for all that was
- * known by then.
+ * Records an incident's message and when it was first published. That message already mentions people, so earlier
+ * entries no longer do.
  */
 export function markPublished<S extends Incidents>(
   state: S,
@@ -138,9 +140,8 @@ export function updateIncident<S extends Incidents>(
 }
 
 /**
- * The known start of something that is still going on at `at`. Threat: after a clock was set back, or with
- * another machine's clock, a known start can lie in the future, and whatever waits for time to pass would
- * wait too long.
+ * Returns the start of an ongoing condition, but no later than `at`. Threat: after a clock was set back, or with
+ * another machine's clock, the stored start can be in the future, and timers based on it would wait too long.
  */
 export function earliest(known: string | undefined, at: string): string {
   return known === undefined || known > at ? at : known;
@@ -150,15 +151,15 @@ export function isoTime(at: number): string {
   return new Date(at).toISOString();
 }
 
-/** `vault-0, vault-1 and vault-2` */
+/** Joins names like `vault-0, vault-1 and vault-2`. */
 export function joinNames(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
 }
 
-/** A message that is later than this says so. */
+/** A message that is delayed by more than this mentions the delay. */
 const lateAfterMs = 30_000;
 
-/** For a message that should have come sooner. `graceMs`: its intended delay. */
+/** Returns a line for a message that was posted late. `graceMs` is the intended delay. */
 export function lateLine(
   { since, publishedAt }: Pick<PublishableIncident, 'since' | 'publishedAt'>,
   graceMs = 0,
@@ -168,7 +169,7 @@ export function lateLine(
   return [['Reported late, ', { time: publishedAt }, ': Slack could not be reached before.']];
 }
 
-/** An entry in an incident's thread, posted at `now`. */
+/** Builds a message for an incident's thread. `now` is when it is posted. */
 export function timelineCard(entry: Entry, now: number, lines: readonly Text[] = []): Card {
   const { at, words, line, state, mention } = entry;
   return {
@@ -183,7 +184,7 @@ export function timelineCard(entry: Entry, now: number, lines: readonly Text[] =
   };
 }
 
-/** Replaces a second message, posted by another replica while the API server was unreachable. */
+/** Replaces a duplicate message that a second pod posted while the API server was unreachable. */
 export function duplicateCard({ number, since }: PublishableIncident, action: Action): Card {
   return {
     state: 'info',

@@ -1,3 +1,5 @@
+/** Keeps the message and thread of each incident up to date. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
@@ -15,13 +17,13 @@ import type { Entry, Incidents } from './incident.ts';
 import { markPublished, removeIncident, removePublishedEntry } from './incident.ts';
 
 export interface IncidentStoreOptions<S extends Incidents> extends PublishOptions<S> {
-  /** `empty` is the state before anything was seen. */
+  /** `empty` is the initial state. */
   readonly record: RecordKind<S> & { readonly empty: S };
-  /** Merges the states of two replicas that both published incidents without knowing of each other. */
+  /** Merges the states of two pods that both published incidents without knowing of each other. */
   readonly reconcile: (mine: S, stored: S, role: 'leader' | 'follower') => Reconciled<S>;
   readonly records: RecordStore;
   readonly role: () => Role;
-  /** Whether news has to wait now; by default none ever does. */
+  /** Whether publishing must wait, as it does during quiet hours. Default: never. */
   readonly mustWait?: () => boolean;
   readonly log: Log;
   readonly pollMs: number;
@@ -41,13 +43,13 @@ export interface IncidentCards<S extends Incidents> {
   incident(state: S, incident: S['incidents'][number], at: number): Card;
   /** An entry in its thread. `at` is in milliseconds since 1970. */
   entry(entry: Entry, state: S, at: number): Card;
-  /** Replaces a message when another one is about the same incident. */
+  /** Replaces a message when another message covers the same incident. */
   duplicate(incident: S['incidents'][number]): Card;
 }
 
 export interface Reconciled<S extends Incidents> {
   readonly state: S;
-  /** Incidents of this replica that already have another message. */
+  /** This pod's incidents that already have another message. */
   readonly duplicates: readonly S['incidents'][number][];
 }
 
@@ -76,11 +78,11 @@ export class IncidentStore<S extends Incidents> {
   #state: S;
   /** The role in which the state was last reconciled with the stored one. */
   #reconciledAs: Role = 'follower';
-  /** This replica is no longer the leader, but nobody else has written since, so its state is still good. */
+  /** True if this pod is no longer the leader but nobody else has written since, so its state is still current. */
   #paused = false;
   #leadingSince: number | undefined;
   #savedText: string;
-  /** Counts changes of the state, to know which of them are saved. */
+  /** Counts state changes, to track which of them are saved. */
   #version = 0;
   #savedVersion = 0;
   #lastRead = Number.NEGATIVE_INFINITY;
@@ -120,19 +122,19 @@ export class IncidentStore<S extends Incidents> {
     this.#changed = new AbortController();
   }
 
-  /** Why incidents aren't being published, in words. */
+  /** Describes why incidents aren't being published. */
   problems(): readonly string[] {
     return this.#publishProblem === undefined ? [] : [this.#publishProblem];
   }
 
-  /** Whether this replica watches and publishes. A new leader first tries to read the stored state. */
+  /** Whether this pod monitors and publishes. A new leader first tries to read the stored state. */
   isActive(): boolean {
     const role = this.#options.role();
     if (role !== 'leader') return role === 'alone';
     return this.#reconciledAs !== 'follower' && !this.#paused;
   }
 
-  /** Whether this replica is the elected leader and has read the stored state. */
+  /** Whether this pod is the elected leader and has read the stored state. */
   isLeader(): boolean {
     return this.#options.role() === 'leader' && this.#reconciledAs === 'leader' && !this.#paused;
   }
@@ -232,14 +234,14 @@ export class IncidentStore<S extends Incidents> {
     for (const incident of duplicates) await this.#publisher.markDuplicate(incident, signal);
   }
 
-  /** `isForeign`: somebody else has written the record since this process last read or wrote it. */
+  /** `isForeign` is true if another process has written the record since this one last read or wrote it. */
   async #load(signal: AbortSignal): Promise<{ readonly stored: S; readonly isForeign: boolean }> {
     const before = this.#stored?.lease.resourceVersion;
     const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
     this.#stored = found;
     const isChanged = found !== undefined && found.lease.resourceVersion !== before;
     return {
-      // An unreadable state counts as empty, because posting a message twice is better than not at all.
+      // An unreadable state counts as empty, because a duplicate alert is better than a missed one.
       stored: found?.record ?? this.#options.record.empty,
       isForeign: isChanged && found.rejected?.problem !== 'unreadable',
     };
@@ -254,8 +256,8 @@ export class IncidentStore<S extends Incidents> {
   }
 
   /**
-   * Returns false if somebody else has written since. Then their state has to be read first. While the stored
-   * record is signed but unreadable, it is left alone and alerts continue from memory.
+   * Returns false if another process has written in the meantime, so its state has to be read first. While the stored
+   * record is signed but unreadable, it isn't overwritten, and alerts continue from memory.
    */
   async #store(state: S, signal: AbortSignal): Promise<boolean> {
     if (this.#stored?.rejected?.problem === 'unreadable') {
@@ -277,7 +279,7 @@ export class IncidentStore<S extends Incidents> {
 export interface IncidentState<S> {
   get(): S;
   update(by: (state: S) => S): void;
-  /** Whether this replica is still the one that publishes. */
+  /** Whether this pod is still the one that publishes. */
   isActive(): boolean;
 }
 
@@ -285,8 +287,8 @@ export interface IncidentState<S> {
 const messageTimeoutMs = 70_000;
 
 /**
- * Keeps one message per incident up to date, with its thread. Whatever failed is retried by the next call in
- * the same order, so after a Slack outage everything is posted late but in order.
+ * Keeps one message per incident up to date, with its thread. The next call retries anything that failed, so after a
+ * Slack outage everything is posted late but in order.
  */
 export class IncidentPublisher<S extends Incidents> {
   readonly #options: PublishOptions<S>;
@@ -299,17 +301,17 @@ export class IncidentPublisher<S extends Incidents> {
     this.#state = state;
   }
 
-  /** Throws slack-unreachable, slack-refused. */
+  /** Throws slack-unreachable or slack-refused. */
   async publish(signal: AbortSignal): Promise<void> {
     for (const { number } of this.#state.get().incidents) await this.#publishOne(number, signal);
   }
 
-  /** To be called while another replica publishes, since that one may change the messages. */
+  /** Call this while another pod publishes, because that pod may change the messages. */
   forget(): void {
     this.#lastCards.clear();
   }
 
-  /** Makes the incident's message say that another message is about it. Never throws. */
+  /** Edits the incident's message to say that it is a duplicate. Never throws. */
   async markDuplicate(incident: S['incidents'][number], signal: AbortSignal): Promise<void> {
     if (incident.messageRef === undefined) return;
     this.#lastCards.delete(incident.number);
@@ -345,7 +347,7 @@ export class IncidentPublisher<S extends Incidents> {
     );
     const current = this.#find(number);
     if (isDeepStrictEqual(current?.messageRef, messageRef)) return;
-    // Another replica posted the message while we were waiting for Slack.
+    // Another pod posted the message while this one was waiting for Slack.
     if (current?.since !== incident.since || current.messageRef !== undefined)
       return this.markDuplicate({ ...incident, messageRef }, signal);
     this.#lastCards.set(number, JSON.stringify(card));
@@ -362,7 +364,7 @@ export class IncidentPublisher<S extends Incidents> {
     );
   }
 
-  /** `final`: wait until Slack has accepted the edit. */
+  /** If `final` is true, this waits until Slack has accepted the edit. */
   async #edit(number: number, final: boolean, signal: AbortSignal): Promise<void> {
     const incident = this.#find(number);
     if (incident?.messageRef === undefined) return;
@@ -380,7 +382,7 @@ export class IncidentPublisher<S extends Incidents> {
     this.#lastCards.set(number, text);
   }
 
-  /** Threat: an edit that waits for Slack while another replica takes over would show a stale state. */
+  /** Threat: an edit that is still queued when another pod takes over would show a stale state. */
   #isStillActive(number: number): boolean {
     const isActive = this.#state.isActive();
     if (!isActive) this.#lastCards.delete(number);
@@ -400,7 +402,7 @@ export class IncidentPublisher<S extends Incidents> {
     return cards.incident(this.#state.get(), incident, clock.now());
   }
 
-  /** The same for every replica, so that the next one finds a message whose reference was not saved. */
+  /** Every pod computes the same name, so the next leader can find a message whose reference wasn't saved. */
   #nameOf({ number, since }: S['incidents'][number]): string {
     return `${this.#options.record.role} ${number} ${since}`;
   }
@@ -411,8 +413,8 @@ export class IncidentPublisher<S extends Incidents> {
 }
 
 /**
- * The stored state wins, and our messages that it doesn't know are duplicates. But an incident that is stored
- * without a message keeps ours: the answer to our save was lost while we were posting.
+ * The stored state wins, and this pod's messages that it doesn't refer to are duplicates. The exception is an
+ * incident stored without a message, which keeps ours: the response to our save was lost while we were posting.
  */
 export function reconcileStored<S extends Incidents>(mine: S, stored: S): Reconciled<S> {
   const incidents = stored.incidents.map((each) => {

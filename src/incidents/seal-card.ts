@@ -1,3 +1,5 @@
+/** The cards for an incident about sealed or unreachable Vault nodes. */
+
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -28,11 +30,11 @@ export interface SealCardOptions {
   /** The unseal key holders. */
   readonly mention: readonly Actor[];
   /**
-   * Addresses by replica. Threat: a forged incident that names an address where people type their shares. So they come
-   * from the configuration, and never from the stored state.
+   * The URL of each Vault node. Threat: a forged incident names a URL to which people then send their unseal keys. So
+   * URLs come from the configuration, never from the stored state.
    */
   readonly addresses: ReadonlyMap<string, string>;
-  /** How long all replicas must be healthy before the incident ends. */
+  /** How long all Vault nodes must be healthy before the incident ends. */
   readonly calmMs: number;
 }
 
@@ -99,7 +101,7 @@ function describeRedundancy({ replicas, leaderlessSince }: SealState): string {
     : `Secrets are served, and Vault survives the loss of ${spare} more.`;
 }
 
-/** Who has to do what first, with the very command. */
+/** Says who has to do what first, with the exact command. */
 export function instructions(
   replicas: readonly BrokenReplica[],
   people: readonly Actor[],
@@ -121,7 +123,7 @@ export function instructions(
   return [[...names, ...whereToLook(replicas, addresses)]];
 }
 
-/** The key is only asked for at the start. */
+/** A restart is needed because Vault only requests its auto-unseal key at startup. */
 function restartLines(
   replicas: readonly BrokenReplica[],
   addresses: SealCardOptions['addresses'],
@@ -138,7 +140,7 @@ function restartLines(
   ];
 }
 
-/** Threat: somebody who sees an empty Vault at night initialises it, and so gives up what may still be there. */
+/** Threat: someone sees an empty Vault at night and initializes it, abandoning data that could still be recovered. */
 function emptyStorage(names: readonly Inline[], addresses: SealCardOptions['addresses']): readonly Text[] {
   const pod = podTarget([...addresses.values()][0] ?? '');
   const last = 'or restore a snapshot.';
@@ -158,7 +160,7 @@ function emptyStorage(names: readonly Inline[], addresses: SealCardOptions['addr
   ];
 }
 
-/** For replicas that don't say what is wrong with them. */
+/** Troubleshooting advice for nodes that don't report what is wrong. */
 function whereToLook(
   replicas: readonly BrokenReplica[],
   addresses: SealCardOptions['addresses'],
@@ -171,7 +173,7 @@ function whereToLook(
     : [`${stays}: `, { code: `kubectl describe pod -n ${pod.namespace} ${pod.name}` }];
 }
 
-/** Says how many have to come, as far as the bot knows them: `people` hold a share each. */
+/** Says how many key holders are needed. `people` is the number of configured holders, who have one key each. */
 function callHolders({ unseal }: BrokenReplica, people: number): string {
   const left = (unseal?.needed ?? 1) - (unseal?.given ?? 0);
   if (people === 0) {
@@ -244,13 +246,13 @@ function recoveryDetails(
   ];
 }
 
-/** The progress of healing, or its result. */
+/** Describes the progress or result of the resync. */
 function healingLines({ healing, worst }: SealIncident): readonly Text[] {
   if (healing === undefined || (worst === 'warning' && isNothingToHeal(healing))) return [];
   return [healing.endedAt === undefined ? describeHealing(healing) : `${describeHealed(healing)}.`];
 }
 
-/** The first that still fails, and what to do; the details have all of them. */
+/** Names the first ExternalSecret that still fails, and what to do. The details list the others. */
 function repairLines(healing: Healing): readonly Text[] {
   const [first] = healing.failed;
   return [
@@ -271,7 +273,7 @@ function syncActions({ failed }: Healing): readonly Action[] {
 
 const hourMs = 3_600_000;
 
-/** Calculated from each ExternalSecret's last refresh and its interval. */
+/** Finds the ExternalSecrets that will need Vault next, from their last refresh times and intervals. */
 export function nextRefreshes(secrets: readonly SyncedSecret[], now: number): SecretsDue {
   const all = secrets
     .flatMap((secret) => {
@@ -294,7 +296,7 @@ function nextRefreshAt({ refreshPolicy, refreshInterval, refreshTime }: SyncedSe
   return refreshPolicy === 'Periodic' && interval > 0 && at <= maxDateMs ? at : undefined;
 }
 
-/** An entry in the thread. If it got worse, it says who has to do what. */
+/** Builds a thread entry. If things got worse, it includes instructions. */
 export function sealEntryCard(
   entry: Entry,
   { replicas }: SealState,

@@ -1,3 +1,8 @@
+/**
+ * The state machine for incidents about sealed or unreachable Vault nodes, as pure functions from one state to the
+ * next.
+ */
+
 import { z } from 'zod';
 import { count, plural } from '../core/text.ts';
 import { describeAge, describeDuration } from '../core/time.ts';
@@ -16,17 +21,11 @@ import {
   updateIncident,
 } from './incident.ts';
 
-/*
- * The state of Vault's replicas and the incidents about them, as pure functions from one state to the next.
- * watch-seals.ts polls Vault and publishes them in Slack. What all incidents have in common is in
- * incident.ts.
- */
-
 const ObservedReplica = z.strictObject({
   /** From the configuration, or the host if there is a single address. */
   name: z.string().max(253),
   state: z.enum(['active', 'standby', 'sealed', 'uninitialised', 'unreachable']),
-  /** Since when we have seen the replica in this state. */
+  /** When the node was first seen in this state. */
   since: timestamp,
   unseal: z.strictObject({ given: z.int(), needed: z.int(), of: z.int() }).optional(),
   unsealKey: z.string().max(100).optional(),
@@ -35,7 +34,7 @@ const ObservedReplica = z.strictObject({
 
 export type ObservedReplica = z.infer<typeof ObservedReplica>;
 
-/** ExternalSecrets that need Vault next: the first few, the rest within the hour, and those overdue. */
+/** The ExternalSecrets that need Vault next: the first few, how many more within the hour, and how many are overdue. */
 const SecretsDue = z.strictObject({
   next: z.array(z.strictObject({ name: z.string().max(320), at: timestamp })).max(3),
   more: z.int(),
@@ -51,17 +50,17 @@ const Unhealed = z.strictObject({ name: z.string().max(320), why: shortText });
 
 export type Unhealed = z.infer<typeof Unhealed>;
 
-/** The progress of healing: stores are revalidated, and the failed ExternalSecrets are synced. */
+/** The progress of the resync after an unseal, which revalidates stores and syncs the failed ExternalSecrets. */
 export const Healing = z.strictObject({
-  /** When Vault was available again. */
+  /** When Vault became available again. */
   since: timestamp,
-  /** ExternalSecrets that failed in the meantime. `total` may exceed the number of stored names. */
+  /** The ExternalSecrets that failed during the outage. `total` may exceed the number of stored names. */
   names: z.array(z.string().max(320)).max(maxStored.names),
   total: z.int().min(0),
   live: z.int().min(0),
   /** The first few that still fail. */
   failed: z.array(Unhealed).max(maxStored.failed),
-  /** The stores that aren't Ready, in words. */
+  /** A description of the stores that aren't Ready. */
   stores: shortText.optional(),
   endedAt: timestamp.optional(),
 });
@@ -70,17 +69,17 @@ export type Healing = z.infer<typeof Healing>;
 
 const SealIncident = z.strictObject({
   ...incidentFields,
-  /** warning: Vault works, but a replica is down. emergency: none is active. */
+  /** `warning`: Vault works, but a node is down. `emergency`: no node is active. */
   severity: z.enum(['warning', 'emergency']),
   worst: z.enum(['warning', 'emergency']),
-  /** The incident began before we started watching, so nobody knows when. */
+  /** True if the incident began before monitoring did, so its start time is unknown. */
   found: z.boolean().optional(),
   reminders: z.int(),
   remindAt: timestamp,
-  /** Since when all replicas have been healthy. The incident ends if that lasts. */
+  /** Since when all nodes have been healthy. The incident ends if that lasts. */
   calmSince: timestamp.optional(),
   due: SecretsDue.optional(),
-  /** Absent while Vault has no active replica. */
+  /** The resync after an unseal. Absent while Vault has no active node. */
   healing: Healing.optional(),
 });
 
@@ -89,7 +88,7 @@ export type SealIncident = z.infer<typeof SealIncident>;
 export const SealState = z.strictObject({
   last: z.int().min(0),
   replicas: z.array(ObservedReplica).max(50),
-  /** Since when no replica has been active. */
+  /** Since when no node has been active. */
   leaderlessSince: timestamp.optional(),
   /** The incidents that are open or not fully published, oldest first. */
   incidents: z.array(SealIncident).max(20),
@@ -97,20 +96,20 @@ export const SealState = z.strictObject({
 
 export type SealState = z.infer<typeof SealState>;
 
-/** One poll, with the replicas from `debounceReplicas`. */
+/** The result of one poll, with the nodes from `debounceReplicas`. */
 export interface Observation {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly replicas: readonly Replica[];
-  /** Names of replicas without an answer yet; they keep their previous state. */
+  /** The names of nodes that haven't answered yet. They keep their previous state. */
   readonly unconfirmed?: readonly string[];
-  /** We haven't seen Vault healthy yet, so a problem may have begun long ago. */
+  /** True if Vault hasn't been seen healthy yet, so a problem may have begun long ago. */
   readonly found?: boolean;
   readonly due?: SecretsDue;
 }
 
 export interface SealRules {
-  /** How long all replicas must be healthy before an incident ends. */
+  /** How long all nodes must be healthy before an incident ends. */
   readonly calmMs: number;
 }
 
@@ -122,8 +121,8 @@ interface Transition {
 }
 
 /**
- * The next state after a poll. Pure. An incident opens when something is wrong, and ends when all replicas
- * have been healthy for a while. A problem that returns before then belongs to the same incident.
+ * Returns the state after a poll. An incident opens when something is wrong, and ends when all nodes have been
+ * healthy for a while. A problem that returns before then belongs to the same incident.
  */
 export function updateSeals(before: SealState, observation: Observation, rules: SealRules): SealState {
   const at = isoTime(observation.at);
@@ -162,7 +161,7 @@ function observeReplica(
     state,
     since: before?.state === state ? before.since : at,
     unseal,
-    // A replica that can't reach its key doesn't start, and so says nothing.
+    // A node that can't reach its auto-unseal key doesn't start, so it no longer reports that key.
     unsealKey: unsealKey ?? before?.unsealKey,
     ...(why === undefined ? {} : { why: why.slice(0, 300) }),
   };
@@ -218,7 +217,7 @@ function reminderDelayMs(reminders: number): number {
   return reminderDelaysMs[Math.min(reminders, reminderDelaysMs.length - 1)] ?? 0;
 }
 
-/** How long an incident stays open for its healing, which needs the API server. */
+/** How long an incident stays open for its resync, which needs the API server. */
 const healingGraceMs = 15 * 60_000;
 
 function updateRecovering({ open, before, state, at }: Transition, { calmMs }: SealRules): SealIncident {
@@ -237,7 +236,7 @@ function updateRecovering({ open, before, state, at }: Transition, { calmMs }: S
 
 const servedAgain = 'Vault serves secrets again';
 
-/** For the thread: what came of a change, and what changed. Undefined if nothing did. */
+/** Describes a change and its outcome for the thread. Returns undefined if nothing changed. */
 function describeChange(
   before: SealState,
   after: SealState,
@@ -262,7 +261,7 @@ function describeChange(
 
 type ReplicaState = ObservedReplica['state'];
 
-/** What happened to one replica, and the same of several. */
+/** Describes a node's change, in the singular and the plural. */
 function describeReplicaChange(
   { state }: ObservedReplica,
   previousState: ReplicaState | undefined,
@@ -280,7 +279,7 @@ function describeReplicaChange(
     default:
       if (previousState === 'sealed') return ['was unsealed', 'were unsealed'];
       if (isBack) return ['answers again', 'answer again'];
-      // The new leader is news, the old one isn't.
+      // Only the new leader is reported, not the old one.
       return state === 'active' ? ['is the leader now', 'are leaders now'] : undefined;
   }
 }
@@ -328,7 +327,7 @@ function isReminderDue({ remindAt, reminders }: SealIncident, at: number): boole
   return left <= 0 || left > reminderDelayMs(reminders);
 }
 
-/** Mentions nobody: whoever was mentioned follows the thread. */
+/** A reminder mentions nobody, because the people mentioned earlier follow the thread. */
 function addReminder(incident: SealIncident, state: SealState, at: number): SealIncident {
   const reminders = incident.reminders + 1;
   const age = describeAge(at - Date.parse(incident.since));
@@ -359,7 +358,9 @@ const problemWords: readonly (readonly [ReplicaState, string, string])[] = [
   ['unreachable', 'can’t be reached', 'can’t be reached'],
 ];
 
-/** `vault-0 and vault-1 are sealed, vault-2 can’t be reached`; empty if all replicas are unsealed. */
+/**
+ * Returns text like `vault-0 and vault-1 are sealed, vault-2 can’t be reached`, or nothing if all nodes are unsealed.
+ */
 export function describeProblem({ replicas }: ReplicaStates): string {
   return problemWords
     .flatMap(([state, one, many]) => {
@@ -369,7 +370,7 @@ export function describeProblem({ replicas }: ReplicaStates): string {
     .join(', ');
 }
 
-/** `Vault is sealed: no secrets are served`; undefined while a replica is active. */
+/** Returns text like `Vault is sealed: no secrets are served`, or undefined while a node is active. */
 export function describeOutage(replicas: ReplicaStates['replicas']): string | undefined {
   const has = (state: ReplicaState): boolean => replicas.some((each) => each.state === state);
   if (has('active')) return undefined;
@@ -378,7 +379,7 @@ export function describeOutage(replicas: ReplicaStates['replicas']): string | un
   return `Vault ${problem}: no secrets are served`;
 }
 
-/** What an outage means for the cluster. */
+/** Describes the effect of an outage on the cluster. */
 export function describeImpact(replicas: ReplicaStates['replicas']): string {
   const apps = 'Apps keep running with what they have.';
   return mayBeActive(replicas)
@@ -386,7 +387,7 @@ export function describeImpact(replicas: ReplicaStates['replicas']): string {
     : apps;
 }
 
-/** Whether there could be a leader among the replicas, if some are unreachable only for us. */
+/** Whether Vault could have a leader, assuming that some nodes are only unreachable from the bot. */
 function mayBeActive(replicas: ReplicaStates['replicas']): boolean {
   const hidden = namesInState(replicas, 'unreachable').length;
   const standby = namesInState(replicas, 'standby').length;
@@ -397,7 +398,7 @@ function namesInState(replicas: ReplicaStates['replicas'], state: ReplicaState):
   return replicas.filter((replica) => replica.state === state).map(({ name }) => name);
 }
 
-/** `vault-1 is sealed: 1 of 3 shares given`, `vault-2 can’t be reached: refused the connection`. */
+/** Returns text like `vault-1 is sealed: 1 of 3 shares given` or `vault-2 can’t be reached: refused the connection`. */
 export function describeReplica({ name, state, unseal, why }: SeenReplica): string {
   if (state === 'unreachable') return `${name} can’t be reached${why === undefined ? '' : `: ${why}`}`;
   const progress = describeShares({ state, unseal });
@@ -406,7 +407,7 @@ export function describeReplica({ name, state, unseal, why }: SeenReplica): stri
 
 type SeenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'why'>;
 
-/** `1 of 3 shares given`; empty unless shares unseal it. */
+/** Returns text like `1 of 3 shares given`, or nothing unless the node is waiting for unseal keys. */
 export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unseal'>): string {
   return unseal === undefined || state !== 'sealed'
     ? ''
@@ -415,18 +416,18 @@ export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unsea
 
 type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey'>;
 
-/** One that is unsealed by a key can't be unsealed by shares. */
+/** Whether the node is waiting for unseal keys. A node with auto-unseal doesn't accept them. */
 export function takesShares({ state, unsealKey }: UnsealableReplica): boolean {
   return state === 'sealed' && unsealKey === undefined;
 }
 
-/** What to do if the replicas are unsealed by a key of a KMS or of another Vault. */
+/** Describes a failed auto-unseal, if the nodes use a KMS key or another Vault to unseal. */
 export function autoUnsealLine(replicas: readonly UnsealableReplica[]): string | undefined {
   const unsealKey = replicas.some(takesShares)
     ? undefined
     : replicas.find((each) => each.unsealKey !== undefined)?.unsealKey;
   if (unsealKey === undefined) return undefined;
-  // A replica that can't use its key at startup exits, and so answers nothing.
+  // A node that can't use its key at startup exits, so it appears unreachable.
   const locked = joinNames([...namesInState(replicas, 'sealed'), ...namesInState(replicas, 'unreachable')]);
   return `Auto-unseal failed: ${locked} can’t use the ${unsealKey}. No key shares are needed.`;
 }
@@ -436,8 +437,8 @@ function withDue(open: SealIncident, { due }: Observation): SealIncident {
 }
 
 /**
- * Healing starts when there is a leader again, or when all replicas are healthy for the first time. It is
- * abandoned if the leader is lost.
+ * The resync starts when Vault has a leader again, or when all nodes are healthy for the first time. It is abandoned
+ * if the leader is lost.
  */
 function withHealing(next: SealIncident, { before, state, at }: Transition): SealIncident {
   const { healing, ...rest } = next;
@@ -453,7 +454,7 @@ export const initialSealState: SealState = { last: 0, replicas: [], incidents: [
 
 export const sealRecord = { role: 'incident-seals', schema: SealState, empty: initialSealState };
 
-/** Records the progress of healing, and puts its result in the thread. Ignored if it was abandoned. */
+/** Records the progress of a resync, and adds its result to the thread. An abandoned resync is ignored. */
 export function applyHealing(state: SealState, number: number, healing: Healing): SealState {
   return updateIncident(state, number, (incident) => {
     if (incident.healing?.since !== healing.since || incident.healing.endedAt !== undefined) return incident;
@@ -469,7 +470,7 @@ export function applyHealing(state: SealState, number: number, healing: Healing)
   });
 }
 
-/** The last answer of each replica, and the number of polls without an answer since then. */
+/** The last answer of each node, and the number of unanswered polls since then. */
 export interface PollHistory {
   readonly lastAnswers: Readonly<Record<string, Replica>>;
   readonly missedPolls: Readonly<Record<string, number>>;
@@ -480,16 +481,16 @@ export const emptyPollHistory: PollHistory = { lastAnswers: {}, missedPolls: {} 
 export interface DebouncedReplicas {
   readonly history: PollHistory;
   readonly replicas: readonly Replica[];
-  /** Names of replicas that never answered this process; they keep their previous state. */
+  /** The names of nodes that have never answered this process. They keep their previous state. */
   readonly unconfirmed: readonly string[];
 }
 
-/** A single missing answer can be due to a connection that was restarted. */
+/** A single missed poll can be caused by a reset connection. */
 const missedPollsUntilUnreachable = 2;
 
 /**
- * An answer takes effect immediately, which matters most for `sealed`. A replica counts as unreachable after
- * two missed polls. Until then it keeps its last state, or is `unconfirmed` if it has never answered.
+ * An answer takes effect immediately, which matters most for `sealed`. A node counts as unreachable after two missed
+ * polls. Until then it keeps its last state, or is `unconfirmed` if it has never answered.
  */
 export function debounceReplicas(before: PollHistory, replicas: readonly Replica[]): DebouncedReplicas {
   const lastAnswers: Record<string, Replica> = {};
@@ -516,11 +517,11 @@ export interface HealingObservation {
   readonly gone?: readonly string[];
   readonly failed: readonly Unhealed[];
   readonly stores?: string;
-  /** When nothing was left to do, in ISO 8601. */
+  /** When the resync finished, in ISO 8601. */
   readonly endedAt?: string | undefined;
 }
 
-/** Whatever failed once stays in `total`, and counts as live once it no longer fails. */
+/** An ExternalSecret that has failed once stays in `total`, and counts as live when it no longer fails. */
 export function updateHealing(
   before: Healing,
   { failing, gone = [], failed, stores, endedAt }: HealingObservation,
@@ -539,7 +540,7 @@ export function updateHealing(
   };
 }
 
-/** What still fails, with reasons. */
+/** Lists the stores and ExternalSecrets that still fail, with reasons. */
 export function unhealedLines({ total, live, failed, stores }: Healing): readonly string[] {
   const rest = total - live - failed.length;
   return [
@@ -549,7 +550,7 @@ export function unhealedLines({ total, live, failed, stores }: Healing): readonl
   ];
 }
 
-/** `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
+/** Returns text like `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
 export function describeHealed({ total, live, since, endedAt = since }: Healing): string {
   const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} after the unseal`;
   if (total === 0) return `No ExternalSecret failed meanwhile, as seen ${after}`;
@@ -563,7 +564,7 @@ export function describeHealing({ total, live, stores }: Healing): string {
   return `Syncing what failed meanwhile: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
 }
 
-/** `home/paperless still fails`, to end a title with. */
+/** Returns the end of a title, like `home/paperless still fails`. */
 export function unhealedTitle({ total, live, failed }: Healing): string {
   const open = total - live;
   if (open === 0) return 'a secret store is not Ready';

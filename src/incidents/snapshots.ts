@@ -1,3 +1,5 @@
+/** Monitors Vault's snapshot CronJob for incidents. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
@@ -41,11 +43,9 @@ export interface WatchSnapshotsOptions {
 export interface SnapshotRules {
   /** The maximum age of the last good snapshot. */
   readonly maxAgeMs: number;
-  /** How long a problem must last before it is reported: manifests are applied one by one. */
+  /** How long a problem must last before it is reported, because manifests are applied one at a time. */
   readonly graceMs: number;
 }
-
-/* Incidents about snapshots of Vault that are no longer taken. See incident.ts. */
 
 const SnapshotProblem = z.enum(['late', 'suspended', 'missing']);
 
@@ -81,8 +81,8 @@ export const snapshotRecord = {
 const checkTimeoutMs = 15_000;
 
 /**
- * Reports when snapshots stop. Only the elected leader does this. Without the API server there is no leader,
- * but nothing is known about snapshots then, either.
+ * Reports when snapshots stop. Only the elected leader does this. Without the API server there is no leader, but the
+ * snapshot status is unknown then anyway.
  */
 export class SnapshotWatch {
   readonly #options: WatchSnapshotsOptions;
@@ -96,7 +96,7 @@ export class SnapshotWatch {
       ...options,
       record: snapshotRecord,
       reconcile: reconcileStored,
-      // Without snapshots everything goes on.
+      // Missing snapshots break nothing immediately, so the alert can wait for the end of quiet hours.
       mustWait: options.isQuiet,
       cards: {
         incident: (_, incident) => snapshotCard(incident, cronJob, options.rules),
@@ -122,14 +122,14 @@ export class SnapshotWatch {
     ];
   }
 
-  /** `lastSnapshot`: when the last good one ended. */
+  /** `lastSnapshot` is when the last successful snapshot finished. */
   readings(): { readonly snapshotsMissing?: boolean; readonly lastSnapshot?: string } {
     if (!this.#incidents.isLeader()) return {};
     const snapshotsMissing = this.#incidents.state.incidents.some(({ endedAt }) => endedAt === undefined);
     return { snapshotsMissing, lastSnapshot: this.#lastGood };
   }
 
-  /** Why alerts aren't being published, in words. */
+  /** Describes why alerts aren't being published. */
   problems(): readonly string[] {
     return this.#incidents.problems();
   }
@@ -143,7 +143,7 @@ export class SnapshotWatch {
     const { snapshots, clock, rules } = this.#options;
     const status = await snapshots.status(call);
     this.#lastGood = status.lastGood;
-    // Checked again, because this replica may have lost the election in the meantime.
+    // Checked again, because this pod may have lost the election in the meantime.
     if (!this.#incidents.isLeader()) return;
     this.#incidents.update((state) => updateSnapshots(state, status, { now: clock.now(), rules }));
   }
@@ -177,7 +177,7 @@ function openCard(incident: SnapshotIncident, cronJob: string): Card {
         : ['If the cluster is lost, so is everything that was written since ', { time: lastGood }, '.'],
       helpLine(problem, cronJob),
     ],
-    // Without its CronJob the bot can take none.
+    // The bot can't take a snapshot without the CronJob.
     actions: [...(problem === 'missing' ? [] : [snapshotAction]), readinessAction],
     details: [['Noticed ', { time: since }, '.']],
   };
@@ -225,8 +225,8 @@ export function duplicateSnapshotCard(incident: SnapshotIncident): Card {
 }
 
 /**
- * The next state after a check. Pure. An incident opens when something is wrong, and ends with the next good
- * snapshot: a CronJob that is back, or was resumed, has taken none yet.
+ * Returns the state after a check. An incident opens when something is wrong, and only ends with the next successful
+ * snapshot, because a restored or resumed CronJob hasn't taken one yet.
  */
 export function updateSnapshots(
   state: SnapshotState,
@@ -253,14 +253,14 @@ export function updateSnapshots(
 
 export type SnapshotProblem = z.infer<typeof SnapshotProblem>;
 
-/** Undefined if all is well. The first snapshot may take as long as any later one. */
+/** Returns undefined if there is no problem. The first snapshot is allowed as much time as any later one. */
 function snapshotProblem(
   { cronJob, lastGood }: SnapshotStatus,
   now: number,
   maxAgeMs: number,
 ): SnapshotProblem | undefined {
   if (cronJob === undefined) return 'missing';
-  // Sooner or later this makes them late, too.
+  // Checked first, because a suspended CronJob eventually counts as late too.
   if (cronJob.suspended) return 'suspended';
   return now - Date.parse(lastGood ?? cronJob.createdAt) > maxAgeMs ? 'late' : undefined;
 }

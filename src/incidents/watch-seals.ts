@@ -1,3 +1,5 @@
+/** Monitors the seal status of Vault's nodes for incidents. */
+
 import pLimit from 'p-limit';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
@@ -49,22 +51,22 @@ export interface WatchSealsOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
-  /** How long all replicas must be healthy before an incident ends. */
+  /** How long all nodes must be healthy before an incident ends. */
   readonly calmMs: number;
   readonly healing?: Partial<HealingTimings>;
 }
 
 const dueIntervalMs = 30_000;
 
-/** Polls Vault's replicas, publishes incidents about them, and heals what failed. */
+/** Polls Vault's nodes, publishes incidents about them, and starts the resync after an unseal. */
 export class SealWatch {
   readonly #options: WatchSealsOptions;
   readonly #incidents: IncidentStore<SealState>;
   readonly #healer: Healer;
-  /** Of the replicas, by name, as the configuration has them. */
+  /** The configured URL of each node, by name. */
   readonly #addresses = new Map<string, string>();
   #history = emptyPollHistory;
-  /** Whether this process has seen all replicas healthy since it started watching. */
+  /** Whether this process has seen all nodes healthy since it started monitoring. */
   #sawAllWell = false;
   #lastPoll: number | undefined;
   #lastDue = Number.NEGATIVE_INFINITY;
@@ -94,19 +96,19 @@ export class SealWatch {
     ];
   }
 
-  /** Whether an open incident explains the failures that Vault causes. True as long as we don't know. */
+  /** Whether an open incident explains the sync failures that Vault causes. Also true while that is unknown. */
   explainsFailures(): boolean {
     const known = this.#incidents.isLeader() && this.#lastPoll !== undefined;
     return !known || findOpenIncident(this.#incidents.state) !== undefined;
   }
 
-  /** As last seen. */
+  /** Returns the nodes as of the last poll. */
   readings(): { readonly replicas?: readonly ObservedReplica[] } {
     const isWatching = this.#incidents.isActive() && this.#lastPoll !== undefined;
     return isWatching ? { replicas: this.#incidents.state.replicas } : {};
   }
 
-  /** Why alerts aren't being published, in words. */
+  /** Describes why alerts aren't being published. */
   problems(): readonly string[] {
     const { clock, pollMs } = this.#options;
     const last = this.#incidents.isActive() ? this.#lastPoll : undefined;
@@ -138,7 +140,7 @@ export class SealWatch {
     const answers = await vault.replicas({ signal, requestId: 'seals' });
     this.#lastPoll = clock.monotonic();
     for (const { name, address } of answers) this.#addresses.set(name, address);
-    // Checked again, because this replica may have lost the election in the meantime.
+    // Checked again, because this pod may have lost the election in the meantime.
     if (!this.#incidents.isActive()) return;
     const { history, replicas, unconfirmed } = debounceReplicas(this.#history, answers);
     this.#history = history;
@@ -159,7 +161,7 @@ export class SealWatch {
     else this.#options.log.warn({ count: after }, 'seal incident opened');
   }
 
-  /** Only during an incident, and not at every poll, because there may be ten thousand ExternalSecrets. */
+  /** Computed only during an incident, and not at every poll, because there may be ten thousand ExternalSecrets. */
   #due(): { readonly due?: ReturnType<typeof nextRefreshes> } {
     const { cluster, secretSync, clock } = this.#options;
     const now = clock.monotonic();
@@ -172,8 +174,8 @@ export class SealWatch {
 }
 
 /**
- * Merges the states of two replicas that published incidents without knowing of each other. If both have the
- * same incident, ours continues. If only a new leader has an open one, it follows those that are stored. Otherwise
+ * Merges the states of two pods that published incidents without knowing of each other. If both have the same
+ * incident, ours continues. If only a new leader has an open incident, it is appended to the stored ones. Otherwise
  * the stored state wins.
  */
 export function reconcileSeals(
@@ -189,7 +191,7 @@ export function reconcileSeals(
   return { state: stored, duplicates: isStored ? [] : [ours] };
 }
 
-/** The stored incidents have ended, but their messages may not say so yet. */
+/** Keeps the stored incidents, because they have ended but their messages may not say so yet. */
 function append(stored: SealState, mine: SealState): SealState {
   const ended = stored.incidents.filter((each) => !mine.incidents.some((own) => isSameIncident(own, each)));
   const isTaken = ended.some((each) => mine.incidents.some(({ number }) => number === each.number));
@@ -197,7 +199,7 @@ function append(stored: SealState, mine: SealState): SealState {
   return { ...rest, incidents: [...ended, ...incidents].slice(-20) };
 }
 
-/** For incidents that were numbered without knowing the last number. */
+/** Renumbers incidents that were numbered without knowing the last stored number. */
 function renumber(mine: SealState, last: number): SealState {
   const offset = last + 1 - Math.min(...mine.incidents.map(({ number }) => number));
   const incidents = mine.incidents.map((each) => ({ ...each, number: each.number + offset }));
@@ -208,10 +210,7 @@ function isSameIncident(ours: SealIncident, theirs: SealIncident): boolean {
   return ours.number === theirs.number && ours.since === theirs.since;
 }
 
-/**
- * Continues with the stored message. Both replicas may have posted one if neither Slack nor the API server
- * answered.
- */
+/** Continues with the stored message. Both pods may have posted one if neither Slack nor the API server answered. */
 function continueIncident(mine: SealState, ours: SealIncident, theirs: SealIncident): Reconciled<SealState> {
   const messageRef = theirs.messageRef ?? ours.messageRef;
   const same: SealIncident = { ...ours, ...(messageRef === undefined ? {} : { messageRef }) };
@@ -238,7 +237,7 @@ export type HealingSync = Pick<
 >;
 
 export interface HealingTimings {
-  /** How long after the unseal further failures from before it may still appear. */
+  /** How long after the unseal new failures caused by the outage may still appear. */
   readonly settleMs: number;
   /** How long to wait for a store to become Ready in one round. */
   readonly storeTimeoutMs: number;
@@ -246,10 +245,9 @@ export interface HealingTimings {
 }
 
 /**
- * Heals what failed while Vault was unavailable: revalidates the stores, then syncs the failed
- * ExternalSecrets, a few at a time, and waits for the proof of each. The marks on its requests are derived
- * from the incident, so a replica that takes over repeats none of them. It stops when Vault is sealed again
- * or another replica leads. It writes no secret, and needs neither Slack nor Vault.
+ * Revalidates the stores, then syncs the failed ExternalSecrets a few at a time and verifies each. The annotation
+ * values for its requests are derived from the incident, so a pod that takes over repeats none of them. It stops when
+ * Vault is sealed again or another pod leads. It writes no secret, and needs neither Slack nor Vault.
  */
 export class Healer {
   readonly #options: HealOptions;
@@ -273,7 +271,7 @@ export class Healer {
     const open = findOpenIncident(this.#incidents.state);
     if (open?.healing === undefined || open.healing.endedAt !== undefined) return undefined;
     if (!this.#incidents.isLeader() || !this.#options.cluster.health().ready) return undefined;
-    // If the outage began before we were watching, it may have caused any of the failures.
+    // If the outage began before monitoring did, it may have caused any of the failures.
     const failedSince = open.found === true && open.worst === 'emergency' ? 0 : Date.parse(open.since);
     return { number: open.number, failedSince, healing: open.healing };
   }
@@ -301,7 +299,7 @@ export class Healer {
   }
 }
 
-/** `healing`: the progress at the time when this replica started or took over. */
+/** `healing` is the progress at the time this pod started or took over. */
 export interface HealingTask {
   readonly number: number;
   readonly failedSince: number;
@@ -312,7 +310,7 @@ const defaultTimings: HealingTimings = { settleMs: 5_000, storeTimeoutMs: 5_000,
 
 const minTimeoutMs = 120_000;
 
-/** External Secrets takes about 85 ms for each. */
+/** External Secrets takes about 85 ms for each ExternalSecret. */
 const timeoutPerSecretMs = 250;
 
 const maxRounds = 3;
@@ -320,13 +318,13 @@ const maxRounds = 3;
 /** Allows for clock skew between the cluster and the bot, and for late detection. */
 const clockToleranceMs = 15_000;
 
-/** External Secrets itself works on only a few at once. */
+/** External Secrets itself only reconciles a few at a time. */
 const maxConcurrentSyncs = 16;
 
-/** Between two updates of the card. */
+/** The interval between card updates. */
 const updateIntervalMs = 1_000;
 
-/** For a single ExternalSecret or store. */
+/** The timeout for a single ExternalSecret or store. */
 const callTimeoutMs = 30_000;
 
 export class HealingRun {
@@ -355,7 +353,7 @@ export class HealingRun {
       const stores = await this.#askStores(round, signal);
       const failing = this.#failedSecrets();
       if (failing.length > 0) {
-        // Saved before any request is made, so that another replica knows what there is to heal.
+        // Saved before any request is made, so that the next leader knows what to resync.
         this.#show(failing);
         await this.#incidents.waitUntilSaved(signal);
       }
@@ -384,7 +382,7 @@ export class HealingRun {
       .filter(({ ready }) => ready.status === 'False' && this.#isFromIncident(ready.since));
   }
 
-  /** ExternalSecrets that have failed since the incident began, and aren't proven yet. */
+  /** ExternalSecrets that have failed since the incident began, and aren't verified yet. */
   #failedSecrets(): readonly SyncedSecret[] {
     return this.#options.secretSync
       .externalSecrets()
@@ -400,7 +398,7 @@ export class HealingRun {
     return time === undefined || Date.parse(time) >= this.#task.failedSince - clockToleranceMs;
   }
 
-  /** Has the failed stores revalidated, waits a while, and returns those that still aren't Ready. */
+  /** Triggers revalidation of the failed stores, waits briefly, and returns those that still aren't Ready. */
   async #askStores(round: number, signal: AbortSignal): Promise<readonly Store[]> {
     const { clock } = this.#options;
     const failedStores = this.#failedStores();
@@ -504,7 +502,7 @@ export class HealingRun {
     return `${name} (${store.ready.reason || 'no reason given'}${why === undefined ? '' : `; not asked: ${why}`})`;
   }
 
-  /** The same for every replica, so that a request that was already made is only watched. */
+  /** Every pod computes the same value, so a request that was already made is only watched. */
   #mark(round: number): string {
     const since = Date.parse(this.#task.healing.since).toString(36);
     return `seal-${this.#task.number}-${since}-${round}`;

@@ -1,3 +1,5 @@
+/** Builds the checklist that shows whether Vault could be restored. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Inline, Step, Text } from '../core/card.ts';
@@ -13,7 +15,7 @@ import type { Replica } from '../ports/vault.ts';
 export interface ReadinessFacts {
   /** Milliseconds since 1970. */
   readonly now: number;
-  /** Or why we can't see them, in words. */
+  /** A string is the reason why the status couldn't be read. */
   readonly snapshots: SnapshotStatus | string;
   readonly maxAgeMs: number;
   readonly replicas: readonly Replica[];
@@ -23,7 +25,7 @@ export interface ReadinessFacts {
 
 export const confirmable = ['restore-drill', 'shares', 'age-key', 'root-token', 'audit-device'] as const;
 
-/** What a restore needs, in order, each with its evidence: seen by the bot, or confirmed by a person. */
+/** Returns the prerequisites of a restore in order, each observed by the bot or confirmed by a person. */
 export function readinessSteps(facts: ReadinessFacts): readonly Step[] {
   return [
     snapshotStep(facts),
@@ -49,7 +51,7 @@ function snapshotStep({ snapshots, maxAgeMs, now }: ReadinessFacts): Step {
   return { text, state: age > maxAgeMs ? 'failed' : warnings.length > 0 ? 'unsure' : 'done' };
 }
 
-/** Raft needs three to survive the loss of one. */
+/** Raft needs three nodes to survive the loss of one. */
 const minReplicas = 3;
 
 function replicasStep({ replicas }: ReadinessFacts): Step {
@@ -61,12 +63,12 @@ function replicasStep({ replicas }: ReadinessFacts): Step {
   return { text, state: unsealed.length >= minReplicas && others.length === 0 ? 'done' : 'failed' };
 }
 
-/** What the bot can't see. A person confirms it, and the confirmation expires. */
+/** A prerequisite that the bot can't check. A person confirms it, and the confirmation expires. */
 export type Confirmable = (typeof confirmable)[number];
 
 interface ConfirmationText {
   readonly title: string;
-  /** What a person confirms. */
+  /** The statement that a person confirms. */
   readonly claim: string;
   readonly validDays: number;
 }
@@ -91,7 +93,7 @@ export const confirmationTexts: Readonly<Record<Confirmable, ConfirmationText>> 
   'audit-device': { title: 'Audit device', claim: 'one is on, and its log is kept', validDays: 180 },
 };
 
-/** With auto-unseal the shares can't unseal Vault, but still make a new root token. */
+/** With auto-unseal, the keys are recovery keys: they can't unseal Vault, but can still generate a root token. */
 function titleOf(item: Confirmable, { replicas }: ReadinessFacts): string {
   const { unsealKey } = replicas.find((each) => each.unsealKey !== undefined) ?? {};
   return item === 'shares' && unsealKey !== undefined
@@ -139,7 +141,7 @@ const Confirmation = z.strictObject({
 
 export type Confirmation = z.infer<typeof Confirmation>;
 
-/** Each holder can confirm only their own share. */
+/** Each holder can only confirm their own unseal key. */
 function shareHoldersStep(confirmations: readonly Confirmation[], facts: ReadinessFacts): Step {
   const { shareHolders, now } = facts;
   const confirmed = shareHolders.filter((holder) =>
@@ -168,18 +170,18 @@ function isExpired({ item, at }: Confirmation, now: number): boolean {
   return now - Date.parse(at) > confirmationTexts[item].validDays * dayMs;
 }
 
-/** Names of snapshots, and links. */
+/** Snapshot names and links, which look random but are not secrets. */
 const harmlessText = /\bvault-\d{8}T\d{6}Z[\w.-]*|\bhttps:\/\/[a-z0-9.-]+(?:\/[a-z0-9_-]{1,30})*/g;
 
-/** Prefixes of the tokens and keys of the programs that we work with. */
+/** Prefixes of the tokens and keys of the systems that the bot works with. */
 const knownSecretFormats =
   /\b(?:hv[sbr]\.|s\.[A-Za-z0-9]{16}|gh[pousr]_|github_pat_|glpat-|xox[a-z]-|xapp-|AKIA)|AGE-SECRET-KEY|-----BEGIN|\beyJ[\w-]{8,}/i;
 
 const longWord = /[A-Za-z0-9+/_=.-]{16,}/g;
 
 /**
- * Why a note is refused, if it is. Threat: notes are shown to everybody who may read, and a person could
- * paste the very secret that they confirm to have.
+ * Returns the reason to reject a note, if there is one. Threat: notes are shown to everyone with read permission, and
+ * a person could paste the secret that they are confirming.
  */
 export function noteProblem(note: string): string | undefined {
   if (/[^\P{C}]/u.test(note)) return 'it has line breaks or characters that can’t be seen';
@@ -194,7 +196,7 @@ export function noteProblem(note: string): string | undefined {
   return undefined;
 }
 
-/** Whether letters and digits alternate as they do in no real word. */
+/** Whether letters and digits alternate more often than in a real word. */
 function looksRandom(word: string): boolean {
   const turns = word.match(/[A-Z]+|[a-z]+|\d+/g) ?? [];
   return /\d/.test(word) && /[A-Za-z]/.test(word) && turns.length >= 5;
@@ -217,7 +219,7 @@ export class Confirmations {
     this.#clock = clock;
   }
 
-  /** Newest first. Throws kubernetes-unreachable, kubernetes-denied. */
+  /** Returns the newest first. Throws kubernetes-unreachable or kubernetes-denied. */
   async list(call: Call): Promise<readonly Confirmation[]> {
     const all = await this.#records.list(call);
     return all.map(({ record }) => record).toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
@@ -235,7 +237,7 @@ export class Confirmations {
     for (;;) {
       call.signal.throwIfAborted();
       const before = await this.#records.get(call, id);
-      // Undefined if the same person confirmed it at the same time.
+      // The result is undefined if the same person confirmed the item concurrently.
       if ((await this.#records.save(before, confirmation, call)) !== undefined) return confirmation;
     }
   }
@@ -243,10 +245,10 @@ export class Confirmations {
 
 export interface Recovery {
   readonly confirmations: Confirmations;
-  /** From the configuration; empty if it names nobody. */
+  /** The unseal key holders from the configuration. May be empty. */
   readonly shareHolders: readonly Actor[];
   /** The maximum age of the last good snapshot. */
   readonly maxAgeMs: number;
-  /** Where people read the documents, if the configuration says it. */
+  /** The base URL of the documentation, if one is configured. */
   readonly docsUrl?: string | undefined;
 }

@@ -13,7 +13,7 @@ import type { Call } from './core/call.ts';
 import { isKnownError } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
-import { createStoredRecordInspector } from './engine/inspect-records.ts';
+import { createStoredRecordInspector } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { RecordStore } from './engine/records.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';

@@ -1,8 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import type { LoadedConfiguration } from './config/load.ts';
-import { createGitOps, openGit, openKubernetes, readSigningKeys, type StartOptions } from './connect.ts';
+import type { StartOptions } from './connect.ts';
+import { createGitOps, openGit, openKubernetes, readSigningKeys } from './connect.ts';
 import { ChatelaineError, isKnownError } from './core/errors.ts';
-import { RecordStore, type SigningKeys } from './engine/records.ts';
+import type { SigningKeys } from './engine/record-signature.ts';
+import { RecordStore } from './engine/records.ts';
 import { migrate } from './migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
 

@@ -1,6 +1,7 @@
 import { z } from 'zod';
-import type { AccessState } from '../../src/access/access.ts';
-import { describeLength, formatRole } from '../../src/access/access.ts';
+import { describeLength } from '../../src/access/cards.ts';
+import type { AccessState } from '../../src/access/state.ts';
+import { formatRole } from '../../src/access/state.ts';
 import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import type { Actor } from '../../src/core/names.ts';
 import { RoleName } from '../../src/core/names.ts';

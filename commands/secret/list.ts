@@ -9,7 +9,7 @@ import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
-import { describeOutage } from '../../src/incidents/seal-incidents.ts';
+import { describeOutage } from '../../src/incidents/seal-wording.ts';
 import { pathsOf } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';

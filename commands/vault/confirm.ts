@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { confirmable, confirmationTexts, noteProblem } from '../../src/recovery/readiness.ts';
+import { noteProblem } from '../../src/recovery/confirmation-note.ts';
+import { confirmable } from '../../src/recovery/confirmations.ts';
+import { confirmationTexts } from '../../src/recovery/readiness.ts';
 
 /** A person confirms what the bot can't check. Stored with their name and the time, and valid for a while. */
 export const confirm = defineCommand({

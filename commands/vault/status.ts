@@ -6,13 +6,14 @@ import { describeDuration } from '../../src/core/time.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
-import { instructions, nextRefreshes } from '../../src/incidents/seal-card.ts';
+import { nextRefreshes } from '../../src/incidents/next-refreshes.ts';
+import { instructions } from '../../src/incidents/seal-cards.ts';
 import {
   describeImpact,
   describeOutage,
   describeProblem,
   takesShares,
-} from '../../src/incidents/seal-incidents.ts';
+} from '../../src/incidents/seal-wording.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store, SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { RaftPeer, RaftView, Replica, VaultSession } from '../../src/ports/vault.ts';

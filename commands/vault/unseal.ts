@@ -10,8 +10,9 @@ import {
   describeReplica,
   describeShares,
   takesShares,
-} from '../../src/incidents/seal-incidents.ts';
-import { type Replica, unsealCommand } from '../../src/ports/vault.ts';
+} from '../../src/incidents/seal-wording.ts';
+import type { Replica } from '../../src/ports/vault.ts';
+import { unsealCommand } from '../../src/ports/vault.ts';
 
 /** A guide for a person with a share. It accepts none: what looks like one is refused before it is parsed. */
 export const unseal = defineCommand({

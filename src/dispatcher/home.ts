@@ -10,7 +10,7 @@ import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
 import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
 import type { FreezeStatus, Freezes } from '../freeze/freeze.ts';
-import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-incidents.ts';
+import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
 import type { Permission, Permissions } from '../permissions/permissions.ts';
 import { describeWrites, describeWritesFirst } from '../permissions/scope.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';

@@ -1,20 +1,13 @@
 /** Keeps an operation's journal in a Lease that only one bot pod can hold at a time. */
 
-import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { z } from 'zod';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
-import { StoredActor } from '../core/names.ts';
-import { describeDuration } from '../core/time.ts';
 import type { Lease, NewLease } from '../ports/leases.ts';
-import { isAbandoned } from './abandoned-journal.ts';
-import type { ReadRecord, RecordKind, RecordStore } from './records.ts';
-import { isFromTerminal, labelsFor } from './records.ts';
-import type { RejectedRecord } from './rejected-record.ts';
-import { describeRejected, remedyFor } from './rejected-record.ts';
+import { JournalEntry, journalName, journals } from './journal-entry.ts';
+import type { RecordStore } from './records.ts';
 
 export interface JournalOptions {
   readonly records: RecordStore;
@@ -27,47 +20,6 @@ export interface JournalOptions {
 }
 
 const writeBackoff: Backoff = { initialMs: 100, maxMs: 1_000 };
-
-const strings = z.record(z.string(), z.string());
-
-/**
- * Everything that another bot pod needs to resume an operation. It contains no secret value. An attacker can restore
- * an old version of the entry, so the actor's permission is checked again whenever a pod resumes the operation.
- */
-export const JournalEntry = z.strictObject({
-  kind: z.string(),
-  requestId: z.string(),
-  actor: StoredActor,
-  replyTo: strings,
-  startedAt: z.iso.datetime(),
-  locks: z.array(z.strictObject({ key: z.string(), what: z.string() })),
-  /** The index of the step to run next. */
-  step: z.int().min(0),
-  /** `ended`: the locks still have to be released and the final card shown. `closed`: that is done too. */
-  phase: z.enum(['working', 'ended', 'closed']),
-  takenOver: z.int().min(0),
-  tookMs: z.number().optional(),
-  fault: z
-    .strictObject({
-      code: z.string(),
-      doing: z.string(),
-      wrong: z.string(),
-      state: z.string(),
-      next: z.string(),
-    })
-    .optional(),
-  messageRef: strings.optional(),
-  continues: z.string().optional(),
-  state: z.record(z.string(), z.unknown()),
-});
-
-export type JournalEntry = z.infer<typeof JournalEntry>;
-
-export const journals: RecordKind<JournalEntry> = {
-  role: 'journal',
-  schema: JournalEntry,
-  terminalMaySign: isFromTerminal,
-};
 
 /**
  * An operation's journal, held as a Lease by the bot pod that runs the operation.
@@ -393,188 +345,4 @@ async function findOwn({ leases }: RecordStore, lease: NewLease, call: Call): Pr
   const found = await leases.get(lease.name, call);
   const isOurs = found?.holder === lease.holder && isDeepStrictEqual(found.annotations, lease.annotations);
   return isOurs ? found : undefined;
-}
-
-/** Returns the name of the Lease for an operation id. */
-export function journalName(id: string): string {
-  return `op-${id}`;
-}
-
-/** `open`: the operation hasn't shown its final card yet. `unknown`: its journal is unsigned or unreadable. */
-export type JournalState = 'open' | 'closed' | 'missing' | 'unknown';
-
-/** Throws Kubernetes errors. */
-export async function readJournalState(records: RecordStore, id: string, call: Call): Promise<JournalState> {
-  const lease = await records.leases.get(journalName(id), call);
-  if (lease === undefined) return 'missing';
-  const phase = phaseOf(records.readAndLog(journals, lease));
-  if (phase === undefined) return 'unknown';
-  return phase === 'closed' ? 'closed' : 'open';
-}
-
-const FinishedEntry = z.object({ phase: z.enum(['ended', 'closed']) });
-
-/**
- * Returns undefined for a rejected journal, unless it is signed and its phase is `ended` or `closed`. Those two
- * phases keep their meaning in every record format.
- */
-export function phaseOf({ record, rejected }: ReadRecord<JournalEntry>): JournalEntry['phase'] | undefined {
-  if (rejected?.problem !== 'unreadable') return record?.phase;
-  return FinishedEntry.safeParse(rejected.readContent()).data?.phase;
-}
-
-export interface LockOptions {
-  readonly records: RecordStore;
-  readonly clock: Clock;
-}
-
-/** Acquires all locks of an operation, or throws already-at-work (naming the holder) and keeps none. Safe to repeat. */
-export async function acquireLocks(
-  options: LockOptions,
-  id: string,
-  entry: JournalEntry,
-  call: Call,
-): Promise<void> {
-  try {
-    for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
-  } catch (error) {
-    // Other errors are retried. An operation that was taken over halfway must keep its locks through them.
-    if (isKnownError(error, 'already-at-work'))
-      await releaseLocks(options, id, entry, call).catch(() => undefined);
-    throw error;
-  }
-}
-
-interface Lock {
-  readonly key: string;
-  readonly what: string;
-}
-
-interface Holder {
-  readonly id: string;
-  readonly entry: JournalEntry;
-}
-
-/*
- * Each secret is locked with a Lease. The holder is an operation, not a pod, so a pod that takes over the operation
- * already has the lock. The lock therefore needs no renewal, and counts as free once the operation's journal has
- * ended or is gone.
- */
-
-export const lockRole = 'lock';
-
-async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<void> {
-  const wanted = {
-    name: lockName(lock.key),
-    labels: labelsFor(lockRole),
-    annotations: {},
-    holder: holder.id,
-    durationSeconds: 3600,
-    renewTime: options.records.timestamp(),
-    transitions: 0,
-  };
-  for (let attempt = 0; attempt < 5; attempt += 1) {
-    try {
-      await options.records.leases.create(wanted, call);
-      return;
-    } catch (error) {
-      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-    }
-    const current = await options.records.leases.get(wanted.name, call);
-    if (current === undefined) continue;
-    if (current.holder === holder.id) return;
-    await assertFree(options, lock, current, call);
-    try {
-      await options.records.leases.replace(
-        { ...current, ...wanted, transitions: current.transitions + 1 },
-        call,
-      );
-      return;
-    } catch (error) {
-      if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
-    }
-  }
-  throw atWork(lock);
-}
-
-/**
- * The key is hashed, because a Vault path has characters that a Lease name can't have, and reveals more than a name
- * should.
- */
-function lockName(key: string): string {
-  return `lock-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
-}
-
-/**
- * Throws already-at-work unless the operation that holds the lock has ended or is gone. Throws record-rejected if its
- * journal doesn't show which is the case.
- */
-async function assertFree(
-  { records, clock }: LockOptions,
-  lock: Lock,
-  current: Lease,
-  call: Call,
-): Promise<void> {
-  const journal = await records.leases.get(journalName(current.holder), call);
-  if (journal === undefined) return;
-  const read = records.read(journals, journal);
-  if (read.record?.phase === 'working') throw atWork(lock, read.record, silentWords(journal, clock));
-  if (read.rejected === undefined || phaseOf(read) !== undefined) return;
-  if (read.rejected.problem === 'unsigned' && (await isAbandoned(journal, records.leases, clock, call)))
-    return;
-  throw lockedByRejected(lock, read.rejected);
-}
-
-function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError {
-  const wait =
-    rejected.problem === 'unsigned'
-      ? 'An older release may still be working on it, so try again in a few minutes.'
-      : 'If an upgrade is in progress, try again when it has finished.';
-  return new ChatelaineError({
-    code: 'record-rejected',
-    doing: lock.what,
-    wrong: `another operation holds the lock, and ${describeRejected(rejected)}`,
-    state: 'This request changed nothing.',
-    next: `${wait} ${remedyFor(rejected)}`,
-  });
-}
-
-function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineError {
-  const what = entry?.locks.find(({ key }) => key === lock.key)?.what ?? lock.what;
-  return new ChatelaineError({
-    code: 'already-at-work',
-    doing: lock.what,
-    wrong:
-      entry === undefined
-        ? 'somebody else is changing it right now'
-        : `@${entry.actor.name} is ${what} right now, since ${entry.startedAt}`,
-    state: 'This request changed nothing.',
-    next: silent ?? 'Wait until that is done, then ask again if it is still needed.',
-  });
-}
-
-/**
- * Returns a hint for users if the holder looks dead. It compares the wall clocks of two machines, so no takeover may
- * rely on it.
- */
-function silentWords(journal: Lease, clock: Clock): string | undefined {
-  const silent = clock.now() - Date.parse(journal.renewTime);
-  if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
-  return `Its replica has said nothing for ${describeDuration(silent)}. A bot that runs goes on with it by itself; while none does, start one, or as the last resort delete the Lease ${journal.name}.`;
-}
-
-/** Releases the locks that this operation holds, and no others. Safe to repeat. */
-export async function releaseLocks(
-  { records: { leases } }: LockOptions,
-  id: string,
-  entry: JournalEntry,
-  call: Call,
-): Promise<void> {
-  for (const lock of entry.locks) {
-    const current = await leases.get(lockName(lock.key), call);
-    if (current?.holder !== id) continue;
-    await leases.remove(current, call).catch((error: unknown) => {
-      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
-    });
-  }
 }

@@ -1,12 +1,9 @@
 /** Elects the one bot pod that runs the background tasks. */
 
-import type { Backoff } from '../core/backoff.ts';
-import { backoff } from '../core/backoff.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import { describeDuration } from '../core/time.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';
 
 export interface LeadershipOptions {
@@ -184,99 +181,3 @@ export class Leadership {
  * another pod leads, or the leader isn't known yet.
  */
 export type Role = 'leader' | 'alone' | 'follower';
-
-/** A background task that runs until its signal aborts. */
-export interface Loop {
-  /** Shown to users, for example "the watch for seals". */
-  readonly name: string;
-  run(signal: AbortSignal): Promise<void>;
-}
-
-export interface LeaderTask {
-  /** Shown to users, for example "the reminders of rotations". */
-  readonly name: string;
-  readonly everyMs: number;
-  /** The timeout of each run. */
-  readonly timeoutMs: number;
-  readonly isLeader: () => boolean;
-  readonly work: (call: Call) => Promise<void>;
-  /** Called while this pod isn't the leader, to drop state that the new leader makes outdated. */
-  readonly forget?: () => void;
-}
-
-/** Runs a task periodically while this pod is the leader. A failed run is retried at the next interval. */
-export function everyWhileLeading(
-  { clock, log }: { readonly clock: Clock; readonly log: Log },
-  { name, everyMs, timeoutMs, isLeader, work, forget }: LeaderTask,
-): Loop {
-  let isFailing = false;
-  async function once(signal: AbortSignal): Promise<void> {
-    try {
-      await within({ signal, requestId: 'leader' }, timeoutMs, name, work);
-      isFailing = false;
-    } catch (error) {
-      if (signal.aborted) return;
-      if (!isKnownError(error)) throw error;
-      if (!isFailing)
-        log.warn({ name, code: error.code, reason: error.wrong }, 'a task of the leader failed');
-      isFailing = true;
-    }
-  }
-  return {
-    name,
-    async run(signal) {
-      while (!signal.aborted) {
-        if (isLeader()) await once(signal);
-        else forget?.();
-        await clock.sleep(everyMs, signal).catch(() => undefined);
-      }
-    },
-  };
-}
-
-export interface Supervised {
-  /** Describes the loops that have stopped, with the reasons. */
-  problems(): readonly string[];
-  /** Stops all loops, and resolves once they have stopped. Never throws. */
-  close(): Promise<void>;
-}
-
-const restartBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
-
-/** The backoff is reset after a loop has run for this long. */
-const stableAfterMs = 60_000;
-
-/** Runs loops, and restarts with backoff any loop that ends or throws. */
-export function supervise(
-  loops: readonly Loop[],
-  { clock, log }: { readonly clock: Clock; readonly log: Log },
-): Supervised {
-  const stop = new AbortController();
-  const broken = new Map<string, string>();
-
-  async function keep(loop: Loop): Promise<void> {
-    const { name } = loop;
-    let retry = 0;
-    for (let attempt = 1; !stop.signal.aborted; attempt += 1) {
-      const began = clock.monotonic();
-      broken.delete(name);
-      const why = await loop.run(stop.signal).then(() => 'it ended', describeUnknown);
-      if (stop.signal.aborted) return;
-      if (clock.monotonic() - began > stableAfterMs) retry = 0;
-      const pause = backoff(restartBackoff, retry);
-      broken.set(name, `${name} stopped (${why}), and begins anew within ${describeDuration(pause)}`);
-      log.error({ name, reason: why, attempt, ms: pause }, 'a loop stopped');
-      await clock.sleep(pause, stop.signal).catch(() => undefined);
-      retry += 1;
-    }
-  }
-
-  const running = loops.map(keep);
-  return {
-    problems: () => [...broken.values()],
-    async close() {
-      stop.abort(new Error('stopping'));
-      await Promise.allSettled(running);
-    },
-  };
-}

@@ -17,7 +17,7 @@ import type { Snapshots } from '../ports/snapshots.ts';
 import type { MessageRef, ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import type { Workloads } from '../ports/workloads.ts';
-import type { JournalEntry, JournalState } from './journal.ts';
+import type { JournalEntry, JournalState } from './journal-entry.ts';
 import { safeParseStored } from './unknown-fields.ts';
 
 /**

@@ -6,16 +6,11 @@ import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../
 import type { Log } from '../core/log.ts';
 import type { Lease } from '../ports/leases.ts';
 import type { StoredRequest } from '../ports/surface.ts';
-import type { JournalEntry, JournalOptions } from './journal.ts';
-import {
-  acquireLocks,
-  Journal,
-  journalName,
-  journals,
-  lockRole,
-  phaseOf,
-  readJournalState,
-} from './journal.ts';
+import type { JournalOptions } from './journal.ts';
+import { Journal } from './journal.ts';
+import type { JournalEntry } from './journal-entry.ts';
+import { journalName, journals, phaseOf, readJournalState } from './journal-entry.ts';
+import { acquireLocks, lockRole } from './locks.ts';
 import type { Operation, Operations, StartRequest } from './operation.ts';
 import { maxTakeOvers, requestKind, takenOverTooOften, whyNotResumable } from './operation.ts';
 import type { OperationResult, RunOptions } from './run.ts';

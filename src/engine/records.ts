@@ -9,13 +9,13 @@
  * check the current state before they act.
  */
 
-import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
-import type { Actor } from '../core/names.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';
+import type { Signer, SigningKeys, TerminalSigner } from './record-signature.ts';
+import { isEqual, isFresh, signature, signedText, signers } from './record-signature.ts';
 import type { RecordText } from './record-text.ts';
 import { firstFormat, formatRecordText, maxPlainBytes, parseRecordText } from './record-text.ts';
 import type { RejectedRecord } from './rejected-record.ts';
@@ -41,27 +41,6 @@ export interface RecordKind<T> {
   /** The annotation in which releases without signatures stored this kind. */
   readonly legacyAnnotation?: string;
 }
-
-/** The owners of signing keys, most trusted first. */
-export const signers = ['bot', 'terminal', 'agent'] as const;
-
-export type Signer = (typeof signers)[number];
-
-/** These signers may only sign requests of the actor with the same name. */
-export type TerminalSigner = Exclude<Signer, 'bot'>;
-
-/**
- * Whether a request's actor is the signer. Threat: a stolen terminal key signs a request in the name of a Slack user.
- */
-export function isFromTerminal({ actor }: { readonly actor: Actor }, signer: TerminalSigner): boolean {
-  return actor.surface === 'terminal' && actor.id === signer;
-}
-
-/**
- * The secret keys of each signer. In each list the first key signs and all keys verify, so that keys can be rotated.
- * A process has its own keys and those of less trusted signers, but no others.
- */
-export type SigningKeys = Readonly<Record<Signer, readonly string[]>>;
 
 export interface RecordStoreOptions {
   readonly leases: Leases;
@@ -280,33 +259,6 @@ function unverifiedText<T>(
 
 function maySign<T>(kind: RecordKind<T>, record: T, signer: Signer): boolean {
   return signer === 'bot' || kind.terminalMaySign?.(record, signer) === true;
-}
-
-/**
- * Returns the text that a signature covers. The API server assigns a new Lease its uid, so the first signature can't
- * cover the uid. It covers the time instead, and is only valid in a Lease created at that time. Nobody can reuse it
- * later in another Lease with the same name. The next save covers the uid.
- */
-function signedText(role: string, lease: NewLease, uid: string | undefined, text: string): string {
-  const { name, renewTime } = lease;
-  // JSON escapes line breaks, so the first line can't run into the text.
-  return `${JSON.stringify(uid === undefined ? [role, name, 'created', renewTime] : [role, name, uid])}\n${text}`;
-}
-
-/** Allows for the difference between the clocks of the bot and the API server. */
-const maxCreationSkewMs = 10 * 60_000;
-
-function isFresh({ createdAt, renewTime }: Lease): boolean {
-  return Math.abs(Date.parse(createdAt) - Date.parse(renewTime)) <= maxCreationSkewMs;
-}
-
-function signature(key: string, text: string): string {
-  return createHmac('sha256', key).update(text).digest('base64url');
-}
-
-function isEqual(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)];
-  return left.length === right.length && timingSafeEqual(left, right);
 }
 
 function notSignable(name: string): ChatelaineError {

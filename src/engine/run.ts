@@ -11,8 +11,10 @@ import { waitUntil } from '../core/poll.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { CardChange, OperationSurface } from '../ports/surface.ts';
-import type { Journal, JournalEntry } from './journal.ts';
-import { acquireLocks, readJournalState, releaseLocks } from './journal.ts';
+import type { Journal } from './journal.ts';
+import type { JournalEntry } from './journal-entry.ts';
+import { readJournalState } from './journal-entry.ts';
+import { acquireLocks, releaseLocks } from './locks.ts';
 import type {
   CreateGate,
   EndedOperation,

@@ -9,8 +9,9 @@ import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
-import type { Loop, Role } from '../engine/leader-election.ts';
-import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { ReadRecord, RecordKind, RecordStore, Records } from '../engine/records.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
@@ -25,7 +26,7 @@ import {
   FreezeScope,
 } from '../permissions/scope.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
-import { Announcements } from './announcements.ts';
+import { Announcements } from './announced-freezes.ts';
 
 /** The Lease has a record that is unsigned or can't be read, so everything counts as frozen. */
 export interface UnreadableFreezes {

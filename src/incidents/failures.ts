@@ -10,26 +10,25 @@ import type { ObjectName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import type { Loop, Role } from '../engine/leader-election.ts';
-import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { SecretSync, SyncFailure } from '../ports/secret-sync.ts';
 import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
+import { duplicateCard, lateLine, timelineCard } from './cards.ts';
 import {
   addRateLimitedEntry,
-  duplicateCard,
   earliest,
   incidentFields,
   isoTime,
   joinNames,
-  lateLine,
   newIncident,
   shortText,
-  timelineCard,
   timestamp,
 } from './incident.ts';
-import { IncidentStore, reconcileStored } from './publisher.ts';
+import { IncidentStore, reconcileStored } from './incident-store.ts';
 
 export interface WatchFailuresOptions {
   readonly cluster: Pick<Cluster, 'health'>;

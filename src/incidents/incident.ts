@@ -7,14 +7,13 @@
  */
 
 import { z } from 'zod';
-import type { Action, Card, Text } from '../core/card.ts';
 
 export const timestamp = z.iso.datetime();
 
 export const shortText = z.string().max(300);
 
 /** A message in an incident's thread. */
-const Entry = z.strictObject({
+export const Entry = z.strictObject({
   at: timestamp,
   words: shortText,
   /** The change that caused the entry. */
@@ -43,7 +42,7 @@ export const incidentFields = {
   publishedAt: timestamp.optional(),
 } as const;
 
-const PublishableIncident = z.strictObject(incidentFields);
+export const PublishableIncident = z.strictObject(incidentFields);
 export type PublishableIncident = z.infer<typeof PublishableIncident>;
 
 /** The stored state of one kind of incident. */
@@ -154,43 +153,4 @@ export function isoTime(at: number): string {
 /** Joins names like `vault-0, vault-1 and vault-2`. */
 export function joinNames(names: readonly string[]): string {
   return names.length < 2 ? names.join('') : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-}
-
-/** A message that is delayed by more than this mentions the delay. */
-const lateAfterMs = 30_000;
-
-/** Returns a line for a message that was posted late. `graceMs` is the intended delay. */
-export function lateLine(
-  { since, publishedAt }: Pick<PublishableIncident, 'since' | 'publishedAt'>,
-  graceMs = 0,
-): readonly Text[] {
-  if (publishedAt === undefined || Date.parse(publishedAt) - Date.parse(since) < graceMs + lateAfterMs)
-    return [];
-  return [['Reported late, ', { time: publishedAt }, ': Slack could not be reached before.']];
-}
-
-/** Builds a message for an incident's thread. `now` is when it is posted. */
-export function timelineCard(entry: Entry, now: number, lines: readonly Text[] = []): Card {
-  const { at, words, line, state, mention } = entry;
-  return {
-    state,
-    title: words,
-    ...(mention ? { isLoud: true } : {}),
-    lines: [
-      ...lines,
-      ...(line === undefined ? [] : [line]),
-      ...(now - Date.parse(at) < lateAfterMs ? [] : [['That was ', { time: at }, '.']]),
-    ],
-  };
-}
-
-/** Replaces a duplicate message that a second pod posted while the API server was unreachable. */
-export function duplicateCard({ number, since }: PublishableIncident, action: Action): Card {
-  return {
-    state: 'info',
-    title: 'Ignore this one: it was posted twice',
-    lines: ['The same incident goes on in another message of this channel, which is kept up to date.'],
-    actions: [action],
-    details: [[`Here it was incident ${number}, since `, { time: since }, '.']],
-  };
 }

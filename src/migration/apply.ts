@@ -1,14 +1,14 @@
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { journalName } from '../engine/journal.ts';
+import { journalName } from '../engine/journal-entry.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Freeze, FreezeState } from '../freeze/freeze.ts';
 import { freezeRecord, maxFreezes, withFreeze } from '../freeze/freeze.ts';
 import type { Lease } from '../ports/leases.ts';
 import type { DeletedPath, ProposalRecord } from '../proposals/proposal.ts';
 import { deletedPathRecords, proposalRecords } from '../proposals/proposal.ts';
-import type { Confirmation } from '../recovery/readiness.ts';
-import { confirmationRecords } from '../recovery/readiness.ts';
+import type { Confirmation } from '../recovery/confirmations.ts';
+import { confirmationRecords } from '../recovery/confirmations.ts';
 import type { OldLease, OldRecord } from './old-leases.ts';
 import { isOldFormat, oldFreezesAnnotation } from './old-leases.ts';
 

@@ -3,7 +3,8 @@ import { BranchName, Namespace, PropertyName, RepoPath, ResourceName, VaultPath 
 import { maxFreezes, maxReasonLength } from '../freeze/freeze.ts';
 import { FreezeScope } from '../permissions/scope.ts';
 import { categories } from '../proposals/manifests/manifests.ts';
-import { confirmable, noteProblem } from '../recovery/readiness.ts';
+import { noteProblem } from '../recovery/confirmation-note.ts';
+import { confirmable } from '../recovery/confirmations.ts';
 import { alphabets, maxValueLength, recipeProblem, valueKinds } from '../secrets/generate.ts';
 import { keyPairKinds } from '../secrets/key-pairs.ts';
 import { sanitise } from '../terminal/cli.ts';

@@ -1,13 +1,13 @@
 import type { z } from 'zod';
 import type { Call } from '../core/call.ts';
-import { journalName } from '../engine/journal.ts';
+import { journalName } from '../engine/journal-entry.ts';
 import { parseRecordText } from '../engine/record-text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import type { Freeze } from '../freeze/freeze.ts';
 import { freezeRecord } from '../freeze/freeze.ts';
 import type { Lease } from '../ports/leases.ts';
 import type { DeletedPath } from '../proposals/proposal.ts';
-import type { Confirmation } from '../recovery/readiness.ts';
+import type { Confirmation } from '../recovery/confirmations.ts';
 import { OldAttestation, OldFreezes, OldJournal, OldProposal, OldRetiredPath } from './old-formats.ts';
 
 /* Finds and parses the Leases that release d520297 left unsigned. Nothing that this file returns is trusted. */

@@ -15,8 +15,9 @@ import {
 } from '../core/names.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import type { Ports, RequestContext, StepContext } from '../engine/operation.ts';
+import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordListing, RecordStore, Records, StoredRecord } from '../engine/records.ts';
-import { isFromTerminal, KeptPlace } from '../engine/records.ts';
+import { KeptPlace } from '../engine/records.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
 import type { GitHost, LoginsByPerson } from '../ports/git-host.ts';
 import { ValueSource } from '../secrets/sources.ts';

@@ -1,16 +1,12 @@
 /** Builds the checklist that shows whether Vault could be restored. */
 
-import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
 import type { Inline, Step, Text } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
-import { StoredActor } from '../core/names.ts';
-import { containsUnsealShare } from '../core/pasted-keys.ts';
 import { dayMs, describeDuration } from '../core/time.ts';
-import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
-import { isFromTerminal } from '../engine/records.ts';
 import type { SnapshotStatus } from '../ports/snapshots.ts';
 import type { Replica } from '../ports/vault.ts';
+import type { Confirmable } from './confirmations.ts';
+import { Confirmation, Confirmations, confirmable } from './confirmations.ts';
 
 export interface ReadinessFacts {
   /** Milliseconds since 1970. */
@@ -22,8 +18,6 @@ export interface ReadinessFacts {
   readonly confirmations: readonly Confirmation[] | string;
   readonly shareHolders: readonly Actor[];
 }
-
-export const confirmable = ['restore-drill', 'shares', 'age-key', 'root-token', 'audit-device'] as const;
 
 /** Returns the prerequisites of a restore in order, each observed by the bot or confirmed by a person. */
 export function readinessSteps(facts: ReadinessFacts): readonly Step[] {
@@ -62,9 +56,6 @@ function replicasStep({ replicas }: ReadinessFacts): Step {
   const text = `Replicas: ${unsealed.length} of ${Math.max(replicas.length, minReplicas)} unsealed${others.map((each) => `; ${each}`).join('')}`;
   return { text, state: unsealed.length >= minReplicas && others.length === 0 ? 'done' : 'failed' };
 }
-
-/** A prerequisite that the bot can't check. A person confirms it, and the confirmation expires. */
-export type Confirmable = (typeof confirmable)[number];
 
 interface ConfirmationText {
   readonly title: string;
@@ -132,15 +123,6 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
   };
 }
 
-const Confirmation = z.strictObject({
-  item: z.enum(confirmable),
-  by: StoredActor,
-  at: z.iso.datetime(),
-  note: z.string().max(200).optional(),
-});
-
-export type Confirmation = z.infer<typeof Confirmation>;
-
 /** Each holder can only confirm their own unseal key. */
 function shareHoldersStep(confirmations: readonly Confirmation[], facts: ReadinessFacts): Step {
   const { shareHolders, now } = facts;
@@ -168,79 +150,6 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
 
 function isExpired({ item, at }: Confirmation, now: number): boolean {
   return now - Date.parse(at) > confirmationTexts[item].validDays * dayMs;
-}
-
-/** Snapshot names and links, which look random but are not secrets. */
-const harmlessText = /\bvault-\d{8}T\d{6}Z[\w.-]*|\bhttps:\/\/[a-z0-9.-]+(?:\/[a-z0-9_-]{1,30})*/g;
-
-/** Prefixes of the tokens and keys of the systems that the bot works with. */
-const knownSecretFormats =
-  /\b(?:hv[sbr]\.|s\.[A-Za-z0-9]{16}|gh[pousr]_|github_pat_|glpat-|xox[a-z]-|xapp-|AKIA)|AGE-SECRET-KEY|-----BEGIN|\beyJ[\w-]{8,}/i;
-
-const longWord = /[A-Za-z0-9+/_=.-]{16,}/g;
-
-/**
- * Returns the reason to reject a note, if there is one. Threat: notes are shown to everyone with read permission, and
- * a person could paste the secret that they are confirming.
- */
-export function noteProblem(note: string): string | undefined {
-  if (/[^\P{C}]/u.test(note)) return 'it has line breaks or characters that can’t be seen';
-  if (note.length > 200) return 'it is longer than 200 characters';
-  const suspicious = note.replace(harmlessText, ' ');
-  if (
-    containsUnsealShare(suspicious) ||
-    knownSecretFormats.test(suspicious) ||
-    (suspicious.match(longWord) ?? []).some(looksRandom)
-  )
-    return 'it holds something that looks like a secret';
-  return undefined;
-}
-
-/** Whether letters and digits alternate more often than in a real word. */
-function looksRandom(word: string): boolean {
-  const turns = word.match(/[A-Z]+|[a-z]+|\d+/g) ?? [];
-  return /\d/.test(word) && /[A-Za-z]/.test(word) && turns.length >= 5;
-}
-
-export const confirmationRecords: RecordKind<Confirmation> = {
-  role: 'confirmation',
-  schema: Confirmation,
-  id: ({ item, by }) => `${item}-${by.surface}-${by.id.toLowerCase()}`,
-  terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
-};
-
-/** Stores the newest confirmation of each person for each item. */
-export class Confirmations {
-  readonly #records: Records<Confirmation>;
-  readonly #clock: Clock;
-
-  constructor(records: RecordStore, clock: Clock) {
-    this.#records = records.of(confirmationRecords);
-    this.#clock = clock;
-  }
-
-  /** Returns the newest first. Throws kubernetes-unreachable or kubernetes-denied. */
-  async list(call: Call): Promise<readonly Confirmation[]> {
-    const all = await this.#records.list(call);
-    return all.map(({ record }) => record).toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
-  }
-
-  /** Replaces the person's older confirmation, so it is safe to repeat. Throws the API server's errors. */
-  async record(
-    item: Confirmable,
-    { by, note }: { readonly by: Actor; readonly note?: string | undefined },
-    call: Call,
-  ): Promise<Confirmation> {
-    const at = new Date(this.#clock.now()).toISOString();
-    const confirmation = Confirmation.parse({ item, by: { ...by, name: by.name.slice(0, 120) }, at, note });
-    const id = confirmationRecords.id?.(confirmation);
-    for (;;) {
-      call.signal.throwIfAborted();
-      const before = await this.#records.get(call, id);
-      // The result is undefined if the same person confirmed the item concurrently.
-      if ((await this.#records.save(before, confirmation, call)) !== undefined) return confirmation;
-    }
-  }
 }
 
 export interface Recovery {

@@ -1,8 +1,8 @@
 /** Counts overdue rotations for the metrics. */
 
 import type { Call } from '../core/call.ts';
-import type { Loop } from '../engine/leader-election.ts';
-import { everyWhileLeading } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { reminderTimeoutMs } from './reminder.ts';
 

@@ -10,8 +10,8 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { PropertyName, StoredActor } from '../core/names.ts';
+import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
-import { isFromTerminal } from '../engine/records.ts';
 import type { ValueRequest, ValueRequests } from '../secrets/value-request.ts';
 
 export interface RequestStoreOptions {

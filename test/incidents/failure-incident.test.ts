@@ -1,11 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { timelineCard } from '../../src/incidents/cards.ts';
 import {
   FailureState,
   failureCard,
   initialFailureState,
   updateFailures,
 } from '../../src/incidents/failures.ts';
-import { removePublishedEntry, timelineCard } from '../../src/incidents/incident.ts';
+import { removePublishedEntry } from '../../src/incidents/incident.ts';
 import type { SyncFailure } from '../../src/ports/secret-sync.ts';
 import { renderCard } from '../../src/terminal/cli.ts';
 import { objectName } from '../support/fake-cluster.ts';

@@ -1,13 +1,10 @@
 import { expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
-import {
-  duplicateCard,
-  type Incidents,
-  markPublished,
-  newIncident,
-  timelineCard,
-} from '../../src/incidents/incident.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
+import { duplicateCard, timelineCard } from '../../src/incidents/cards.ts';
+import type { Incidents } from '../../src/incidents/incident.ts';
+import { markPublished, newIncident } from '../../src/incidents/incident.ts';
 import { IncidentPublisher } from '../../src/incidents/publisher.ts';
 import type { CardChange } from '../../src/ports/surface.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
-import { Confirmations } from '../../src/recovery/readiness.ts';
+import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { admin, mediaPerson } from '../support/house.ts';
 import { recordsIn } from '../support/records.ts';

@@ -21,7 +21,7 @@ import type { OperationSurface } from '../../src/ports/surface.ts';
 import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
 import type { ProposalServices } from '../../src/proposals/proposal.ts';
 import { approvedValues, takeNewValues } from '../../src/proposals/propose.ts';
-import { Confirmations } from '../../src/recovery/readiness.ts';
+import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { handleSetValues } from '../../src/secrets/set.ts';
 import type { ValueHandler } from '../../src/secrets/value-request.ts';
 import { PendingValues } from '../../src/secrets/value-request.ts';

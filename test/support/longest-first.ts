@@ -34,7 +34,7 @@ const waiting = [
   'bot/databases',
   'bot/faults-kubernetes',
   'bot/new',
-  'incidents/watch-seals',
+  'incidents/seal-watch',
   'e2e/forms',
   'servers/processes',
   'bot/overlap',

@@ -8,7 +8,7 @@ import { operationKinds } from '../../../src/app.ts';
 import { readConfiguration } from '../../../src/config/load.ts';
 import { fieldsOf } from '../../../src/dispatcher/command.ts';
 import { parseCommand } from '../../../src/dispatcher/parse.ts';
-import { journals } from '../../../src/engine/journal.ts';
+import { journals } from '../../../src/engine/journal-entry.ts';
 import type { RecordKind } from '../../../src/engine/records.ts';
 import { RecordStore } from '../../../src/engine/records.ts';
 import type { Lease } from '../../../src/ports/leases.ts';

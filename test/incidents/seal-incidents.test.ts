@@ -2,19 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Card } from '../../src/core/card.ts';
 import { markPublished, removePublishedEntry } from '../../src/incidents/incident.ts';
-import { duplicateSealCard, nextRefreshes, sealCard, sealEntryCard } from '../../src/incidents/seal-card.ts';
-import {
-  applyHealing,
-  debounceReplicas,
-  emptyPollHistory,
-  findOpenIncident,
-  type HealingObservation,
-  initialSealState,
-  SealState,
-  type SecretsDue,
-  updateHealing,
-  updateSeals,
-} from '../../src/incidents/seal-incidents.ts';
+import { nextRefreshes } from '../../src/incidents/next-refreshes.ts';
+import type { HealingObservation } from '../../src/incidents/resync-progress.ts';
+import { applyHealing, updateHealing } from '../../src/incidents/resync-progress.ts';
+import { duplicateSealCard, sealCard, sealEntryCard } from '../../src/incidents/seal-cards.ts';
+import { debounceReplicas, emptyPollHistory } from '../../src/incidents/seal-debounce.ts';
+import { updateSeals } from '../../src/incidents/seal-incidents.ts';
+import type { SecretsDue } from '../../src/incidents/seal-state.ts';
+import { findOpenIncident, initialSealState, SealState } from '../../src/incidents/seal-state.ts';
 import type { Replica } from '../../src/ports/vault.ts';
 import { renderCard } from '../../src/terminal/cli.ts';
 import { externalSecret } from '../support/fake-cluster.ts';

@@ -2,29 +2,23 @@
 
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import type { Actor } from '../core/names.ts';
-import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
-import { describeDuration, parseDuration } from '../core/time.ts';
-import type { SyncedSecret } from '../ports/secret-sync.ts';
+import { describeDuration } from '../core/time.ts';
 import type { Replica } from '../ports/vault.ts';
 import { podTarget, unsealCommand } from '../ports/vault.ts';
+import { duplicateCard, lateLine, timelineCard } from './cards.ts';
 import type { Entry } from './incident.ts';
-import { duplicateCard, lateLine, timelineCard } from './incident.ts';
-import type { Healing, SealIncident, SealState, SecretsDue } from './seal-incidents.ts';
+import { isHealed, isNothingToHeal } from './resync-progress.ts';
+import { describeHealed, describeHealing, unhealedLines, unhealedTitle } from './resync-wording.ts';
+import type { Healing, SealIncident, SealState, SecretsDue } from './seal-state.ts';
 import {
   autoUnsealLine,
-  describeHealed,
-  describeHealing,
   describeImpact,
   describeOutage,
   describeProblem,
   describeReplica,
-  isHealed,
-  isNothingToHeal,
   takesShares,
-  unhealedLines,
-  unhealedTitle,
-} from './seal-incidents.ts';
+} from './seal-wording.ts';
 
 export interface SealCardOptions {
   /** The unseal key holders. */
@@ -269,31 +263,6 @@ function syncActions({ failed }: Healing): readonly Action[] {
   return others.length === 0
     ? [{ label: 'Sync', command: `secret sync ${first.name}`, style: 'primary' }]
     : [{ label: 'All that fail', command: 'secret list --failing' }];
-}
-
-const hourMs = 3_600_000;
-
-/** Finds the ExternalSecrets that will need Vault next, from their last refresh times and intervals. */
-export function nextRefreshes(secrets: readonly SyncedSecret[], now: number): SecretsDue {
-  const all = secrets
-    .flatMap((secret) => {
-      const at = nextRefreshAt(secret);
-      return at === undefined ? [] : [{ name: formatObjectName(secret), at }];
-    })
-    .toSorted((a, b) => a.at - b.at || (a.name < b.name ? -1 : 1));
-  const coming = all.filter(({ at }) => at > now);
-  const within = coming.filter(({ at }) => at <= now + hourMs).length;
-  const next = coming.slice(0, 3).map(({ name, at }) => ({ name, at: new Date(at).toISOString() }));
-  return { next, more: Math.max(0, within - next.length), past: all.length - coming.length };
-}
-
-/** The latest time that `Date` supports. */
-const maxDateMs = 8.64e15;
-
-function nextRefreshAt({ refreshPolicy, refreshInterval, refreshTime }: SyncedSecret): number | undefined {
-  const interval = parseDuration(refreshInterval);
-  const at = Date.parse(refreshTime ?? '') + interval;
-  return refreshPolicy === 'Periodic' && interval > 0 && at <= maxDateMs ? at : undefined;
 }
 
 /** Builds a thread entry. If things got worse, it includes instructions. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { noteProblem } from '../../src/recovery/readiness.ts';
+import { noteProblem } from '../../src/recovery/confirmation-note.ts';
 
 test.each([
   'restored into a spare machine, took 12 min',

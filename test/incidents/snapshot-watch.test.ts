@@ -5,7 +5,7 @@ import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { SnapshotWatch } from '../../src/incidents/snapshots.ts';
+import { SnapshotWatch } from '../../src/incidents/snapshot-watch.ts';
 import type { SnapshotStatus } from '../../src/ports/snapshots.ts';
 import type { ThreadedSurface } from '../../src/ports/surface.ts';
 import { FakeLeases } from '../support/fake-leases.ts';

@@ -4,7 +4,7 @@ import { isKnownError } from '../core/errors.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
 import type { Lease } from '../ports/leases.ts';
-import { journals } from './journal.ts';
+import { journals } from './journal-entry.ts';
 import type { Operation } from './operation.ts';
 import { whyNotResumable } from './operation.ts';
 import type { RecordKind, RecordStore } from './records.ts';

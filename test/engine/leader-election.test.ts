@@ -2,7 +2,8 @@ import { describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { Leadership, supervise } from '../../src/engine/leader-election.ts';
+import { Leadership } from '../../src/engine/leader-election.ts';
+import { supervise } from '../../src/engine/loops.ts';
 import { AbsentLeases } from '../incidents/watch-world.ts';
 
 const signal = new AbortController().signal;

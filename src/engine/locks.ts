@@ -1,0 +1,169 @@
+/** The locks that keep two operations from changing the same secret at once. */
+
+import { createHash } from 'node:crypto';
+import type { Call, Clock } from '../core/call.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Lease } from '../ports/leases.ts';
+import { isAbandoned } from './abandoned-journal.ts';
+import { JournalEntry, journalName, journals, phaseOf } from './journal-entry.ts';
+import type { RecordStore } from './records.ts';
+import { labelsFor } from './records.ts';
+import type { RejectedRecord } from './rejected-record.ts';
+import { describeRejected, remedyFor } from './rejected-record.ts';
+
+export interface LockOptions {
+  readonly records: RecordStore;
+  readonly clock: Clock;
+}
+
+/** Acquires all locks of an operation, or throws already-at-work (naming the holder) and keeps none. Safe to repeat. */
+export async function acquireLocks(
+  options: LockOptions,
+  id: string,
+  entry: JournalEntry,
+  call: Call,
+): Promise<void> {
+  try {
+    for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
+  } catch (error) {
+    // Other errors are retried. An operation that was taken over halfway must keep its locks through them.
+    if (isKnownError(error, 'already-at-work'))
+      await releaseLocks(options, id, entry, call).catch(() => undefined);
+    throw error;
+  }
+}
+
+interface Lock {
+  readonly key: string;
+  readonly what: string;
+}
+
+interface Holder {
+  readonly id: string;
+  readonly entry: JournalEntry;
+}
+
+/*
+ * Each secret is locked with a Lease. The holder is an operation, not a pod, so a pod that takes over the operation
+ * already has the lock. The lock therefore needs no renewal, and counts as free once the operation's journal has
+ * ended or is gone.
+ */
+
+export const lockRole = 'lock';
+
+async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<void> {
+  const wanted = {
+    name: lockName(lock.key),
+    labels: labelsFor(lockRole),
+    annotations: {},
+    holder: holder.id,
+    durationSeconds: 3600,
+    renewTime: options.records.timestamp(),
+    transitions: 0,
+  };
+  for (let attempt = 0; attempt < 5; attempt += 1) {
+    try {
+      await options.records.leases.create(wanted, call);
+      return;
+    } catch (error) {
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
+    }
+    const current = await options.records.leases.get(wanted.name, call);
+    if (current === undefined) continue;
+    if (current.holder === holder.id) return;
+    await assertFree(options, lock, current, call);
+    try {
+      await options.records.leases.replace(
+        { ...current, ...wanted, transitions: current.transitions + 1 },
+        call,
+      );
+      return;
+    } catch (error) {
+      if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
+    }
+  }
+  throw atWork(lock);
+}
+
+/**
+ * The key is hashed, because a Vault path has characters that a Lease name can't have, and reveals more than a name
+ * should.
+ */
+function lockName(key: string): string {
+  return `lock-${createHash('sha256').update(key).digest('hex').slice(0, 32)}`;
+}
+
+/**
+ * Throws already-at-work unless the operation that holds the lock has ended or is gone. Throws record-rejected if its
+ * journal doesn't show which is the case.
+ */
+async function assertFree(
+  { records, clock }: LockOptions,
+  lock: Lock,
+  current: Lease,
+  call: Call,
+): Promise<void> {
+  const journal = await records.leases.get(journalName(current.holder), call);
+  if (journal === undefined) return;
+  const read = records.read(journals, journal);
+  if (read.record?.phase === 'working') throw atWork(lock, read.record, silentWords(journal, clock));
+  if (read.rejected === undefined || phaseOf(read) !== undefined) return;
+  if (read.rejected.problem === 'unsigned' && (await isAbandoned(journal, records.leases, clock, call)))
+    return;
+  throw lockedByRejected(lock, read.rejected);
+}
+
+function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError {
+  const wait =
+    rejected.problem === 'unsigned'
+      ? 'An older release may still be working on it, so try again in a few minutes.'
+      : 'If an upgrade is in progress, try again when it has finished.';
+  return new ChatelaineError({
+    code: 'record-rejected',
+    doing: lock.what,
+    wrong: `another operation holds the lock, and ${describeRejected(rejected)}`,
+    state: 'This request changed nothing.',
+    next: `${wait} ${remedyFor(rejected)}`,
+  });
+}
+
+function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineError {
+  const what = entry?.locks.find(({ key }) => key === lock.key)?.what ?? lock.what;
+  return new ChatelaineError({
+    code: 'already-at-work',
+    doing: lock.what,
+    wrong:
+      entry === undefined
+        ? 'somebody else is changing it right now'
+        : `@${entry.actor.name} is ${what} right now, since ${entry.startedAt}`,
+    state: 'This request changed nothing.',
+    next: silent ?? 'Wait until that is done, then ask again if it is still needed.',
+  });
+}
+
+/**
+ * Returns a hint for users if the holder looks dead. It compares the wall clocks of two machines, so no takeover may
+ * rely on it.
+ */
+function silentWords(journal: Lease, clock: Clock): string | undefined {
+  const silent = clock.now() - Date.parse(journal.renewTime);
+  if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
+  return `Its replica has said nothing for ${describeDuration(silent)}. A bot that runs goes on with it by itself; while none does, start one, or as the last resort delete the Lease ${journal.name}.`;
+}
+
+/** Releases the locks that this operation holds, and no others. Safe to repeat. */
+export async function releaseLocks(
+  { records: { leases } }: LockOptions,
+  id: string,
+  entry: JournalEntry,
+  call: Call,
+): Promise<void> {
+  for (const lock of entry.locks) {
+    const current = await leases.get(lockName(lock.key), call);
+    if (current?.holder !== id) continue;
+    await leases.remove(current, call).catch((error: unknown) => {
+      if (!isKnownError(error, 'kubernetes-conflict')) throw error;
+    });
+  }
+}

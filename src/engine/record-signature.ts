@@ -1,0 +1,53 @@
+/** Defines how records are signed. The threat that signatures address is described in records.ts. */
+
+import { createHmac, timingSafeEqual } from 'node:crypto';
+import type { Actor } from '../core/names.ts';
+import type { Lease, NewLease } from '../ports/leases.ts';
+
+/** The owners of signing keys, most trusted first. */
+export const signers = ['bot', 'terminal', 'agent'] as const;
+
+export type Signer = (typeof signers)[number];
+
+/** These signers may only sign requests of the actor with the same name. */
+export type TerminalSigner = Exclude<Signer, 'bot'>;
+
+/**
+ * Whether a request's actor is the signer. Threat: a stolen terminal key signs a request in the name of a Slack user.
+ */
+export function isFromTerminal({ actor }: { readonly actor: Actor }, signer: TerminalSigner): boolean {
+  return actor.surface === 'terminal' && actor.id === signer;
+}
+
+/**
+ * The secret keys of each signer. In each list the first key signs and all keys verify, so that keys can be rotated.
+ * A process has its own keys and those of less trusted signers, but no others.
+ */
+export type SigningKeys = Readonly<Record<Signer, readonly string[]>>;
+
+/**
+ * Returns the text that a signature covers. The API server assigns a new Lease its uid, so the first signature can't
+ * cover the uid. It covers the time instead, and is only valid in a Lease created at that time. Nobody can reuse it
+ * later in another Lease with the same name. The next save covers the uid.
+ */
+export function signedText(role: string, lease: NewLease, uid: string | undefined, text: string): string {
+  const { name, renewTime } = lease;
+  // JSON escapes line breaks, so the first line can't run into the text.
+  return `${JSON.stringify(uid === undefined ? [role, name, 'created', renewTime] : [role, name, uid])}\n${text}`;
+}
+
+/** Allows for the difference between the clocks of the bot and the API server. */
+const maxCreationSkewMs = 10 * 60_000;
+
+export function isFresh({ createdAt, renewTime }: Lease): boolean {
+  return Math.abs(Date.parse(createdAt) - Date.parse(renewTime)) <= maxCreationSkewMs;
+}
+
+export function signature(key: string, text: string): string {
+  return createHmac('sha256', key).update(text).digest('base64url');
+}
+
+export function isEqual(a: string, b: string): boolean {
+  const [left, right] = [Buffer.from(a), Buffer.from(b)];
+  return left.length === right.length && timingSafeEqual(left, right);
+}

@@ -1,0 +1,272 @@
+/** Holds the incidents of one kind, in sync with their Lease and their messages. */
+
+import type { Backoff } from '../core/backoff.ts';
+import { backoff } from '../core/backoff.ts';
+import type { Call } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import type { Log } from '../core/log.ts';
+import { waitUntil } from '../core/poll.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import type { Incidents } from './incident.ts';
+import type { PublishOptions } from './publisher.ts';
+import { IncidentPublisher } from './publisher.ts';
+
+export interface IncidentStoreOptions<S extends Incidents> extends PublishOptions<S> {
+  /** `empty` is the initial state. */
+  readonly record: RecordKind<S> & { readonly empty: S };
+  /** Merges the states of two pods that both published incidents without knowing of each other. */
+  readonly reconcile: (mine: S, stored: S, role: 'leader' | 'follower') => Reconciled<S>;
+  readonly records: RecordStore;
+  readonly role: () => Role;
+  /** Whether publishing must wait, as it does during quiet hours. Default: never. */
+  readonly mustWait?: () => boolean;
+  readonly log: Log;
+  readonly pollMs: number;
+}
+
+export interface Reconciled<S extends Incidents> {
+  readonly state: S;
+  /** This pod's incidents that already have another message. */
+  readonly duplicates: readonly S['incidents'][number][];
+}
+
+const savePollMs = 20;
+
+const retryBackoff: Backoff = { initialMs: 1_000, maxMs: 10_000 };
+
+/** How often a follower reads the stored state. */
+const followerPollMs = 5_000;
+
+/** How long a new leader tries to read the stored state before it starts without it. */
+const loadTimeoutMs = 10_000;
+
+const leaseTimeoutMs = 5_000;
+
+/**
+ * Holds the incidents of one kind, and publishes and saves them in two independent loops: alerts still go out
+ * while the API server hangs, and entries wait in order while Slack is down.
+ */
+export class IncidentStore<S extends Incidents> {
+  readonly #options: IncidentStoreOptions<S>;
+  readonly #records: Records<S>;
+  /** The record as this process last read or wrote it. */
+  #stored: StoredRecord<S | undefined> | undefined;
+  readonly #publisher: IncidentPublisher<S>;
+  #state: S;
+  /** The role in which the state was last reconciled with the stored one. */
+  #reconciledAs: Role = 'follower';
+  /** True if this pod is no longer the leader but nobody else has written since, so its state is still current. */
+  #paused = false;
+  #leadingSince: number | undefined;
+  #savedText: string;
+  /** Counts state changes, to track which of them are saved. */
+  #version = 0;
+  #savedVersion = 0;
+  #lastRead = Number.NEGATIVE_INFINITY;
+  #publishProblem: string | undefined;
+  #changed = new AbortController();
+
+  constructor(options: IncidentStoreOptions<S>) {
+    this.#options = options;
+    this.#state = options.record.empty;
+    this.#savedText = JSON.stringify(options.record.empty);
+    this.#records = options.records.of({ ...options.record, replacesUnsigned: true });
+    this.#publisher = new IncidentPublisher(options, {
+      get: () => this.#state,
+      update: (by) => this.update(by),
+      isActive: () => this.isActive(),
+    });
+  }
+
+  /** `what` names the loops, for example "alerts about seals". */
+  loops(what: string): readonly Loop[] {
+    return [
+      { name: `the publishing of ${what}`, run: (signal) => this.#publishLoop(signal) },
+      { name: `the saving of ${what}`, run: (signal) => this.#saveLoop(signal) },
+    ];
+  }
+
+  get state(): S {
+    return this.#state;
+  }
+
+  update(by: (state: S) => S): void {
+    const next = by(this.#state);
+    if (JSON.stringify(next) === JSON.stringify(this.#state)) return;
+    this.#state = next;
+    this.#version += 1;
+    this.#changed.abort(new Error('changed'));
+    this.#changed = new AbortController();
+  }
+
+  /** Describes why incidents aren't being published. */
+  problems(): readonly string[] {
+    return this.#publishProblem === undefined ? [] : [this.#publishProblem];
+  }
+
+  /** Whether this pod monitors and publishes. A new leader first tries to read the stored state. */
+  isActive(): boolean {
+    const role = this.#options.role();
+    if (role !== 'leader') return role === 'alone';
+    return this.#reconciledAs !== 'follower' && !this.#paused;
+  }
+
+  /** Whether this pod is the elected leader and has read the stored state. */
+  isLeader(): boolean {
+    return this.#options.role() === 'leader' && this.#reconciledAs === 'leader' && !this.#paused;
+  }
+
+  /** Saves unsaved changes. Never throws. */
+  async flush(signal: AbortSignal): Promise<void> {
+    if (this.#options.role() === 'leader') await this.#save(signal).catch(() => undefined);
+  }
+
+  /** Resolves when the state is no longer `seen`, or after this many milliseconds. */
+  async waitForChange(seen: S, milliseconds: number, signal: AbortSignal): Promise<void> {
+    if (this.#state !== seen) return;
+    const either = AbortSignal.any([signal, this.#changed.signal]);
+    await this.#options.clock.sleep(milliseconds, either).catch(() => undefined);
+  }
+
+  /** Resolves when the current state is saved for the next leader. Rejects with the signal's reason. */
+  async waitUntilSaved(signal: AbortSignal): Promise<void> {
+    const version = this.#version;
+    const context = { clock: this.#options.clock, call: { signal } };
+    await waitUntil(context, { intervalMs: savePollMs }, () => this.#savedVersion >= version);
+  }
+
+  async #publishLoop(signal: AbortSignal): Promise<void> {
+    const { clock, log } = this.#options;
+    let retry = 0;
+    while (!signal.aborted) {
+      const seen = this.#state;
+      try {
+        if (!this.isActive()) this.#publisher.forget();
+        else if (this.#options.mustWait?.() !== true) await this.#publisher.publish(signal);
+        this.#publishProblem = undefined;
+        retry = 0;
+        await this.waitForChange(seen, this.#options.pollMs * 4, signal);
+      } catch (error) {
+        if (!isRecoverable(error, { signal })) throw error;
+        if (this.#publishProblem === undefined)
+          log.warn({ code: error.code, reason: error.wrong }, 'an alert could not be posted yet');
+        this.#publishProblem = `an alert waits to be sent: ${error.wrong}`;
+        await clock.sleep(backoff(retryBackoff, retry), signal).catch(() => undefined);
+        retry += 1;
+      }
+    }
+  }
+
+  async #saveLoop(signal: AbortSignal): Promise<void> {
+    const { clock, pollMs } = this.#options;
+    while (!signal.aborted) {
+      const seen = this.#state;
+      try {
+        await this.#syncOnce(signal);
+        await this.waitForChange(seen, pollMs, signal);
+      } catch (error) {
+        if (!signal.aborted && !isKnownError(error)) throw error;
+        await clock.sleep(Math.min(retryBackoff.initialMs, pollMs), signal).catch(() => undefined);
+      }
+    }
+  }
+
+  async #syncOnce(signal: AbortSignal): Promise<void> {
+    const now = this.#options.clock.monotonic();
+    const role = this.#options.role();
+    this.#leadingSince = role === 'leader' ? (this.#leadingSince ?? now) : undefined;
+    if (role === 'alone') this.#reconciledAs = role;
+    else if (role === 'follower') await this.#follow(now, signal);
+    else await this.#lead(now, signal);
+  }
+
+  async #follow(now: number, signal: AbortSignal): Promise<void> {
+    const isCurrent = this.#reconciledAs === 'follower' || this.#paused;
+    if (isCurrent && now - this.#lastRead < followerPollMs) return;
+    this.#lastRead = now;
+    await this.#reconcile('follower', signal);
+  }
+
+  async #lead(now: number, signal: AbortSignal): Promise<void> {
+    if (this.#reconciledAs !== 'leader' || this.#paused) {
+      const timedOut = now - (this.#leadingSince ?? now) > loadTimeoutMs;
+      if (timedOut && this.#reconciledAs === 'follower') this.#reconciledAs = 'alone';
+      await this.#reconcile('leader', signal);
+    }
+    await this.#save(signal);
+  }
+
+  /** Adopts the stored state, keeps our own, or merges the two. */
+  async #reconcile(role: 'leader' | 'follower', signal: AbortSignal): Promise<void> {
+    const { record, reconcile } = this.#options;
+    const { stored, isForeign } = await this.#load(signal);
+    const isOurs = this.#reconciledAs !== 'follower' && !isForeign;
+    this.#paused = isOurs && role === 'follower';
+    if (this.#paused) return;
+    const mine = this.#reconciledAs === 'follower' ? record.empty : this.#state;
+    const { state, duplicates } = isOurs ? { state: mine, duplicates: [] } : reconcile(mine, stored, role);
+    this.#savedText = JSON.stringify(stored);
+    this.#reconciledAs = role;
+    this.update(() => state);
+    for (const incident of duplicates) await this.#publisher.markDuplicate(incident, signal);
+  }
+
+  /** `isForeign` is true if another process has written the record since this one last read or wrote it. */
+  async #load(signal: AbortSignal): Promise<{ readonly stored: S; readonly isForeign: boolean }> {
+    const before = this.#stored?.lease.resourceVersion;
+    const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
+    this.#stored = found;
+    const isChanged = found !== undefined && found.lease.resourceVersion !== before;
+    return {
+      // An unreadable state counts as empty, because a duplicate alert is better than a missed one.
+      stored: found?.record ?? this.#options.record.empty,
+      isForeign: isChanged && found.rejected?.problem !== 'unreadable',
+    };
+  }
+
+  async #save(signal: AbortSignal): Promise<void> {
+    const [state, version] = [this.#state, this.#version];
+    const text = JSON.stringify(state);
+    const isDone = text === this.#savedText || (await this.#store(state, signal));
+    if (isDone) [this.#savedText, this.#savedVersion] = [text, version];
+    else this.#reconciledAs = 'alone';
+  }
+
+  /**
+   * Returns false if another process has written in the meantime, so its state has to be read first. While the stored
+   * record is signed but unreadable, it isn't overwritten, and alerts continue from memory.
+   */
+  async #store(state: S, signal: AbortSignal): Promise<boolean> {
+    if (this.#stored?.rejected?.problem === 'unreadable') {
+      const found = await this.#withTimeout(signal, (call) => this.#records.get(call));
+      if (found !== undefined) return found.rejected?.problem === 'unreadable';
+      this.#stored = undefined;
+    }
+    const saved = await this.#withTimeout(signal, (call) => this.#records.save(this.#stored, state, call));
+    this.#stored = saved ?? this.#stored;
+    return saved !== undefined;
+  }
+
+  #withTimeout<T>(signal: AbortSignal, send: (call: Call) => Promise<T>): Promise<T> {
+    return within({ signal, requestId: 'alerts' }, leaseTimeoutMs, 'saving incidents', send);
+  }
+}
+
+/**
+ * The stored state wins, and this pod's messages that it doesn't refer to are duplicates. The exception is an
+ * incident stored without a message, which keeps ours: the response to our save was lost while we were posting.
+ */
+export function reconcileStored<S extends Incidents>(mine: S, stored: S): Reconciled<S> {
+  const incidents = stored.incidents.map((each) => {
+    const ours = mine.incidents.find(({ number, since }) => number === each.number && since === each.since);
+    return each.messageRef === undefined && ours?.messageRef !== undefined ? ours : each;
+  });
+  const isStored = ({ messageRef }: S['incidents'][number]): boolean =>
+    incidents.some((each) => JSON.stringify(each.messageRef) === JSON.stringify(messageRef));
+  const duplicates = mine.incidents.filter((each) => each.messageRef !== undefined && !isStored(each));
+  return { state: { ...stored, incidents }, duplicates };
+}

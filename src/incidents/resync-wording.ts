@@ -1,0 +1,39 @@
+/** Describes the resync after an unseal in words. */
+
+import { count, plural } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import { Healing } from './seal-state.ts';
+
+/** Lists the stores and ExternalSecrets that still fail, with reasons. */
+export function unhealedLines({ total, live, failed, stores }: Healing): readonly string[] {
+  const rest = total - live - failed.length;
+  return [
+    ...(stores === undefined ? [] : [`Not Ready: ${stores}.`]),
+    ...failed.map(({ name, why }) => `${name}: ${why}`),
+    ...(rest > 0 ? [`and ${rest} more`] : []),
+  ];
+}
+
+/** Returns text like `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
+export function describeHealed({ total, live, since, endedAt = since }: Healing): string {
+  const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} after the unseal`;
+  if (total === 0) return `No ExternalSecret failed meanwhile, as seen ${after}`;
+  return `${live} of ${count(total, 'ExternalSecret')} Ready, ${after}`;
+}
+
+export function describeHealing({ total, live, stores }: Healing): string {
+  if (stores !== undefined)
+    return `External Secrets hasn’t reconnected yet, which takes up to a few minutes: ${stores}. There is nothing to do meanwhile.`;
+  if (total === 0) return 'The bot looks for ExternalSecrets that failed meanwhile, and syncs them.';
+  return `Syncing what failed meanwhile: ${live} of ${count(total, 'ExternalSecret')} Ready again.`;
+}
+
+/** Returns the end of a title, like `home/paperless still fails`. */
+export function unhealedTitle({ total, live, failed }: Healing): string {
+  const open = total - live;
+  if (open === 0) return 'a secret store is not Ready';
+  const [first] = failed;
+  return open === 1 && first !== undefined
+    ? `${first.name} still fails`
+    : `${count(open, 'ExternalSecret')} still ${plural(open, 'fails', 'fail')}`;
+}

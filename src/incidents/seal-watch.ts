@@ -1,0 +1,158 @@
+/** Monitors the seal status of Vault's nodes for incidents. */
+
+import type { Clock } from '../core/call.ts';
+import type { Log } from '../core/log.ts';
+import type { Actor } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import type { RecordStore } from '../engine/records.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
+import type { Vault } from '../ports/vault.ts';
+import { IncidentStore } from './incident-store.ts';
+import { nextRefreshes } from './next-refreshes.ts';
+import type { HealingSync, HealingTimings } from './resync.ts';
+import { Healer } from './resync.ts';
+import { duplicateSealCard, sealCard, sealEntryCard } from './seal-cards.ts';
+import { debounceReplicas, emptyPollHistory } from './seal-debounce.ts';
+import type { Observation } from './seal-incidents.ts';
+import { updateSeals } from './seal-incidents.ts';
+import { reconcileSeals } from './seal-reconcile.ts';
+import type { ObservedReplica, SealState } from './seal-state.ts';
+import { findOpenIncident, sealRecord } from './seal-state.ts';
+
+export interface WatchSealsOptions {
+  readonly vault: Pick<Vault, 'replicas'>;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: HealingSync;
+  readonly records: RecordStore;
+  readonly surface: ThreadedSurface;
+  readonly place: ReplyTarget;
+  /** The unseal key holders. */
+  readonly mention: readonly Actor[];
+  readonly role: () => Role;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly pollMs: number;
+  /** How long all nodes must be healthy before an incident ends. */
+  readonly calmMs: number;
+  readonly healing?: Partial<HealingTimings>;
+}
+
+const dueIntervalMs = 30_000;
+
+/** Polls Vault's nodes, publishes incidents about them, and starts the resync after an unseal. */
+export class SealWatch {
+  readonly #options: WatchSealsOptions;
+  readonly #incidents: IncidentStore<SealState>;
+  readonly #healer: Healer;
+  /** The configured URL of each node, by name. */
+  readonly #addresses = new Map<string, string>();
+  #history = emptyPollHistory;
+  /** Whether this process has seen all nodes healthy since it started monitoring. */
+  #sawAllWell = false;
+  #lastPoll: number | undefined;
+  #lastDue = Number.NEGATIVE_INFINITY;
+
+  constructor(options: WatchSealsOptions) {
+    this.#options = options;
+    const { mention, calmMs } = options;
+    const addresses = this.#addresses;
+    this.#incidents = new IncidentStore({
+      ...options,
+      record: sealRecord,
+      reconcile: reconcileSeals,
+      cards: {
+        incident: (state, incident) => sealCard(state, incident, { mention, addresses, calmMs }),
+        entry: (entry, state, at) => sealEntryCard(entry, state, { at, mention, addresses }),
+        duplicate: duplicateSealCard,
+      },
+    });
+    this.#healer = new Healer(options, this.#incidents);
+  }
+
+  loops(): readonly Loop[] {
+    return [
+      { name: 'the watch for seals', run: (signal) => this.#poll(signal) },
+      ...this.#incidents.loops('alerts about seals'),
+      { name: 'the healing after an unseal', run: (signal) => this.#healer.run(signal) },
+    ];
+  }
+
+  /** Whether an open incident explains the sync failures that Vault causes. Also true while that is unknown. */
+  explainsFailures(): boolean {
+    const known = this.#incidents.isLeader() && this.#lastPoll !== undefined;
+    return !known || findOpenIncident(this.#incidents.state) !== undefined;
+  }
+
+  /** Returns the nodes as of the last poll. */
+  readings(): { readonly replicas?: readonly ObservedReplica[] } {
+    const isWatching = this.#incidents.isActive() && this.#lastPoll !== undefined;
+    return isWatching ? { replicas: this.#incidents.state.replicas } : {};
+  }
+
+  /** Describes why alerts aren't being published. */
+  problems(): readonly string[] {
+    const { clock, pollMs } = this.#options;
+    const last = this.#incidents.isActive() ? this.#lastPoll : undefined;
+    const silent = last === undefined ? 0 : clock.monotonic() - last;
+    return [
+      ...(silent > 10 * pollMs + 5_000 ? [`seals were last looked at ${describeDuration(silent)} ago`] : []),
+      ...this.#incidents.problems(),
+    ];
+  }
+
+  /** Saves unsaved changes. Never throws. */
+  flush(signal: AbortSignal): Promise<void> {
+    return this.#incidents.flush(signal);
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const { clock, pollMs } = this.#options;
+    while (!signal.aborted) {
+      const began = clock.monotonic();
+      if (this.#incidents.isActive()) await this.#check(signal);
+      else [this.#history, this.#sawAllWell] = [emptyPollHistory, false];
+      const left = pollMs - (clock.monotonic() - began);
+      await clock.sleep(Math.max(left, pollMs / 10), signal).catch(() => undefined);
+    }
+  }
+
+  async #check(signal: AbortSignal): Promise<void> {
+    const { vault, clock, calmMs } = this.#options;
+    const answers = await vault.replicas({ signal, requestId: 'seals' });
+    this.#lastPoll = clock.monotonic();
+    for (const { name, address } of answers) this.#addresses.set(name, address);
+    // Checked again, because this pod may have lost the election in the meantime.
+    if (!this.#incidents.isActive()) return;
+    const { history, replicas, unconfirmed } = debounceReplicas(this.#history, answers);
+    this.#history = history;
+    const before = findOpenIncident(this.#incidents.state)?.number;
+    const observation: Observation = {
+      at: clock.now(),
+      replicas,
+      unconfirmed,
+      found: !this.#sawAllWell,
+      ...this.#due(),
+    };
+    this.#incidents.update((state) => updateSeals(state, observation, { calmMs }));
+    const after = findOpenIncident(this.#incidents.state)?.number;
+    this.#sawAllWell ||= after === undefined && unconfirmed.length === 0;
+    if (before === after) return;
+    this.#lastDue = Number.NEGATIVE_INFINITY;
+    if (after === undefined) this.#options.log.info({ count: before }, 'seal incident ended');
+    else this.#options.log.warn({ count: after }, 'seal incident opened');
+  }
+
+  /** Computed only during an incident, and not at every poll, because there may be ten thousand ExternalSecrets. */
+  #due(): { readonly due?: ReturnType<typeof nextRefreshes> } {
+    const { cluster, secretSync, clock } = this.#options;
+    const now = clock.monotonic();
+    if (findOpenIncident(this.#incidents.state) === undefined || now - this.#lastDue < dueIntervalMs)
+      return {};
+    if (!cluster.health().ready) return {};
+    this.#lastDue = now;
+    return { due: nextRefreshes(secretSync.externalSecrets(), clock.now()) };
+  }
+}

@@ -1,0 +1,81 @@
+/** The cards for an incident about missing Vault snapshots. */
+
+import type { Action, Card, Text } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+import { resumeCommand } from '../ports/cluster.ts';
+import { duplicateCard, lateLine } from './cards.ts';
+import type { SnapshotRules } from './snapshot-incidents.ts';
+import { SnapshotIncident, SnapshotProblem } from './snapshot-incidents.ts';
+
+/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+export function snapshotCard(
+  incident: SnapshotIncident,
+  cronJob: string,
+  { graceMs }: Pick<SnapshotRules, 'graceMs'>,
+): Card {
+  const card =
+    incident.endedAt === undefined ? openCard(incident, cronJob) : endedCard(incident, incident.endedAt);
+  return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
+}
+
+const readinessAction: Action = { label: 'Readiness', command: 'vault readiness' };
+
+const snapshotAction: Action = { label: 'Take one now', command: 'vault snapshot' };
+
+function openCard(incident: SnapshotIncident, cronJob: string): Card {
+  const { problem, lastGood, since } = incident;
+  return {
+    state: 'warning',
+    title: titleOf(incident),
+    lines: [
+      lastGood === undefined
+        ? 'If the cluster is lost, Vault can’t be restored.'
+        : ['If the cluster is lost, so is everything that was written since ', { time: lastGood }, '.'],
+      helpLine(problem, cronJob),
+    ],
+    // The bot can't take a snapshot without the CronJob.
+    actions: [...(problem === 'missing' ? [] : [snapshotAction]), readinessAction],
+    details: [['Noticed ', { time: since }, '.']],
+  };
+}
+
+function titleOf({ problem, lastGood }: SnapshotIncident): string {
+  if (problem === 'missing') return 'Vault has no snapshots: their CronJob is missing';
+  if (problem === 'suspended') return 'Snapshots of Vault are suspended';
+  return lastGood === undefined
+    ? 'No snapshot of Vault has been taken yet'
+    : 'Snapshots of Vault have stopped';
+}
+
+function helpLine(problem: SnapshotProblem, cronJob: string): Text {
+  const [namespace = '', name = ''] = cronJob.split('/');
+  switch (problem) {
+    case 'missing':
+      return [
+        'Set ',
+        { code: 'snapshots.enabled' },
+        ' in the values of the chart, or name your CronJob in ',
+        { code: 'config.recovery.snapshots' },
+        '.',
+      ];
+    case 'suspended':
+      return ['Resume them: ', { code: resumeCommand('cronjob', { namespace, name }) }];
+    case 'late':
+      return ['See why their Jobs failed: ', { code: `kubectl describe jobs -n ${namespace}` }];
+  }
+}
+
+function endedCard({ since, lastGood }: SnapshotIncident, endedAt: string): Card {
+  const took = describeDuration(Date.parse(endedAt) - Date.parse(since));
+  return {
+    state: 'success',
+    title: 'Snapshots of Vault are taken again',
+    lines: lastGood === undefined ? [] : [['The last good one is of ', { time: lastGood }, '.']],
+    actions: [readinessAction],
+    details: [`It took ${took} from when it was noticed.`],
+  };
+}
+
+export function duplicateSnapshotCard(incident: SnapshotIncident): Card {
+  return duplicateCard(incident, readinessAction);
+}

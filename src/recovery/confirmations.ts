@@ -1,0 +1,63 @@
+/** Stores people's confirmations of the restore prerequisites that the bot can't check. */
+
+import { z } from 'zod';
+import type { Call, Clock } from '../core/call.ts';
+import type { Actor } from '../core/names.ts';
+import { StoredActor } from '../core/names.ts';
+import { isFromTerminal } from '../engine/record-signature.ts';
+import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
+
+export const confirmable = ['restore-drill', 'shares', 'age-key', 'root-token', 'audit-device'] as const;
+
+/** A prerequisite that the bot can't check. A person confirms it, and the confirmation expires. */
+export type Confirmable = (typeof confirmable)[number];
+
+export const Confirmation = z.strictObject({
+  item: z.enum(confirmable),
+  by: StoredActor,
+  at: z.iso.datetime(),
+  note: z.string().max(200).optional(),
+});
+
+export type Confirmation = z.infer<typeof Confirmation>;
+
+export const confirmationRecords: RecordKind<Confirmation> = {
+  role: 'confirmation',
+  schema: Confirmation,
+  id: ({ item, by }) => `${item}-${by.surface}-${by.id.toLowerCase()}`,
+  terminalMaySign: ({ by }, signer) => isFromTerminal({ actor: by }, signer),
+};
+
+/** Stores the newest confirmation of each person for each item. */
+export class Confirmations {
+  readonly #records: Records<Confirmation>;
+  readonly #clock: Clock;
+
+  constructor(records: RecordStore, clock: Clock) {
+    this.#records = records.of(confirmationRecords);
+    this.#clock = clock;
+  }
+
+  /** Returns the newest first. Throws kubernetes-unreachable or kubernetes-denied. */
+  async list(call: Call): Promise<readonly Confirmation[]> {
+    const all = await this.#records.list(call);
+    return all.map(({ record }) => record).toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+  }
+
+  /** Replaces the person's older confirmation, so it is safe to repeat. Throws the API server's errors. */
+  async record(
+    item: Confirmable,
+    { by, note }: { readonly by: Actor; readonly note?: string | undefined },
+    call: Call,
+  ): Promise<Confirmation> {
+    const at = new Date(this.#clock.now()).toISOString();
+    const confirmation = Confirmation.parse({ item, by: { ...by, name: by.name.slice(0, 120) }, at, note });
+    const id = confirmationRecords.id?.(confirmation);
+    for (;;) {
+      call.signal.throwIfAborted();
+      const before = await this.#records.get(call, id);
+      // The result is undefined if the same person confirmed the item concurrently.
+      if ((await this.#records.save(before, confirmation, call)) !== undefined) return confirmation;
+    }
+  }
+}

@@ -12,7 +12,7 @@ import {
   describeImpact,
   describeOutage,
   describeProblem,
-  takesShares,
+  needsUnsealKeys,
 } from '../../src/incidents/seal-wording.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store, SyncedSecret } from '../../src/ports/secret-sync.ts';
@@ -90,7 +90,7 @@ function cardOf(seen: Status): Card {
       columns: ['Replica', 'State', 'Raft'],
       rows: replicas.map((replica) => rowOf(replica, raft)),
     },
-    actions: replicas.some(takesShares) ? [{ label: 'How to unseal', command: 'vault unseal' }] : [],
+    actions: replicas.some(needsUnsealKeys) ? [{ label: 'How to unseal', command: 'vault unseal' }] : [],
     details: [
       ...replicas.flatMap(unreachableLine),
       ['Login: ', ...[describeSession(session)].flat()],

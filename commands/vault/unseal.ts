@@ -9,7 +9,7 @@ import {
   describeProblem,
   describeReplica,
   describeShares,
-  takesShares,
+  needsUnsealKeys,
 } from '../../src/incidents/seal-wording.ts';
 import type { Replica } from '../../src/ports/vault.ts';
 import { unsealCommand } from '../../src/ports/vault.ts';
@@ -35,7 +35,7 @@ export const unseal = defineCommand({
     const all = await vault.replicas(call);
     const requested = name === undefined ? all : all.filter((each) => each.name === name);
     if (requested.length === 0) throw unknownReplica(name ?? '', all);
-    if (requested.some(takesShares)) return { card: guideCard(requested) };
+    if (requested.some(needsUnsealKeys)) return { card: guideCard(requested) };
     return { card: requested.some(isSealed) ? autoUnsealCard(requested) : nothingToUnseal(requested, all) };
   },
 });
@@ -73,7 +73,7 @@ function nothingToUnseal(requested: readonly Replica[], all: readonly Replica[])
 }
 
 function guideCard(replicas: readonly Replica[]): Card {
-  const sealed = replicas.filter(takesShares);
+  const sealed = replicas.filter(needsUnsealKeys);
   const names = joinNames(sealed.map(({ name }) => name));
   return {
     state: 'warning',

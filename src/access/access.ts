@@ -11,10 +11,10 @@ import { isTransient } from '../core/errors.ts';
 import { poll, waitUntil } from '../core/poll.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import { accessCard, approvedCard, endWords } from './cards.ts';
+import { accessCard, approvedCard, outcomeTitle } from './cards.ts';
 import { AccessState, formatRole, maxOtherLogins } from './state.ts';
 
-type Work = StepContext<AccessState>;
+type AccessContext = StepContext<AccessState>;
 
 export const access = defineOperation({
   kind: 'access',
@@ -31,32 +31,36 @@ export const access = defineOperation({
   repliesAtEnd: ({ outcome, role }, { actor }) =>
     outcome === undefined
       ? []
-      : [{ state: 'info', title: [{ person: actor }, endWords(outcome, formatRole(role))] }],
+      : [{ state: 'info', title: [{ person: actor }, outcomeTitle(outcome, formatRole(role))] }],
 });
 
 const pollMs = 3_000;
 
 /** Polls until there is a result. The operation is waiting for a person anyway, so it also waits out a sealed Vault. */
-function pollVault<T>(work: Work, intervalMs: number, check: () => Promise<T | undefined>): Promise<T> {
-  return poll(work, { intervalMs }, () => retryWhileUnavailable(work.clock, work.call, check));
+function pollVault<T>(
+  context: AccessContext,
+  intervalMs: number,
+  check: () => Promise<T | undefined>,
+): Promise<T> {
+  return poll(context, { intervalMs }, () => retryWhileUnavailable(context.clock, context.call, check));
 }
 
-async function awaitApproval(work: Work): Promise<void> {
-  const { vault, clock, call, log, state, requestId, actor } = work;
+async function awaitApproval(context: AccessContext): Promise<void> {
+  const { vault, clock, call, log, state, requestId, actor } = context;
   const { role, person, ticket, askedUntil } = state;
   if (state.outcome !== undefined) return;
   if (state.fetchUntil === undefined) {
-    const fetchUntil = await pollVault(work, pollMs, async () => {
+    const fetchUntil = await pollVault(context, pollMs, async () => {
       const found = await vault.accessTicket(role, person, ticket, call);
       return found ?? (isPast(clock, askedUntil) ? 'nobody' : undefined);
     });
-    if (fetchUntil === 'nobody') return work.save({ outcome: 'not approved' });
-    const otherLogins = await pollVault(work, pollMs, () => vault.accessLogins(role, call));
-    await work.save({ fetchUntil, otherLogins: otherLogins.slice(0, maxOtherLogins) });
+    if (fetchUntil === 'nobody') return context.save({ outcome: 'not approved' });
+    const otherLogins = await pollVault(context, pollMs, () => vault.accessLogins(role, call));
+    await context.save({ fetchUntil, otherLogins: otherLogins.slice(0, maxOtherLogins) });
     log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access approved');
   }
-  const { fetchUntil } = work.state;
-  await work.reply(approvedCard({ ...state, fetchUntil }), 'is approved');
+  const { fetchUntil } = context.state;
+  await context.reply(approvedCard({ ...state, fetchUntil }), 'is approved');
 }
 
 /** Vault reports an expired secret ID until it tidies up, and its clock may differ from the bot's. */
@@ -66,27 +70,27 @@ function isPast(clock: Clock, time: string): boolean {
   return clock.now() > Date.parse(time) + clockSkewMs;
 }
 
-async function awaitLogin(work: Work): Promise<void> {
-  const { vault, clock, call, log, state, requestId, actor } = work;
+async function awaitLogin(context: AccessContext): Promise<void> {
+  const { vault, clock, call, log, state, requestId, actor } = context;
   if (state.outcome !== undefined) return;
   if (state.login === undefined) {
-    const login = await findLogin(work);
-    if (login === undefined) return work.save({ outcome: 'not used' });
+    const login = await findLogin(context);
+    if (login === undefined) return context.save({ outcome: 'not used' });
     const endsAt = await retryWhileUnavailable(clock, call, () => vault.accessEnd(state.role, login, call));
-    await work.save({ login, endsAt });
+    await context.save({ login, endsAt });
     log.info({ requestId, actor: actor.id, path: formatRole(state.role) }, 'access began');
   }
   // Release the lock, so that a requester who lost their shell can ask again. That needs another approval.
-  await work.lock([]);
+  await context.lock([]);
 }
 
 /** Returns undefined if nobody logged in with the secret ID in time. */
-async function findLogin(work: Work): Promise<string | undefined> {
-  const { vault, clock, call, state } = work;
+async function findLogin(context: AccessContext): Promise<string | undefined> {
+  const { vault, clock, call, state } = context;
   const { role, person, ticket, fetchUntil = '', otherLogins = [] } = state;
   let others: readonly string[] = otherLogins;
   let isGone = false;
-  const login = await pollVault(work, pollMs, async () => {
+  const login = await pollVault(context, pollMs, async () => {
     const before = await vault.accessLogins(role, call);
     const open = await vault.accessTicket(role, person, ticket, call);
     if (open !== undefined && !isPast(clock, fetchUntil)) {
@@ -97,32 +101,32 @@ async function findLogin(work: Work): Promise<string | undefined> {
     // the other's end.
     const found = (await vault.accessLogins(role, call)).find((each) => !others.includes(each));
     // Vault consumes the secret ID a moment before it lists the login, so check once more.
-    const isLastLook = isGone;
+    const isLastCheck = isGone;
     isGone = true;
-    return found ?? (isLastLook ? 'none' : undefined);
+    return found ?? (isLastCheck ? 'none' : undefined);
   });
   return login === 'none' ? undefined : login;
 }
 
 const endPollMs = 10_000;
 
-async function awaitEnd(work: Work): Promise<void> {
-  const { clock, log, state, requestId, actor } = work;
+async function awaitEnd(context: AccessContext): Promise<void> {
+  const { clock, log, state, requestId, actor } = context;
   const { role, login, endsAt = '' } = state;
   if (login === undefined) return;
   // A pod that died may have saved the login without showing it.
-  work.show({});
-  await waitUntil(work, { intervalMs: endPollMs }, async () => {
-    if (await hasEnded(work, login)) return true;
+  context.show({});
+  await waitUntil(context, { intervalMs: endPollMs }, async () => {
+    if (await hasEnded(context, login)) return true;
     // The card must not say that the access has ended until Vault confirms it.
-    if (isPast(clock, endsAt) && work.state.isOverdue !== true) work.show({ isOverdue: true });
+    if (isPast(clock, endsAt) && context.state.isOverdue !== true) context.show({ isOverdue: true });
     return false;
   });
-  await work.save({ outcome: 'ended' });
+  await context.save({ outcome: 'ended' });
   log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access ended');
 }
 
-async function hasEnded({ vault, call, state }: Work, login: string): Promise<boolean> {
+async function hasEnded({ vault, call, state }: AccessContext, login: string): Promise<boolean> {
   try {
     return (await vault.accessEnd(state.role, login, call)) === undefined;
   } catch (error) {

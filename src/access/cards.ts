@@ -22,9 +22,9 @@ function fetchCommand({ role, person, ticket }: AccessState): string {
 
 export function accessCard(state: AccessState, { phase, fault }: OperationStatus): Card {
   const fields = [{ label: 'Reason', value: state.reason }];
-  if (fault !== undefined) return { ...unseenCard(state, errorLines(fault)), fields };
+  if (fault !== undefined) return { ...untrackedCard(state, errorLines(fault)), fields };
   if (phase === 'ended') return endedCard(state, fields);
-  if (state.login !== undefined) return openCard(state, fields);
+  if (state.login !== undefined) return activeCard(state, fields);
   if (state.fetchUntil !== undefined) return { ...approvedCard(state), fields };
   return {
     state: 'waiting',
@@ -48,7 +48,7 @@ export function accessCard(state: AccessState, { phase, fault }: OperationStatus
 type Fields = Card['fields'];
 
 /** Shown when an error stops the bot from tracking the access. */
-function unseenCard({ role, length, fetchUntil }: AccessState, why: readonly Text[]): Card {
+function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly Text[]): Card {
   const name = formatRole(role);
   if (fetchUntil === undefined)
     return { state: 'failure', title: `Nobody was let in to ${name}`, lines: why };
@@ -71,7 +71,7 @@ export function approvedCard(state: AccessState): Card {
   };
 }
 
-function openCard({ asker, role, login, endsAt, isOverdue }: AccessState, fields: Fields): Card {
+function activeCard({ asker, role, login, endsAt, isOverdue }: AccessState, fields: Fields): Card {
   const until: Text = endsAt === undefined ? 'Vault ends it.' : ['Vault ends it at ', { time: endsAt }, '.'];
   const revoke = { code: `bao lease revoke auth/lease/${formatRole(role)}/login/${login}` };
   if (isOverdue === true) {
@@ -99,8 +99,8 @@ function endedCard(state: AccessState, fields: Fields): Card {
   const { asker, role, outcome = 'ended' } = state;
   return {
     state: outcome === 'ended' ? 'success' : 'info',
-    title: [{ person: asker }, endWords(outcome, formatRole(role))],
-    lines: [endLines[outcome]],
+    title: [{ person: asker }, outcomeTitle(outcome, formatRole(role))],
+    lines: [outcomeLines[outcome]],
     fields,
     actions: outcome === 'ended' ? [] : [askAgain(state)],
   };
@@ -115,7 +115,7 @@ function askAgain({ role, length }: AccessState): Action {
 }
 
 /** Returns the part of the title that follows the person's name. */
-export function endWords(outcome: NonNullable<AccessState['outcome']>, name: string): string {
+export function outcomeTitle(outcome: NonNullable<AccessState['outcome']>, name: string): string {
   switch (outcome) {
     case 'ended':
       return ` has no access to ${name} any more`;
@@ -127,7 +127,7 @@ export function endWords(outcome: NonNullable<AccessState['outcome']>, name: str
   }
 }
 
-const endLines: Readonly<Record<NonNullable<AccessState['outcome']>, string>> = {
+const outcomeLines: Readonly<Record<NonNullable<AccessState['outcome']>, string>> = {
   ended: 'Vault has ended the login, and removes the credentials that it had fetched.',
   'not approved': 'No approval was seen in time. Ask again if it is still needed.',
   'not used': 'It was approved, and nobody logged in with it in time. Ask again if it is still needed.',

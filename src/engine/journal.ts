@@ -38,7 +38,7 @@ export class Journal {
   /** When the oldest unanswered write was sent. Any write since then may have succeeded. */
   #unansweredSince: number | undefined;
   #queue: Promise<unknown> = Promise.resolve();
-  #keeping: AbortController | undefined;
+  #renewal: AbortController | undefined;
   #removed = false;
 
   private constructor(options: JournalOptions, lease: Lease, entry: JournalEntry, renewedAt: number) {
@@ -100,13 +100,13 @@ export class Journal {
 
   /** Whether this pod may still work on the operation. It is correct even right after the process was paused. */
   get isHeld(): boolean {
-    return !this.#lost.signal.aborted && this.#silent() <= this.#mostSilent();
+    return !this.#lost.signal.aborted && this.#msSinceRenewal() <= this.#maxMsWithoutRenewal();
   }
 
   /** Throws lease-lost unless `isHeld` is true. */
   assertHeld(): void {
     if (this.#lost.signal.aborted) throw this.#lost.signal.reason as Error;
-    if (this.#silent() > this.#mostSilent()) throw this.#loseSilent();
+    if (this.#msSinceRenewal() > this.#maxMsWithoutRenewal()) throw this.#loseUnrenewed();
   }
 
   /** Whether someone deleted the Lease while this pod held it. No other pod can resume the operation then. */
@@ -117,13 +117,13 @@ export class Journal {
   /** Renews the lease in the background until `stopRenewing`. Safe to repeat. */
   startRenewing(call: Call): void {
     this.stopRenewing();
-    this.#keeping = new AbortController();
-    void this.#renew(call, this.#keeping.signal);
-    void this.#watch(this.#keeping.signal);
+    this.#renewal = new AbortController();
+    void this.#renew(call, this.#renewal.signal);
+    void this.#watchExpiry(this.#renewal.signal);
   }
 
   stopRenewing(): void {
-    this.#keeping?.abort(new Error('it is kept no longer'));
+    this.#renewal?.abort(new Error('it is kept no longer'));
   }
 
   async #renew(call: Call, signal: AbortSignal): Promise<void> {
@@ -133,11 +133,11 @@ export class Journal {
   }
 
   /** Gives up the lease when it is about to expire, so that a hanging renewal can't keep this pod working. */
-  async #watch(signal: AbortSignal): Promise<void> {
+  async #watchExpiry(signal: AbortSignal): Promise<void> {
     for (;;) {
-      const left = this.#mostSilent() - this.#silent();
+      const left = this.#maxMsWithoutRenewal() - this.#msSinceRenewal();
       if (left < 0) {
-        this.#loseSilent();
+        this.#loseUnrenewed();
         return;
       }
       if (!(await this.#sleep(left + 1, signal))) return;
@@ -228,8 +228,8 @@ export class Journal {
       this.#lease = await records.leases.replace(wanted, call);
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason as Error;
-      if (isKnownError(error, 'kubernetes-missing')) throw this.#gone();
-      if (isKnownError(error, 'kubernetes-conflict')) return this.#landed(wanted, call);
+      if (isKnownError(error, 'kubernetes-missing')) throw this.#loseDeleted();
+      if (isKnownError(error, 'kubernetes-conflict')) return this.#resolveConflict(wanted, call);
       if (isKnownError(error)) return false;
       throw error;
     }
@@ -248,11 +248,11 @@ export class Journal {
    * Resolves a write conflict. Returns true if our write had succeeded and only its response was lost. Returns false
    * if something else changed but the Lease is still ours, so the write must be retried. Otherwise throws lease-lost.
    */
-  async #landed(wanted: Lease, call: Call): Promise<boolean> {
+  async #resolveConflict(wanted: Lease, call: Call): Promise<boolean> {
     const read = await this.#read(wanted.name, call);
     if (read === undefined) return false;
     const { current } = read;
-    if (current === undefined) throw this.#gone();
+    if (current === undefined) throw this.#loseDeleted();
     if (!this.#isOurs(current, wanted)) throw this.#lose('another replica has gone on with it');
     // A plain renewal changes only renewTime, and other pods take over if that stays the same.
     const isRenewed = current.renewTime !== this.#lease.renewTime;
@@ -279,23 +279,23 @@ export class Journal {
     }
   }
 
-  #silent(): number {
+  #msSinceRenewal(): number {
     return this.#options.clock.monotonic() - this.#renewedAt;
   }
 
   /** 70% of the lease duration. Other pods may take over at 100%, which they count from a later moment. */
-  #mostSilent(): number {
+  #maxMsWithoutRenewal(): number {
     return this.#options.durationSeconds * 700;
   }
 
   /** If the lease hadn't expired, someone deleted the Lease. Otherwise another pod may have finished the operation. */
-  #gone(): ChatelaineError {
-    this.#removed = this.#silent() <= this.#mostSilent();
+  #loseDeleted(): ChatelaineError {
+    this.#removed = this.#msSinceRenewal() <= this.#maxMsWithoutRenewal();
     return this.#lose('somebody removed its journal');
   }
 
-  #loseSilent(): ChatelaineError {
-    return this.#lose(`it could not be renewed for ${Math.round(this.#silent())} ms`);
+  #loseUnrenewed(): ChatelaineError {
+    return this.#lose(`it could not be renewed for ${Math.round(this.#msSinceRenewal())} ms`);
   }
 
   #lose(why: string): ChatelaineError {
@@ -313,7 +313,7 @@ export class Journal {
 }
 
 /** The timeout is short because a user is waiting. */
-const usualCreateTimeoutMs = 5_000;
+const defaultCreateTimeoutMs = 5_000;
 
 const createPauseMs = 200;
 
@@ -322,26 +322,30 @@ const createPauseMs = 200;
  * would tell the user that nothing changed, while another pod starts the work a moment later.
  */
 async function createOrFind(
-  { records, clock, createTimeoutMs = usualCreateTimeoutMs }: JournalOptions,
+  { records, clock, createTimeoutMs = defaultCreateTimeoutMs }: JournalOptions,
   lease: NewLease,
   call: Call,
 ): Promise<Lease> {
   const until = clock.monotonic() + createTimeoutMs;
-  for (let isRepeated = false; ; isRepeated = true) {
+  for (let isRetry = false; ; isRetry = true) {
     try {
-      const found = isRepeated ? await findOwn(records, lease, call) : undefined;
+      const found = isRetry ? await findOwnLease(records, lease, call) : undefined;
       return found ?? (await records.leases.create(lease, call));
     } catch (error) {
       // An earlier attempt may reach the API server after the lookup.
-      const isOpen = isTransient(error) || (isRepeated && isKnownError(error, 'kubernetes-conflict'));
-      if (!isOpen || clock.monotonic() > until) throw error;
+      const canRetry = isTransient(error) || (isRetry && isKnownError(error, 'kubernetes-conflict'));
+      if (!canRetry || clock.monotonic() > until) throw error;
     }
     await clock.sleep(createPauseMs, call.signal);
   }
 }
 
 /** Finds a Lease that this process created. No other process has this holder, and no other request has this content. */
-async function findOwn({ leases }: RecordStore, lease: NewLease, call: Call): Promise<Lease | undefined> {
+async function findOwnLease(
+  { leases }: RecordStore,
+  lease: NewLease,
+  call: Call,
+): Promise<Lease | undefined> {
   const found = await leases.get(lease.name, call);
   const isOurs = found?.holder === lease.holder && isDeepStrictEqual(found.annotations, lease.annotations);
   return isOurs ? found : undefined;

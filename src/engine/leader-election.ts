@@ -51,8 +51,8 @@ export class Leadership {
     // A pod that was paused has no recent failure, so it stays a follower until it has tried the API server.
     const failing = this.#failedAt > this.#answeredAt && now - this.#failedAt <= this.#durationMs();
     if (!failing) return 'follower';
-    const patience = this.#wasLastLeader ? this.#durationMs() * 0.7 : this.#options.graceMs;
-    return now - this.#answeredAt >= patience ? 'alone' : 'follower';
+    const waitMs = this.#wasLastLeader ? this.#durationMs() * 0.7 : this.#options.graceMs;
+    return now - this.#answeredAt >= waitMs ? 'alone' : 'follower';
   }
 
   /** Describes why no leader can be elected, if that is the case. */

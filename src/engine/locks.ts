@@ -25,7 +25,7 @@ export async function acquireLocks(
   call: Call,
 ): Promise<void> {
   try {
-    for (const lock of entry.locks) await acquire(options, lock, { id, entry }, call);
+    for (const lock of entry.locks) await acquireLock(options, lock, { id, entry }, call);
   } catch (error) {
     // Other errors are retried. An operation that was taken over halfway must keep its locks through them.
     if (isKnownError(error, 'already-at-work'))
@@ -52,7 +52,7 @@ interface Holder {
 
 export const lockRole = 'lock';
 
-async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<void> {
+async function acquireLock(options: LockOptions, lock: Lock, holder: Holder, call: Call): Promise<void> {
   const wanted = {
     name: lockName(lock.key),
     labels: labelsFor(lockRole),
@@ -83,7 +83,7 @@ async function acquire(options: LockOptions, lock: Lock, holder: Holder, call: C
       if (!isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing')) throw error;
     }
   }
-  throw atWork(lock);
+  throw lockedError(lock);
 }
 
 /**
@@ -107,14 +107,14 @@ async function assertFree(
   const journal = await records.leases.get(journalName(current.holder), call);
   if (journal === undefined) return;
   const read = records.read(journals, journal);
-  if (read.record?.phase === 'working') throw atWork(lock, read.record, silentWords(journal, clock));
+  if (read.record?.phase === 'working') throw lockedError(lock, read.record, staleHolderHint(journal, clock));
   if (read.rejected === undefined || phaseOf(read) !== undefined) return;
   if (read.rejected.problem === 'unsigned' && (await isAbandoned(journal, records.leases, clock, call)))
     return;
-  throw lockedByRejected(lock, read.rejected);
+  throw rejectedHolderError(lock, read.rejected);
 }
 
-function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError {
+function rejectedHolderError(lock: Lock, rejected: RejectedRecord): ChatelaineError {
   const wait =
     rejected.problem === 'unsigned'
       ? 'An older release may still be working on it, so try again in a few minutes.'
@@ -128,7 +128,7 @@ function lockedByRejected(lock: Lock, rejected: RejectedRecord): ChatelaineError
   });
 }
 
-function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineError {
+function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineError {
   const what = entry?.locks.find(({ key }) => key === lock.key)?.what ?? lock.what;
   return new ChatelaineError({
     code: 'already-at-work',
@@ -146,7 +146,7 @@ function atWork(lock: Lock, entry?: JournalEntry, silent?: string): ChatelaineEr
  * Returns a hint for users if the holder looks dead. It compares the wall clocks of two machines, so no takeover may
  * rely on it.
  */
-function silentWords(journal: Lease, clock: Clock): string | undefined {
+function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);
   if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
   return `Its replica has said nothing for ${describeDuration(silent)}. A bot that runs goes on with it by itself; while none does, start one, or as the last resort delete the Lease ${journal.name}.`;

@@ -33,7 +33,7 @@ export function everyWhileLeading(
   { name, everyMs, timeoutMs, isLeader, work, forget }: LeaderTask,
 ): Loop {
   let isFailing = false;
-  async function once(signal: AbortSignal): Promise<void> {
+  async function runOnce(signal: AbortSignal): Promise<void> {
     try {
       await within({ signal, requestId: 'leader' }, timeoutMs, name, work);
       isFailing = false;
@@ -49,7 +49,7 @@ export function everyWhileLeading(
     name,
     async run(signal) {
       while (!signal.aborted) {
-        if (isLeader()) await once(signal);
+        if (isLeader()) await runOnce(signal);
         else forget?.();
         await clock.sleep(everyMs, signal).catch(() => undefined);
       }
@@ -75,28 +75,28 @@ export function supervise(
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): Supervised {
   const stop = new AbortController();
-  const broken = new Map<string, string>();
+  const stopped = new Map<string, string>();
 
-  async function keep(loop: Loop): Promise<void> {
+  async function keepRunning(loop: Loop): Promise<void> {
     const { name } = loop;
     let retry = 0;
     for (let attempt = 1; !stop.signal.aborted; attempt += 1) {
       const began = clock.monotonic();
-      broken.delete(name);
+      stopped.delete(name);
       const why = await loop.run(stop.signal).then(() => 'it ended', describeUnknown);
       if (stop.signal.aborted) return;
       if (clock.monotonic() - began > stableAfterMs) retry = 0;
       const pause = backoff(restartBackoff, retry);
-      broken.set(name, `${name} stopped (${why}), and begins anew within ${describeDuration(pause)}`);
+      stopped.set(name, `${name} stopped (${why}), and begins anew within ${describeDuration(pause)}`);
       log.error({ name, reason: why, attempt, ms: pause }, 'a loop stopped');
       await clock.sleep(pause, stop.signal).catch(() => undefined);
       retry += 1;
     }
   }
 
-  const running = loops.map(keep);
+  const running = loops.map(keepRunning);
   return {
-    problems: () => [...broken.values()],
+    problems: () => [...stopped.values()],
     async close() {
       stop.abort(new Error('stopping'));
       await Promise.allSettled(running);

@@ -39,7 +39,7 @@ export function signedText(role: string, lease: NewLease, uid: string | undefine
 /** Allows for the difference between the clocks of the bot and the API server. */
 const maxCreationSkewMs = 10 * 60_000;
 
-export function isFresh({ createdAt, renewTime }: Lease): boolean {
+export function isNewlyCreated({ createdAt, renewTime }: Lease): boolean {
   return Math.abs(Date.parse(createdAt) - Date.parse(renewTime)) <= maxCreationSkewMs;
 }
 
@@ -47,7 +47,7 @@ export function signature(key: string, text: string): string {
   return createHmac('sha256', key).update(text).digest('base64url');
 }
 
-export function isEqual(a: string, b: string): boolean {
+export function isEqualInConstantTime(a: string, b: string): boolean {
   const [left, right] = [Buffer.from(a), Buffer.from(b)];
   return left.length === right.length && timingSafeEqual(left, right);
 }

@@ -15,7 +15,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';
 import type { Signer, SigningKeys, TerminalSigner } from './record-signature.ts';
-import { isEqual, isFresh, signature, signedText, signers } from './record-signature.ts';
+import { isEqualInConstantTime, isNewlyCreated, signature, signedText, signers } from './record-signature.ts';
 import type { RecordText } from './record-text.ts';
 import { firstFormat, formatRecordText, maxPlainBytes, parseRecordText } from './record-text.ts';
 import type { RejectedRecord } from './rejected-record.ts';
@@ -129,14 +129,14 @@ export class RecordStore {
     const signer = this.#verify(kind.role, lease, text);
     if (signer === undefined) return reject('unsigned', notSigned);
     // The bot also signs with the less trusted keys, because other signers can't verify the bot's own signature.
-    const isEnough = signers.indexOf(signer) <= signers.indexOf(this.#self);
-    if (!isEnough && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
+    const isTrustedSigner = signers.indexOf(signer) <= signers.indexOf(this.#self);
+    if (!isTrustedSigner && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
     const { format, content } = parseRecordText(text);
     if (format > newestFormat(kind))
       return reject('unreadable', `has format ${format}, which needs a newer release`);
     const parsed = safeParseStored(kind.schema, content);
     if (!parsed.success) return reject('unreadable', 'has content that this release can’t read');
-    if (isEnough || maySign(kind, parsed.data, signer)) return { lease, record: parsed.data };
+    if (isTrustedSigner || maySign(kind, parsed.data, signer)) return { lease, record: parsed.data };
     return reject('unsigned', signedByTerminal);
   }
 
@@ -179,7 +179,8 @@ export class RecordStore {
     for (const lease of await this.listRecords(call)) {
       const signer = this.#signerOf(lease);
       if (signer === undefined) this.#logOnce(lease, notSigned);
-      if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isNewlySigned(lease)) continue;
+      if (signer !== 'bot' || lease.labels[roleLabel] === 'journal' || this.#isSignedWithCurrentKey(lease))
+        continue;
       await this.leases
         .replace(this.#sign(lease, lease.annotations[recordAnnotation] ?? ''), call)
         .catch((error: unknown) => {
@@ -203,7 +204,7 @@ export class RecordStore {
     return this.#verify(lease.labels[roleLabel] ?? '', lease, lease.annotations[recordAnnotation] ?? '');
   }
 
-  #isNewlySigned(lease: Lease): boolean {
+  #isSignedWithCurrentKey(lease: Lease): boolean {
     const { annotations } = this.#sign(lease, lease.annotations[recordAnnotation] ?? '');
     return annotations[signatureAnnotation] === lease.annotations[signatureAnnotation];
   }
@@ -226,11 +227,11 @@ export class RecordStore {
   }
 
   #verify(role: string, lease: Lease, text: string): Signer | undefined {
-    const given = (lease.annotations[signatureAnnotation] ?? '').split(' ', signers.length);
+    const stored = (lease.annotations[signatureAnnotation] ?? '').split(' ', signers.length);
     const possible = [signedText(role, lease, lease.uid, text)];
-    if (isFresh(lease)) possible.push(signedText(role, lease, undefined, text));
+    if (isNewlyCreated(lease)) possible.push(signedText(role, lease, undefined, text));
     const isSignedBy = (key: string): boolean =>
-      possible.some((signed) => given.some((each) => isEqual(each, signature(key, signed))));
+      possible.some((signed) => stored.some((each) => isEqualInConstantTime(each, signature(key, signed))));
     return signers.find((signer) => this.#options.keys[signer].some(isSignedBy));
   }
 

@@ -12,7 +12,7 @@ const maxShown = 10;
 const text = (maxLength: number): z.ZodType<string> =>
   z
     .string()
-    .transform((given) => oneLine(given, maxLength))
+    .transform((value) => oneLine(value, maxLength))
     .catch('?');
 
 const ClaimedFreeze = z.object({

@@ -2,10 +2,10 @@
 
 import { count, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import { Healing } from './seal-state.ts';
+import { Resync } from './seal-state.ts';
 
 /** Lists the stores and ExternalSecrets that still fail, with reasons. */
-export function unhealedLines({ total, live, failed, stores }: Healing): readonly string[] {
+export function stillFailingLines({ total, live, failed, stores }: Resync): readonly string[] {
   const rest = total - live - failed.length;
   return [
     ...(stores === undefined ? [] : [`Not Ready: ${stores}.`]),
@@ -15,13 +15,13 @@ export function unhealedLines({ total, live, failed, stores }: Healing): readonl
 }
 
 /** Returns text like `14 of 14 ExternalSecrets Ready, 38 s after the unseal`. */
-export function describeHealed({ total, live, since, endedAt = since }: Healing): string {
+export function describeResyncResult({ total, live, since, endedAt = since }: Resync): string {
   const after = `${describeDuration(Date.parse(endedAt) - Date.parse(since))} after the unseal`;
   if (total === 0) return `No ExternalSecret failed meanwhile, as seen ${after}`;
   return `${live} of ${count(total, 'ExternalSecret')} Ready, ${after}`;
 }
 
-export function describeHealing({ total, live, stores }: Healing): string {
+export function describeResyncProgress({ total, live, stores }: Resync): string {
   if (stores !== undefined)
     return `External Secrets hasn’t reconnected yet, which takes up to a few minutes: ${stores}. There is nothing to do meanwhile.`;
   if (total === 0) return 'The bot looks for ExternalSecrets that failed meanwhile, and syncs them.';
@@ -29,7 +29,7 @@ export function describeHealing({ total, live, stores }: Healing): string {
 }
 
 /** Returns the end of a title, like `home/paperless still fails`. */
-export function unhealedTitle({ total, live, failed }: Healing): string {
+export function stillFailingTitle({ total, live, failed }: Resync): string {
   const open = total - live;
   if (open === 0) return 'a secret store is not Ready';
   const [first] = failed;

@@ -12,25 +12,25 @@ import type { SecretSync, Store, SyncedSecret } from '../ports/secret-sync.ts';
 import { describeGenerated, notLiveReason } from '../ports/secret-sync.ts';
 import { isoTime } from './incident.ts';
 import { IncidentStore } from './incident-store.ts';
-import { applyHealing, updateHealing } from './resync-progress.ts';
-import type { Healing, SealState, Unhealed } from './seal-state.ts';
+import { applyResync, updateResync } from './resync-progress.ts';
+import type { FailedResync, Resync, SealState } from './seal-state.ts';
 import { findOpenIncident } from './seal-state.ts';
 
-export interface HealOptions {
+export interface ResyncOptions {
   readonly cluster: Pick<Cluster, 'health'>;
-  readonly secretSync: HealingSync;
+  readonly secretSync: ResyncPort;
   readonly clock: Clock;
   readonly log: Log;
   readonly pollMs: number;
-  readonly healing?: Partial<HealingTimings>;
+  readonly healing?: Partial<ResyncTimings>;
 }
 
-export type HealingSync = Pick<
+export type ResyncPort = Pick<
   SecretSync,
   'externalSecrets' | 'stores' | 'revalidateStore' | 'forceSync' | 'awaitSync'
 >;
 
-export interface HealingTimings {
+export interface ResyncTimings {
   /** How long after the unseal new failures caused by the outage may still appear. */
   readonly settleMs: number;
   /** How long to wait for a store to become Ready in one round. */
@@ -43,11 +43,11 @@ export interface HealingTimings {
  * values for its requests are derived from the incident, so a pod that takes over repeats none of them. It stops when
  * Vault is sealed again or another pod leads. It writes no secret, and needs neither Slack nor Vault.
  */
-export class Healer {
-  readonly #options: HealOptions;
+export class ResyncLoop {
+  readonly #options: ResyncOptions;
   readonly #incidents: IncidentStore<SealState>;
 
-  constructor(options: HealOptions, incidents: IncidentStore<SealState>) {
+  constructor(options: ResyncOptions, incidents: IncidentStore<SealState>) {
     this.#options = options;
     this.#incidents = incidents;
   }
@@ -57,11 +57,11 @@ export class Healer {
       const seen = this.#incidents.state;
       const task = this.#nextTask();
       if (task === undefined) await this.#incidents.waitForChange(seen, this.#options.pollMs, signal);
-      else await this.#heal(task, signal);
+      else await this.#resync(task, signal);
     }
   }
 
-  #nextTask(): HealingTask | undefined {
+  #nextTask(): ResyncTask | undefined {
     const open = findOpenIncident(this.#incidents.state);
     if (open?.healing === undefined || open.healing.endedAt !== undefined) return undefined;
     if (!this.#incidents.isLeader() || !this.#options.cluster.health().ready) return undefined;
@@ -70,12 +70,12 @@ export class Healer {
     return { number: open.number, failedSince, healing: open.healing };
   }
 
-  async #heal(task: HealingTask, signal: AbortSignal): Promise<void> {
+  async #resync(task: ResyncTask, signal: AbortSignal): Promise<void> {
     const obsolete = new AbortController();
     const either = AbortSignal.any([signal, obsolete.signal]);
     const watcher = this.#waitUntilObsolete(task, either).then(() => obsolete.abort(new Error('obsolete')));
     try {
-      await new HealingRun(this.#options, this.#incidents, task).run(either);
+      await new ResyncRun(this.#options, this.#incidents, task).run(either);
     } catch (error) {
       if (!either.aborted) throw error;
     } finally {
@@ -84,7 +84,7 @@ export class Healer {
     }
   }
 
-  async #waitUntilObsolete({ healing }: HealingTask, signal: AbortSignal): Promise<void> {
+  async #waitUntilObsolete({ healing }: ResyncTask, signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       const seen = this.#incidents.state;
       if (!this.#incidents.isLeader() || findOpenIncident(seen)?.healing?.since !== healing.since) return;
@@ -94,13 +94,13 @@ export class Healer {
 }
 
 /** `healing` is the progress at the time this pod started or took over. */
-export interface HealingTask {
+export interface ResyncTask {
   readonly number: number;
   readonly failedSince: number;
-  readonly healing: Healing;
+  readonly healing: Resync;
 }
 
-const defaultTimings: HealingTimings = { settleMs: 5_000, storeTimeoutMs: 5_000, pauseMs: 2_000 };
+const defaultTimings: ResyncTimings = { settleMs: 5_000, storeTimeoutMs: 5_000, pauseMs: 2_000 };
 
 const minTimeoutMs = 120_000;
 
@@ -121,30 +121,30 @@ const updateIntervalMs = 1_000;
 /** The timeout for a single ExternalSecret or store. */
 const callTimeoutMs = 30_000;
 
-export class HealingRun {
-  readonly #options: HealOptions;
-  readonly #timings: HealingTimings;
+export class ResyncRun {
+  readonly #options: ResyncOptions;
+  readonly #timings: ResyncTimings;
   readonly #incidents: IncidentStore<SealState>;
-  readonly #task: HealingTask;
+  readonly #task: ResyncTask;
   readonly #started: number;
-  readonly #proven = new Set<string>();
+  readonly #verified = new Set<string>();
   readonly #reasons = new Map<string, string>();
   /** Why stores could not be revalidated. */
   readonly #storeErrors = new Map<string, string>();
-  #healing: Healing;
+  #progress: Resync;
 
-  constructor(options: HealOptions, incidents: IncidentStore<SealState>, task: HealingTask) {
+  constructor(options: ResyncOptions, incidents: IncidentStore<SealState>, task: ResyncTask) {
     this.#options = options;
     this.#timings = { ...defaultTimings, ...options.healing };
     this.#incidents = incidents;
     this.#task = task;
     this.#started = options.clock.monotonic();
-    this.#healing = task.healing;
+    this.#progress = task.healing;
   }
 
   async run(signal: AbortSignal): Promise<void> {
     for (let round = 1; !signal.aborted; round += 1) {
-      const stores = await this.#askStores(round, signal);
+      const stores = await this.#revalidateStores(round, signal);
       const failing = this.#failedSecrets();
       if (failing.length > 0) {
         // Saved before any request is made, so that the next leader knows what to resync.
@@ -165,7 +165,7 @@ export class HealingRun {
     const passed = this.#options.clock.monotonic() - this.#started;
     const stores = this.#failedStores();
     if (open.length === 0 && stores.length === 0) return passed >= this.#timings.settleMs;
-    if (passed > Math.max(minTimeoutMs, timeoutPerSecretMs * this.#healing.total)) return true;
+    if (passed > Math.max(minTimeoutMs, timeoutPerSecretMs * this.#progress.total)) return true;
     return stores.length === 0 && round >= maxRounds && passed >= this.#timings.settleMs;
   }
 
@@ -184,7 +184,7 @@ export class HealingRun {
         (secret) =>
           secret.ready.status === 'False' &&
           this.#isFromIncident(secret.ready.since) &&
-          !this.#proven.has(formatObjectName(secret)),
+          !this.#verified.has(formatObjectName(secret)),
       );
   }
 
@@ -193,18 +193,18 @@ export class HealingRun {
   }
 
   /** Triggers revalidation of the failed stores, waits briefly, and returns those that still aren't Ready. */
-  async #askStores(round: number, signal: AbortSignal): Promise<readonly Store[]> {
+  async #revalidateStores(round: number, signal: AbortSignal): Promise<readonly Store[]> {
     const { clock } = this.#options;
     const failedStores = this.#failedStores();
     if (failedStores.length === 0) return [];
     this.#show(this.#failedSecrets());
-    await Promise.all(failedStores.map((store) => this.#askStore(store, round, signal)));
+    await Promise.all(failedStores.map((store) => this.#revalidateStore(store, round, signal)));
     const timing = { intervalMs: 100, timeoutMs: this.#timings.storeTimeoutMs };
     await waitUntil({ clock, call: { signal } }, timing, () => this.#failedStores().length === 0);
     return this.#failedStores();
   }
 
-  async #askStore(store: Store, round: number, signal: AbortSignal): Promise<void> {
+  async #revalidateStore(store: Store, round: number, signal: AbortSignal): Promise<void> {
     await this.#withTimeout(signal, (call) =>
       this.#options.secretSync.revalidateStore(store, this.#mark(round), call),
     )
@@ -242,7 +242,7 @@ export class HealingRun {
       );
       const why = notLiveReason(outcome);
       if (outcome.state === 'failed' || outcome.state === 'late') this.#reasons.set(fullName, why ?? '');
-      else this.#proven.add(fullName);
+      else this.#verified.add(fullName);
     } catch (error) {
       if (!isRecoverable(error, { signal })) throw error;
       log.info({ name: fullName, code: error.code }, 'not healed yet');
@@ -259,24 +259,24 @@ export class HealingRun {
 
   #show(open: readonly SyncedSecret[], endedAt?: string): void {
     const failing = open.map(formatObjectName);
-    const failed = failing.flatMap((name): Unhealed[] => {
+    const failed = failing.flatMap((name): FailedResync[] => {
       const why = this.#reasons.get(name);
       return why === undefined ? [] : [{ name, why }];
     });
     const stores = this.#failedStores().map((store) => this.#describe(store));
-    this.#healing = updateHealing(this.#healing, {
+    this.#progress = updateResync(this.#progress, {
       failing,
       gone: this.#deletedNames(),
       failed,
       ...(stores.length === 0 ? {} : { stores: stores.join(', ') }),
       ...(endedAt === undefined ? {} : { endedAt }),
     });
-    this.#incidents.update((state) => applyHealing(state, this.#task.number, this.#healing));
+    this.#incidents.update((state) => applyResync(state, this.#task.number, this.#progress));
   }
 
   /** Failed ExternalSecrets that have since been deleted. */
   #deletedNames(): readonly string[] {
-    const { names } = this.#healing;
+    const { names } = this.#progress;
     if (names.length === 0) return [];
     const existing = new Set(this.#options.secretSync.externalSecrets().map(formatObjectName));
     return names.filter((name) => !existing.has(name));
@@ -284,7 +284,7 @@ export class HealingRun {
 
   #end(open: readonly SyncedSecret[]): void {
     this.#show(open, isoTime(this.#options.clock.now()));
-    const { total, live } = this.#healing;
+    const { total, live } = this.#progress;
     const ms = Math.round(this.#options.clock.monotonic() - this.#started);
     if (total > 0) this.#options.log.info({ count: live, ms }, 'healed after an unseal');
     if (live < total) this.#options.log.warn({ count: total - live }, 'not healed after an unseal');

@@ -8,16 +8,21 @@ import type { Replica } from '../ports/vault.ts';
 import { podTarget, unsealCommand } from '../ports/vault.ts';
 import { duplicateCard, lateLine, timelineCard } from './cards.ts';
 import type { Entry } from './incident.ts';
-import { isHealed, isNothingToHeal } from './resync-progress.ts';
-import { describeHealed, describeHealing, unhealedLines, unhealedTitle } from './resync-wording.ts';
-import type { Healing, SealIncident, SealState, SecretsDue } from './seal-state.ts';
+import { isFullyResynced, isNothingToResync } from './resync-progress.ts';
+import {
+  describeResyncProgress,
+  describeResyncResult,
+  stillFailingLines,
+  stillFailingTitle,
+} from './resync-wording.ts';
+import type { Resync, SealIncident, SealState, SecretsDue } from './seal-state.ts';
 import {
   autoUnsealLine,
   describeImpact,
   describeOutage,
   describeProblem,
   describeReplica,
-  takesShares,
+  needsUnsealKeys,
 } from './seal-wording.ts';
 
 export interface SealCardOptions {
@@ -39,11 +44,11 @@ export function sealCard(state: SealState, incident: SealIncident, options: Seal
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident)] };
 }
 
-const status: Action = { label: 'Vault status', command: 'vault status' };
+const statusAction: Action = { label: 'Vault status', command: 'vault status' };
 
-const restore: Action = { label: 'How to restore', command: 'vault readiness' };
+const restoreAction: Action = { label: 'How to restore', command: 'vault readiness' };
 
-const guide: Action = { label: 'How to unseal', command: 'vault unseal' };
+const unsealGuideAction: Action = { label: 'How to unseal', command: 'vault unseal' };
 
 function openCard(state: SealState, incident: SealIncident, options: SealCardOptions): Card {
   const { replicas } = state;
@@ -54,12 +59,12 @@ function openCard(state: SealState, incident: SealIncident, options: SealCardOpt
     lines: [
       describeConsequences(state, incident),
       ...instructions(replicas, isDown ? options.mention : [], options),
-      ...(healing === undefined || isNothingToHeal(healing) ? [] : [describeHealing(healing)]),
+      ...(healing === undefined || isNothingToResync(healing) ? [] : [describeResyncProgress(healing)]),
     ],
     actions: [
-      ...(replicas.some(takesShares) ? [guide] : []),
-      ...(replicas.every(({ state }) => state === 'uninitialised') ? [restore] : []),
-      status,
+      ...(replicas.some(needsUnsealKeys) ? [unsealGuideAction] : []),
+      ...(replicas.every(({ state }) => state === 'uninitialised') ? [restoreAction] : []),
+      statusAction,
     ],
     details: [
       ...replicas.map((replica) => `${describeReplica(replica)}.`),
@@ -102,19 +107,21 @@ export function instructions(
   { addresses }: Pick<SealCardOptions, 'addresses'>,
 ): readonly Text[] {
   const names = people.flatMap((person): Inline[] => [{ person }, ' ']);
-  const [first, ...others] = replicas.filter(takesShares).toSorted((a, b) => given(b) - given(a));
+  const [first, ...others] = replicas
+    .filter(needsUnsealKeys)
+    .toSorted((a, b) => keysEntered(b) - keysEntered(a));
   if (first !== undefined) {
     const address = addresses.get(first.name);
     const where = others.length === 0 ? `for ${first.name}` : `first for ${first.name}, then for the others`;
     return [
-      [...names, `${callHolders(first, people.length)} ${where}:`],
+      [...names, `${describeHoldersNeeded(first, people.length)} ${where}:`],
       [{ code: address === undefined ? '/vault unseal' : unsealCommand(address) }],
     ];
   }
   const key = autoUnsealLine(replicas);
   if (key !== undefined) return [[...names, key], ...restartLines(replicas, addresses)];
-  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorage(names, addresses);
-  return [[...names, ...whereToLook(replicas, addresses)]];
+  if (replicas.every(({ state }) => state === 'uninitialised')) return emptyStorageLines(names, addresses);
+  return [[...names, ...troubleshootingLine(replicas, addresses)]];
 }
 
 /** A restart is needed because Vault only requests its auto-unseal key at startup. */
@@ -135,7 +142,10 @@ function restartLines(
 }
 
 /** Threat: someone sees an empty Vault at night and initializes it, abandoning data that could still be recovered. */
-function emptyStorage(names: readonly Inline[], addresses: SealCardOptions['addresses']): readonly Text[] {
+function emptyStorageLines(
+  names: readonly Inline[],
+  addresses: SealCardOptions['addresses'],
+): readonly Text[] {
   const pod = podTarget([...addresses.values()][0] ?? '');
   const last = 'or restore a snapshot.';
   if (pod === undefined)
@@ -155,7 +165,7 @@ function emptyStorage(names: readonly Inline[], addresses: SealCardOptions['addr
 }
 
 /** Troubleshooting advice for nodes that don't report what is wrong. */
-function whereToLook(
+function troubleshootingLine(
   replicas: readonly BrokenReplica[],
   addresses: SealCardOptions['addresses'],
 ): readonly Inline[] {
@@ -168,7 +178,7 @@ function whereToLook(
 }
 
 /** Says how many key holders are needed. `people` is the number of configured holders, who have one key each. */
-function callHolders({ unseal }: BrokenReplica, people: number): string {
+function describeHoldersNeeded({ unseal }: BrokenReplica, people: number): string {
   const left = (unseal?.needed ?? 1) - (unseal?.given ?? 0);
   if (people === 0) {
     return left === 1
@@ -184,7 +194,7 @@ function callHolders({ unseal }: BrokenReplica, people: number): string {
 
 type BrokenReplica = Pick<Replica, 'name' | 'state' | 'unseal' | 'unsealKey'>;
 
-function given({ unseal }: BrokenReplica): number {
+function keysEntered({ unseal }: BrokenReplica): number {
   return unseal?.given ?? 0;
 }
 
@@ -206,15 +216,15 @@ function dueLines(due: SecretsDue | undefined): readonly string[] {
 function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const { healing } = incident;
   const details = recoveryDetails(incident, options);
-  const lines = [describeRecovery(incident), ...healingLines(incident)];
-  if (healing?.endedAt === undefined || isHealed(healing))
-    return { state: 'success', title: 'Vault has recovered', lines, actions: [status], details };
+  const lines = [describeRecovery(incident), ...resyncLines(incident)];
+  if (healing?.endedAt === undefined || isFullyResynced(healing))
+    return { state: 'success', title: 'Vault has recovered', lines, actions: [statusAction], details };
   return {
     state: 'warning',
-    title: `Vault has recovered, but ${unhealedTitle(healing)}`,
+    title: `Vault has recovered, but ${stillFailingTitle(healing)}`,
     lines: [...repairLines(healing), ...lines],
-    actions: [...syncActions(healing), status],
-    details: [...unhealedLines(healing).slice(1), ...details],
+    actions: [...syncActions(healing), statusAction],
+    details: [...stillFailingLines(healing).slice(1), ...details],
   };
 }
 
@@ -241,23 +251,25 @@ function recoveryDetails(
 }
 
 /** Describes the progress or result of the resync. */
-function healingLines({ healing, worst }: SealIncident): readonly Text[] {
-  if (healing === undefined || (worst === 'warning' && isNothingToHeal(healing))) return [];
-  return [healing.endedAt === undefined ? describeHealing(healing) : `${describeHealed(healing)}.`];
+function resyncLines({ healing, worst }: SealIncident): readonly Text[] {
+  if (healing === undefined || (worst === 'warning' && isNothingToResync(healing))) return [];
+  return [
+    healing.endedAt === undefined ? describeResyncProgress(healing) : `${describeResyncResult(healing)}.`,
+  ];
 }
 
 /** Names the first ExternalSecret that still fails, and what to do. The details list the others. */
-function repairLines(healing: Healing): readonly Text[] {
+function repairLines(healing: Resync): readonly Text[] {
   const [first] = healing.failed;
   return [
-    ...unhealedLines(healing).slice(0, 1),
+    ...stillFailingLines(healing).slice(0, 1),
     first === undefined
       ? 'Once that is fixed, External Secrets looks again by itself, within minutes.'
       : ['Then: ', { code: `/secret sync ${first.name}` }],
   ];
 }
 
-function syncActions({ failed }: Healing): readonly Action[] {
+function syncActions({ failed }: Resync): readonly Action[] {
   const [first, ...others] = failed;
   if (first === undefined) return [];
   return others.length === 0
@@ -275,5 +287,5 @@ export function sealEntryCard(
 }
 
 export function duplicateSealCard(incident: SealIncident): Card {
-  return duplicateCard(incident, status);
+  return duplicateCard(incident, statusAction);
 }

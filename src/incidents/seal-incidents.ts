@@ -6,7 +6,7 @@
 import { describeAge } from '../core/time.ts';
 import type { Replica } from '../ports/vault.ts';
 import { addEntry, addRateLimitedEntry, earliest, isoTime, newIncident } from './incident.ts';
-import { newHealing } from './resync-progress.ts';
+import { newResync } from './resync-progress.ts';
 import { findOpenIncident, ObservedReplica, SealIncident, SealState, SecretsDue } from './seal-state.ts';
 import {
   describeChange,
@@ -67,7 +67,7 @@ export function updateSeals(before: SealState, observation: Observation, rules: 
     severity === undefined
       ? updateRecovering(transition, rules)
       : updateOngoing({ ...transition, open: withDue(open, observation) }, severity);
-  return { ...state, incidents: [...state.incidents.slice(0, -1), withHealing(next, transition)] };
+  return { ...state, incidents: [...state.incidents.slice(0, -1), withResync(next, transition)] };
 }
 
 function observeReplica(
@@ -133,7 +133,7 @@ function reminderDelayMs(reminders: number): number {
 }
 
 /** How long an incident stays open for its resync, which needs the API server. */
-const healingGraceMs = 15 * 60_000;
+const resyncGraceMs = 15 * 60_000;
 
 function updateRecovering({ open, before, state, at }: Transition, { calmMs }: SealRules): SealIncident {
   const since = earliest(open.calmSince, isoTime(at));
@@ -144,9 +144,8 @@ function updateRecovering({ open, before, state, at }: Transition, { calmMs }: S
       ? open
       : addRateLimitedEntry(open, { at: isoTime(at), ...change, state: 'success', mention: false });
   const next = { ...changed, severity: 'warning' as const, calmSince: since };
-  const awaitsHealing =
-    open.healing?.endedAt === undefined && at - Date.parse(since) < calmMs + healingGraceMs;
-  return at - Date.parse(since) < calmMs || awaitsHealing ? next : { ...next, endedAt: isoTime(at) };
+  const awaitsResync = open.healing?.endedAt === undefined && at - Date.parse(since) < calmMs + resyncGraceMs;
+  return at - Date.parse(since) < calmMs || awaitsResync ? next : { ...next, endedAt: isoTime(at) };
 }
 
 function updateOngoing({ open, before, state, at }: Transition, severity: Severity): SealIncident {
@@ -157,7 +156,7 @@ function updateOngoing({ open, before, state, at }: Transition, severity: Severi
   };
   delete incident.calmSince;
   const change = describeChange(before, state, changeOutcome(open, severity, state));
-  const isBetter = countDown(state) < countDown(before);
+  const isBetter = countDownNodes(state) < countDownNodes(before);
   const entryState = severity === 'emergency' && !isBetter ? 'failure' : 'warning';
   if (change !== undefined)
     return addRateLimitedEntry(incident, {
@@ -169,7 +168,7 @@ function updateOngoing({ open, before, state, at }: Transition, severity: Severi
   return isReminderDue(open, at) ? addReminder(incident, state, at) : incident;
 }
 
-function countDown({ replicas }: SealState): number {
+function countDownNodes({ replicas }: SealState): number {
   return replicas.filter(({ state }) => state !== 'active' && state !== 'standby').length;
 }
 
@@ -221,12 +220,10 @@ function withDue(open: SealIncident, { due }: Observation): SealIncident {
  * The resync starts when Vault has a leader again, or when all nodes are healthy for the first time. It is abandoned
  * if the leader is lost.
  */
-function withHealing(next: SealIncident, { before, state, at }: Transition): SealIncident {
+function withResync(next: SealIncident, { before, state, at }: Transition): SealIncident {
   const { healing, ...rest } = next;
   if (state.leaderlessSince !== undefined) return rest;
   const hasLeaderAgain = before.leaderlessSince !== undefined;
-  const shouldStartHealing = hasLeaderAgain || (healing === undefined && next.calmSince !== undefined);
-  return shouldStartHealing && next.endedAt === undefined
-    ? { ...next, healing: newHealing(isoTime(at)) }
-    : next;
+  const shouldResync = hasLeaderAgain || (healing === undefined && next.calmSince !== undefined);
+  return shouldResync && next.endedAt === undefined ? { ...next, healing: newResync(isoTime(at)) } : next;
 }

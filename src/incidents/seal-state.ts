@@ -28,12 +28,12 @@ export type SecretsDue = z.infer<typeof SecretsDue>;
 export const maxStored = { names: 500, failed: 10 } as const;
 
 /** An ExternalSecret that still fails. */
-export const Unhealed = z.strictObject({ name: z.string().max(320), why: shortText });
+export const FailedResync = z.strictObject({ name: z.string().max(320), why: shortText });
 
-export type Unhealed = z.infer<typeof Unhealed>;
+export type FailedResync = z.infer<typeof FailedResync>;
 
 /** The progress of the resync after an unseal, which revalidates stores and syncs the failed ExternalSecrets. */
-export const Healing = z.strictObject({
+export const Resync = z.strictObject({
   /** When Vault became available again. */
   since: timestamp,
   /** The ExternalSecrets that failed during the outage. `total` may exceed the number of stored names. */
@@ -41,13 +41,13 @@ export const Healing = z.strictObject({
   total: z.int().min(0),
   live: z.int().min(0),
   /** The first few that still fail. */
-  failed: z.array(Unhealed).max(maxStored.failed),
+  failed: z.array(FailedResync).max(maxStored.failed),
   /** A description of the stores that aren't Ready. */
   stores: shortText.optional(),
   endedAt: timestamp.optional(),
 });
 
-export type Healing = z.infer<typeof Healing>;
+export type Resync = z.infer<typeof Resync>;
 
 export const SealIncident = z.strictObject({
   ...incidentFields,
@@ -62,7 +62,7 @@ export const SealIncident = z.strictObject({
   calmSince: timestamp.optional(),
   due: SecretsDue.optional(),
   /** The resync after an unseal. Absent while Vault has no active node. */
-  healing: Healing.optional(),
+  healing: Resync.optional(),
 });
 
 export type SealIncident = z.infer<typeof SealIncident>;

@@ -12,8 +12,8 @@ import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { IncidentStore } from './incident-store.ts';
 import { nextRefreshes } from './next-refreshes.ts';
-import type { HealingSync, HealingTimings } from './resync.ts';
-import { Healer } from './resync.ts';
+import type { ResyncPort, ResyncTimings } from './resync.ts';
+import { ResyncLoop } from './resync.ts';
 import { duplicateSealCard, sealCard, sealEntryCard } from './seal-cards.ts';
 import { debounceReplicas, emptyPollHistory } from './seal-debounce.ts';
 import type { Observation } from './seal-incidents.ts';
@@ -25,7 +25,7 @@ import { findOpenIncident, sealRecord } from './seal-state.ts';
 export interface WatchSealsOptions {
   readonly vault: Pick<Vault, 'replicas'>;
   readonly cluster: Pick<Cluster, 'health'>;
-  readonly secretSync: HealingSync;
+  readonly secretSync: ResyncPort;
   readonly records: RecordStore;
   readonly surface: ThreadedSurface;
   readonly place: ReplyTarget;
@@ -37,7 +37,7 @@ export interface WatchSealsOptions {
   readonly pollMs: number;
   /** How long all nodes must be healthy before an incident ends. */
   readonly calmMs: number;
-  readonly healing?: Partial<HealingTimings>;
+  readonly healing?: Partial<ResyncTimings>;
 }
 
 const dueIntervalMs = 30_000;
@@ -46,12 +46,12 @@ const dueIntervalMs = 30_000;
 export class SealWatch {
   readonly #options: WatchSealsOptions;
   readonly #incidents: IncidentStore<SealState>;
-  readonly #healer: Healer;
+  readonly #resyncLoop: ResyncLoop;
   /** The configured URL of each node, by name. */
   readonly #addresses = new Map<string, string>();
   #history = emptyPollHistory;
   /** Whether this process has seen all nodes healthy since it started monitoring. */
-  #sawAllWell = false;
+  #hasSeenHealthy = false;
   #lastPoll: number | undefined;
   #lastDue = Number.NEGATIVE_INFINITY;
 
@@ -69,14 +69,14 @@ export class SealWatch {
         duplicate: duplicateSealCard,
       },
     });
-    this.#healer = new Healer(options, this.#incidents);
+    this.#resyncLoop = new ResyncLoop(options, this.#incidents);
   }
 
   loops(): readonly Loop[] {
     return [
       { name: 'the watch for seals', run: (signal) => this.#poll(signal) },
       ...this.#incidents.loops('alerts about seals'),
-      { name: 'the healing after an unseal', run: (signal) => this.#healer.run(signal) },
+      { name: 'the healing after an unseal', run: (signal) => this.#resyncLoop.run(signal) },
     ];
   }
 
@@ -113,7 +113,7 @@ export class SealWatch {
     while (!signal.aborted) {
       const began = clock.monotonic();
       if (this.#incidents.isActive()) await this.#check(signal);
-      else [this.#history, this.#sawAllWell] = [emptyPollHistory, false];
+      else [this.#history, this.#hasSeenHealthy] = [emptyPollHistory, false];
       const left = pollMs - (clock.monotonic() - began);
       await clock.sleep(Math.max(left, pollMs / 10), signal).catch(() => undefined);
     }
@@ -133,12 +133,12 @@ export class SealWatch {
       at: clock.now(),
       replicas,
       unconfirmed,
-      found: !this.#sawAllWell,
+      found: !this.#hasSeenHealthy,
       ...this.#due(),
     };
     this.#incidents.update((state) => updateSeals(state, observation, { calmMs }));
     const after = findOpenIncident(this.#incidents.state)?.number;
-    this.#sawAllWell ||= after === undefined && unconfirmed.length === 0;
+    this.#hasSeenHealthy ||= after === undefined && unconfirmed.length === 0;
     if (before === after) return;
     this.#lastDue = Number.NEGATIVE_INFINITY;
     if (after === undefined) this.#options.log.info({ count: before }, 'seal incident ended');

@@ -124,13 +124,13 @@ export function describeShares({ state, unseal }: Pick<Replica, 'state' | 'unsea
 type UnsealableReplica = Pick<Replica, 'name' | 'state' | 'unsealKey'>;
 
 /** Whether the node is waiting for unseal keys. A node with auto-unseal doesn't accept them. */
-export function takesShares({ state, unsealKey }: UnsealableReplica): boolean {
+export function needsUnsealKeys({ state, unsealKey }: UnsealableReplica): boolean {
   return state === 'sealed' && unsealKey === undefined;
 }
 
 /** Describes a failed auto-unseal, if the nodes use a KMS key or another Vault to unseal. */
 export function autoUnsealLine(replicas: readonly UnsealableReplica[]): string | undefined {
-  const unsealKey = replicas.some(takesShares)
+  const unsealKey = replicas.some(needsUnsealKeys)
     ? undefined
     : replicas.find((each) => each.unsealKey !== undefined)?.unsealKey;
   if (unsealKey === undefined) return undefined;

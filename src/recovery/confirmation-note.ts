@@ -30,6 +30,6 @@ export function noteProblem(note: string): string | undefined {
 
 /** Whether letters and digits alternate more often than in a real word. */
 function looksRandom(word: string): boolean {
-  const turns = word.match(/[A-Z]+|[a-z]+|\d+/g) ?? [];
-  return /\d/.test(word) && /[A-Za-z]/.test(word) && turns.length >= 5;
+  const runs = word.match(/[A-Z]+|[a-z]+|\d+/g) ?? [];
+  return /\d/.test(word) && /[A-Za-z]/.test(word) && runs.length >= 5;
 }

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import type { Card } from '../../src/core/card.ts';
 import { markPublished, removePublishedEntry } from '../../src/incidents/incident.ts';
 import { nextRefreshes } from '../../src/incidents/next-refreshes.ts';
-import type { HealingObservation } from '../../src/incidents/resync-progress.ts';
-import { applyHealing, updateHealing } from '../../src/incidents/resync-progress.ts';
+import type { ResyncObservation } from '../../src/incidents/resync-progress.ts';
+import { applyResync, updateResync } from '../../src/incidents/resync-progress.ts';
 import { duplicateSealCard, sealCard, sealEntryCard } from '../../src/incidents/seal-cards.ts';
 import { debounceReplicas, emptyPollHistory } from '../../src/incidents/seal-debounce.ts';
 import { updateSeals } from '../../src/incidents/seal-incidents.ts';
@@ -81,11 +81,11 @@ function withTransitKey(seen: readonly string[]): SealState {
 }
 
 /** The same, with what healing saw by then. */
-function healedAt(state: SealState, minutes: number, seen: Partial<HealingObservation>): SealState {
+function healedAt(state: SealState, minutes: number, seen: Partial<ResyncObservation>): SealState {
   const open = state.incidents[0];
   if (open?.healing === undefined) throw new Error('nothing is being healed');
   const end = { failing: [], failed: [], endedAt: new Date(start + minutes * minute).toISOString() };
-  return applyHealing(state, open.number, updateHealing(open.healing, { ...end, ...seen }));
+  return applyResync(state, open.number, updateResync(open.healing, { ...end, ...seen }));
 }
 
 /** All sealed, and unsealed two minutes later. */
@@ -331,10 +331,10 @@ describe('an incident', () => {
     expect(findOpenIncident(again)?.healing).toBeUndefined();
     const late = findOpenIncident(served)?.healing;
     if (late === undefined) throw new Error('nothing is being healed');
-    expect(applyHealing(again, 1, late)).toEqual(again);
+    expect(applyResync(again, 1, late)).toEqual(again);
     const last = at(4, 'ASS', again);
     expect(findOpenIncident(last)?.healing?.since).toBe(new Date(start + 4 * minute).toISOString());
-    expect(applyHealing(last, 1, { ...late, total: 7 })).toEqual(last);
+    expect(applyResync(last, 1, { ...late, total: 7 })).toEqual(last);
   });
 
   test('stays open until its healing has ended, and not for ever', () => {

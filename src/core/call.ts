@@ -1,3 +1,5 @@
+/** Limits how long a call to another system may take. */
+
 import type { Backoff } from './backoff.ts';
 import { backoff } from './backoff.ts';
 import type { ErrorCode } from './errors.ts';
@@ -7,7 +9,7 @@ import type { Actor } from './names.ts';
 
 /** Time, passed in so that tests can control it. */
 export interface Clock {
-  /** Milliseconds since 1970, for showing and storing. It can jump. */
+  /** Milliseconds since 1970, for display and storage. This clock can jump. */
   now(): number;
   /** Milliseconds on a clock that never jumps, for durations and leases. */
   monotonic(): number;
@@ -83,34 +85,32 @@ export async function within<T>(
 export interface Call {
   /** Aborts the call. Already includes its deadline and the shutdown of the process. */
   readonly signal: AbortSignal;
-  /** Sent with the actor: to Vault as headers, to Kubernetes in the user agent, to the log as fields. */
+  /** Sent along with the actor: to Vault as headers, to Kubernetes in the user agent, and to the log as fields. */
   readonly requestId: string;
   readonly actor?: Actor;
 }
 
 const retryBackoff: Backoff = { initialMs: 500, maxMs: 5_000 };
 
-/** The longest pause a server can ask for: it may recover sooner than it says. */
+/** The cap on a pause that a server asks for, because it may recover sooner than it says. */
 const maxRetryAfterMs = 60_000;
 
-/** Waits for all, even after one fails, so that the progress shown is true; then throws the first error. */
+/** Waits for all tasks, even after one fails, so that the progress shown is accurate. Then throws the first error. */
 export async function settleAll(tasks: readonly Promise<void>[]): Promise<void> {
   const failed = (await Promise.allSettled(tasks)).find(({ status }) => status === 'rejected');
   if (failed?.status === 'rejected') throw failed.reason as Error;
 }
 
 export interface RetryOptions {
-  /** For work that must not be done twice: it isn't retried if its answer was lost. */
+  /** For work that must not be done twice. It isn't retried if its response was lost. */
   readonly onlyOnce?: boolean;
   /** By default retries continue until the call ends. */
   readonly timeoutMs?: number;
-  /** Further faults to retry for this work. */
+  /** Additional error codes to retry. */
   readonly also?: readonly ErrorCode[];
 }
 
-/**
- * Retries work that fails with a transient fault. Throws any other error, and the last one when time is up.
- */
+/** Retries work that fails with a transient error. Throws any other error at once, and the last error on timeout. */
 export async function retryWhileUnavailable<T>(
   clock: Clock,
   call: Call,
@@ -138,12 +138,12 @@ function mayRepeat(error: unknown, { onlyOnce = false, also = [] }: RetryOptions
   return isTransient(error) && !(onlyOnce && error.code === 'vault-no-answer');
 }
 
-/** A sealed leader hands over within two seconds; a lost one is noticed after five to ten. */
+/** A sealed Vault leader hands over within two seconds. A lost leader is noticed after five to ten. */
 const electionTimeoutMs = 15_000;
 
 /**
- * Retries a request to Vault for a few seconds, since it may be electing a leader. A write isn't retried if
- * its answer was lost. Throws any other error, and the last one when time is up.
+ * Retries a Vault request for a few seconds, because Vault may be electing a leader. A write isn't retried if its
+ * response was lost. Throws any other error at once, and the last error on timeout.
  */
 export function retryDuringElection<T>(
   { clock, call }: { readonly clock: Clock; readonly call: Call },
@@ -157,7 +157,7 @@ export function retryDuringElection<T>(
   });
 }
 
-/** Returns the work's result, or undefined if it takes longer. Throws what it throws, and leaves no timer. */
+/** Returns the work's result, or undefined on timeout. Throws the work's error, and leaves no timer running. */
 export async function waitAtMost<T>(
   clock: Clock,
   milliseconds: number,
@@ -175,7 +175,7 @@ export async function waitAtMost<T>(
   }
 }
 
-/** Waits for work that others share. The signal ends only this wait, with its reason; the work continues. */
+/** Waits for work that other callers share. The signal ends only this wait, with its reason. The work continues. */
 export async function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   signal.throwIfAborted();
   const { promise, reject } = Promise.withResolvers<never>();

@@ -1,3 +1,5 @@
+/** Starts operations, making sure that each request runs only once across all bot pods. */
+
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
@@ -18,18 +20,18 @@ import { runOperation } from './run.ts';
 
 export interface OperationsOptions extends RunOptions {
   readonly kinds: readonly Operation[];
-  /** Identifies this process. Never used again by a later one. */
+  /** Identifies this process. No later process uses the same value. */
   readonly holder: string;
-  /** A replica that is silent for this long counts as gone. */
+  /** A pod that doesn't renew its lease for this long counts as gone. */
   readonly leaseSeconds: number;
-  /** Whether this process takes over the operations of dead replicas. The command line doesn't. */
+  /** Whether this process takes over the operations of dead pods. The CLI doesn't. */
   readonly takesOver: boolean;
-  /** Answers a request whose replica is gone. */
+  /** Answers a request whose pod is gone. */
   readonly answer?: (request: StoredRequest) => Promise<void>;
 }
 
 export interface RunningOperations extends Operations {
-  /** Stops every operation at its next call, and releases it to other replicas. */
+  /** Stops every operation at its next call, and releases it to other pods. */
   close(): Promise<void>;
 }
 
@@ -37,7 +39,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   const kinds = new Map(options.kinds.map((kind) => [kind.kind, kind]));
   const stop = new AbortController();
   const running = new Set<Promise<unknown>>();
-  /** Journals of requests that are not answered yet, by id. */
+  /** The journals of requests that haven't been answered yet, by id. */
   const received = new Map<string, Journal>();
   const journalOptions: JournalOptions = {
     records: options.records,
@@ -73,12 +75,14 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       return await runOperation(options, findOperation(journal.entry.kind), journal, call);
     } finally {
       journal.stopRenewing();
-      // At shutdown: no other replica should have to wait until the lease expires.
+      // At shutdown, release the journal so that the next pod needn't wait for the lease to expire.
       if (stop.signal.aborted) await journal.release(withShortTimeout(call));
     }
   }
 
-  /** The first replica may have died before it had the locks. Whoever took them since has priority. */
+  /**
+   * The first pod may have died before it acquired the locks. An operation that has acquired them since has priority.
+   */
   async function reacquireLocks(journal: Journal, call: Call): Promise<void> {
     try {
       await acquireLocks(options, journal.id, journal.entry, call);
@@ -135,17 +139,17 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       fault: fault && new ChatelaineError({ ...fault, code: 'internal' }),
       async keepAnswer(shown) {
         journal.signal.throwIfAborted();
-        // Threat: a one-time link in the answer: whoever reads Leases could enter a value with it. So the
-        // answer isn't saved: if this replica dies now, the command runs again and creates another link.
+        // Threat: anyone who can read Leases could enter a value through a one-time link in the answer. So such an
+        // answer isn't saved. If this pod dies now, the command runs again and creates another link.
         if (!isOpen() || shown.links !== undefined) return;
-        // An operation may have begun in this journal, and given up.
+        // An operation may have started in this journal and given up, so its kind and locks are reset.
         const answered = { ...state, answer: shown };
         await journal.save({ kind: requestKind, phase: 'ended', locks: [], state: answered }, call);
       },
       async close() {
         if (!isOpen()) return;
         received.delete(journal.id);
-        // Threat: somebody has typed a value into the command. Nothing of the command is kept from here on.
+        // Threat: someone typed a secret value into the command. So the command's text is erased here.
         await journal.save({ phase: 'closed', state: {} }, call);
         journal.stopRenewing();
       },
@@ -160,14 +164,14 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     }
   }
 
-  /** At shutdown: no other replica should have to wait until the lease expires. */
+  /** At shutdown, releases the journal so that the next pod needn't wait for the lease to expire. */
   async function handOver(journal: Journal): Promise<void> {
     const { requestId, actor } = journal.entry;
     if (stop.signal.aborted)
       await journal.release(withShortTimeout({ signal: stop.signal, requestId, actor }));
   }
 
-  /** Undefined if this very request already has a journal. */
+  /** Returns undefined if this request already has a journal. */
   async function createJournal(
     request: Pick<StartRequest, 'id'>,
     entry: JournalEntry,
@@ -199,8 +203,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   }
 
   /**
-   * Whether a journal already exists. A conflict can have other reasons, such as a quota that changed. If that can't be looked
-   * up, it does: a refusal would say that nothing changes, while another replica is at work.
+   * Whether a conflict means that the journal already exists. A conflict can have other causes, such as a changed
+   * quota. If the lookup fails, the journal is assumed to exist, because a refusal would say that nothing changed
+   * while another pod may be running the request.
    */
   async function isKnown(reason: unknown, id: string, call: Call): Promise<boolean> {
     if (!isKnownError(reason, 'kubernetes-conflict')) return false;
@@ -218,9 +223,9 @@ export function createOperations(options: OperationsOptions): RunningOperations 
         timeoutMs: startTimeoutMs,
       });
     } catch (error) {
-      // Another replica has taken it over.
+      // Another pod has taken over.
       if (journal.signal.aborted) throw journal.signal.reason as Error;
-      // The refusal is the answer to the request, and goes into this journal.
+      // The refusal is the answer to the request, so the journal is kept to store it.
       if (received.get(journal.id) === journal) throw error;
       const removed = await journal.remove(withShortTimeout(call)).then(
         () => true,
@@ -230,7 +235,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     }
   }
 
-  /** An operation continues in the journal of its request. That exists, so saving and locking can overlap. */
+  /**
+   * Starts an operation in the journal of its request. That journal already exists, so saving and locking can
+   * overlap.
+   */
   async function continueRequest(journal: Journal, entry: JournalEntry, call: Call): Promise<Journal> {
     const saving = journal.save({ ...entry, startedAt: journal.entry.startedAt }, call);
     const [saved, locked] = await Promise.allSettled([saving, lock(journal, entry, call)]);
@@ -238,7 +246,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     return journal;
   }
 
-  /** Returns the operation's journal, with its locks held. Undefined if another replica has it. */
+  /** Returns the operation's journal with its locks held, or undefined if another pod has the request. */
   async function prepare(
     request: StartRequest,
     entry: JournalEntry,
@@ -298,10 +306,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   };
 }
 
-/** Slack waits three seconds for an acknowledgement, which it gets once the request is saved or refused. */
+/** Slack waits three seconds for an acknowledgement, which is sent once the request is saved or refused. */
 const receiveTimeoutMs = 1_500;
 
-/** How long the API server may be unavailable before the person is told that nothing was started. */
+/** How long the API server may be unavailable before the user is told that nothing was started. */
 const startTimeoutMs = 15_000;
 
 function unreadableJournal(wrong: string): ChatelaineError {
@@ -314,12 +322,12 @@ function unreadableJournal(wrong: string): ChatelaineError {
   });
 }
 
-/** For what has to be done after everything else was stopped. */
+/** Returns a call for cleanup that has to run after everything else was aborted. */
 function withShortTimeout(call: Call): Call {
   return { ...call, signal: AbortSignal.timeout(2000) };
 }
 
-/** No operation starts without its journal. If all answers were lost, it may exist. */
+/** No operation starts without its journal. But if only the responses were lost, the journal may exist. */
 function journalNotWritten(error: ChatelaineError): ChatelaineError {
   const { code, wrong, next } = error;
   return new ChatelaineError({
@@ -334,7 +342,7 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
   });
 }
 
-/** Neither could the locks be acquired nor the journal removed: a replica may find it and take over. */
+/** The locks couldn't be acquired and the journal couldn't be removed, so a pod may still find it and take over. */
 function journalNotRemoved({ code, doing, wrong, next }: ChatelaineError): ChatelaineError {
   return new ChatelaineError({
     code,
@@ -364,7 +372,7 @@ function createEntry(request: StartRequest, startedAt: string): JournalEntry {
   };
 }
 
-/** The operation has ended, but the channel refused its card: the person who asked gets this instead. */
+/** The operation has ended, but the channel refused its card. The requester gets this error instead. */
 function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
@@ -390,7 +398,7 @@ function stoppingError(): ChatelaineError {
 export interface ResumerOptions extends JournalOptions {
   readonly log: Log;
   readonly stop: AbortSignal;
-  /** Throws record-rejected for an operation that this version doesn't know: another replica may know it. */
+  /** Throws record-rejected for an operation that this release doesn't know. Another pod may know it. */
   readonly assertKnown: (entry: JournalEntry) => void;
   /** Resolves when the operation has ended or was released again. */
   readonly resume: (journal: Journal) => Promise<void>;
@@ -400,8 +408,8 @@ export interface ResumerOptions extends JournalOptions {
 const closedRetentionMs = 10 * 60_000;
 
 /**
- * Takes over operations whose replica is gone. A replica counts as gone when its Lease has not changed for
- * the Lease's duration by this process's own clock: clocks of different machines are never compared.
+ * A pod counts as gone when its Lease hasn't changed for the lease duration, by this process's own clock. The clocks
+ * of different machines are never compared.
  */
 export class Resumer {
   readonly #options: ResumerOptions;
@@ -457,8 +465,8 @@ export class Resumer {
   }
 
   /**
-   * Removes locks whose operation has ended; they already count as free. Some remain if the API server failed
-   * at the very end, or if the replica died before it released them.
+   * Removes the locks of ended operations, which already count as free. They remain if the API server failed at the
+   * very end, or if the pod died before it released them.
    */
   async #removeLeftLocks(all: readonly Lease[], call: Call): Promise<void> {
     const { records } = this.#options;
@@ -485,7 +493,7 @@ export class Resumer {
       if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
-    // Threat: a duration of 0, which would take it from a healthy replica.
+    // Threat: a duration of 0 would let this pod take the journal from a healthy one.
     const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
     const left = lease.holder === '' || silentMs >= seconds * 1000;
     if (!left || this.#takenOver.has(lease.name)) return;
@@ -493,25 +501,25 @@ export class Resumer {
   }
 
   async #takeOver(lease: Lease, call: Call): Promise<void> {
-    // Checked first: an older version would take it again and again from a replica that can run it.
+    // Checked first, or an older release would keep taking the journal from a pod that can run it.
     this.#options.assertKnown(this.#options.records.decode(journals, lease));
     const journal = await Journal.takeOver(this.#options, lease, call);
-    // If it has ended already, only its card is left to show.
+    // If the operation has already ended, only its final card is left to show.
     const { phase, takenOver } = journal.entry;
     if (phase === 'working' && takenOver > maxTakeOvers)
       await journal.save({ phase: 'ended', fault: takenOverTooOften(maxTakeOvers) }, call);
     this.#takenOver.add(lease.name);
-    // Not awaited: the loop continues meanwhile.
+    // Not awaited, so that the loop continues in the meantime.
     void this.#options.resume(journal).finally(() => this.#takenOver.delete(lease.name));
   }
 }
 
-/** A version of a Lease, and since when, by our own clock, it has not changed. */
+/** A version of a Lease, and when this process first saw it. */
 interface Observation {
   readonly resourceVersion: string;
   readonly since: number;
-  /** Read once: most journals are closed, and listed hundreds of times before they are removed. */
+  /** Cached, because most journals are closed and are listed hundreds of times before they are removed. */
   phase?: JournalEntry['phase'];
-  /** Whether it was logged that this version can't be taken over: once is enough. */
+  /** Whether it was already logged that this version of the Lease can't be taken over. */
   isLogged?: true;
 }

@@ -1,3 +1,5 @@
+/** Monitors ExternalSecrets for sync failures. */
+
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
@@ -39,9 +41,12 @@ export interface WatchFailuresOptions {
   readonly role: () => Role;
   /** Whether a seal incident explains the failures that Vault causes. */
   readonly hasSealIncident: () => boolean;
-  /** ExternalSecrets that were merged and await their first value, which is no failure. Default: none. */
+  /**
+   * The ExternalSecrets that were merged and are waiting for their first value, which is not a failure. Default:
+   * none.
+   */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
-  /** The properties that Vault lacks of those that an ExternalSecret reads. Default: not known. */
+  /** The keys that an ExternalSecret reads but Vault lacks. Default: unknown. */
   readonly missingProperties?: (name: ObjectName, call: Call) => Promise<readonly string[]>;
   readonly clock: Clock;
   readonly log: Log;
@@ -50,8 +55,6 @@ export interface WatchFailuresOptions {
   readonly graceMs: number;
   readonly calmMs: number;
 }
-
-/* Incidents about failing ExternalSecrets, one per cause. See incident.ts. */
 
 export const maxStored = { members: 200, incidents: 50 } as const;
 
@@ -65,16 +68,16 @@ const FailureIncident = z.strictObject({
   group: shortText,
   says: shortText,
   fix: shortText.optional(),
-  /** What the first member reads and Vault lacks: `api-key token`. */
+  /** The keys that the first member reads but Vault lacks, such as `api-key token`. */
   missing: shortText.optional(),
   /** Whether the Secrets of its members are missing, too. */
   noSecret: z.boolean(),
-  /** The ExternalSecrets that fail now, and the number of those that aren't stored by name. */
+  /** The ExternalSecrets that are failing now. `beyond` counts those that aren't stored by name. */
   members: z.array(Member).max(maxStored.members),
   beyond: z.int().min(0),
   /** The maximum number that failed at the same time. */
   peak: z.int().min(0),
-  /** Since when none has been failing, and the last that did. The incident ends if that lasts. */
+  /** Since when none has been failing, and the names of the last ones that did. The incident ends if that lasts. */
   calmSince: timestamp.optional(),
   lastNames: shortText.optional(),
 });
@@ -98,13 +101,13 @@ const maxPollMs = 10_000;
 const checkTimeoutMs = 10_000;
 
 /**
- * Reports failing ExternalSecrets, with one message per cause. Only the elected leader does this. Without the
- * API server there is no leader, but nothing is known about ExternalSecrets then, either.
+ * Reports failing ExternalSecrets, with one message per cause. Only the elected leader does this. Without the API
+ * server there is no leader, but the status of ExternalSecrets is unknown then anyway.
  */
 export class FailureWatch {
   readonly #options: WatchFailuresOptions;
   readonly #incidents: IncidentStore<FailureState>;
-  /** By ExternalSecret and since when it fails, so that Vault is asked once. */
+  /** Caches the missing keys by ExternalSecret and failure start time, so that Vault is queried only once. */
   readonly #missing = new LRUCache<string, string>({ max: 100 });
   #problem: string | undefined;
   #failing: number | undefined;
@@ -140,14 +143,14 @@ export class FailureWatch {
     ];
   }
 
-  /** How many fail, reported or not. */
+  /** The number of failing ExternalSecrets, whether or not they were reported. */
   readings(): { readonly failing?: number } {
     return this.#incidents.isLeader() ? { failing: this.#failing } : {};
   }
 
-  /** Why alerts aren't being published, in words. */
+  /** Describes why alerts aren't being published. */
   problems(): readonly string[] {
-    // Another leader reports its own problem.
+    // If another pod leads, it reports its own problem.
     const problem = this.#incidents.isLeader() ? this.#problem : undefined;
     return [...(problem === undefined ? [] : [problem]), ...this.#incidents.problems()];
   }
@@ -167,14 +170,14 @@ export class FailureWatch {
     });
     this.#problem = undefined;
     this.#failing = failures.length;
-    // Checked again, because this replica may have lost the election in the meantime.
+    // Checked again, because this pod may have lost the election in the meantime.
     if (!this.#incidents.isLeader()) return;
     const missing = await this.#findMissing(failures, call);
     const observation = { at: clock.now(), failures, missing, hasSealIncident: hasSealIncident() };
     this.#incidents.update((state) => updateFailures(state, observation, { graceMs, calmMs }));
   }
 
-  /** Of the first few: an alert offers it for one of them. */
+  /** Looks up the missing keys of only the first few failures, because an alert offers to fix just one. */
   async #findMissing(failures: readonly SyncFailure[], call: Call): Promise<ReadonlyMap<string, string>> {
     const lacking = failures.filter(({ lacksValue }) => lacksValue === true).slice(0, maxNamed);
     const found = new Map<string, string>();
@@ -187,7 +190,7 @@ export class FailureWatch {
         this.#missing.set(key, known);
         if (known) found.set(name, known);
       } catch (error) {
-        // The alert matters more than its button.
+        // Send the alert anyway, without the buttons for the missing keys.
         if (!isRecoverable(error, call)) throw error;
       }
     }
@@ -242,7 +245,7 @@ function openCard(incident: FailureIncident): Card {
   };
 }
 
-/** What is wrong, and what a person does about it. */
+/** Says what is wrong and how to fix it. */
 function repairLine({ says, fix, members, beyond, missing }: FailureIncident): Text {
   const [first] = members;
   if (first !== undefined && missing !== undefined) {
@@ -255,7 +258,7 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   return formatWords(first === undefined ? cause : `${cause} Then: \`/secret sync ${first.name}\``);
 }
 
-/** What is missing can be written at once; anything else has to be fixed first. */
+/** A missing value can be written right away. Any other cause has to be fixed first. */
 function repairActions({ members: [first, second], missing }: FailureIncident): readonly Action[] {
   if (first === undefined) return [];
   if (missing !== undefined) {
@@ -278,7 +281,7 @@ function memberLine({ members, beyond }: FailureIncident): Text {
   return [...line, rest > 0 ? ` and ${rest} more.` : '.'];
 }
 
-/** They may fail in another way now, which another message reports. */
+/** The ExternalSecrets may now be failing for another reason, which another message reports. */
 function solvedCard(incident: FailureIncident, calmMs: number): Card {
   const { number, says, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
@@ -307,20 +310,20 @@ export interface FailureObservation {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly failures: readonly SyncFailure[];
-  /** Properties that Vault lacks, by ExternalSecret. */
+  /** The keys that Vault lacks, by ExternalSecret. */
   readonly missing?: ReadonlyMap<string, string>;
-  /** Whether a seal incident is open. Failures that Vault causes belong to that incident and its healing. */
+  /** Whether a seal incident is open. Failures that Vault causes belong to that incident and its resync. */
   readonly hasSealIncident: boolean;
 }
 
 export interface FailureRules {
-  /** How long an ExternalSecret must fail before it is reported. One that recovers sooner is no news. */
+  /** How long an ExternalSecret must fail before it is reported. */
   readonly graceMs: number;
   /** How long no ExternalSecret may fail before the incident ends. */
   readonly calmMs: number;
 }
 
-/** The next state after a check. Pure. There is one incident per cause, whose members change over time. */
+/** Returns the state after a check. There is one incident per cause, whose members change over time. */
 export function updateFailures(
   before: FailureState,
   seen: FailureObservation,
@@ -352,7 +355,7 @@ function isReportable(
   return since === undefined || at - Date.parse(since) >= graceMs;
 }
 
-/** An incident from before Vault was sealed stays as it is: its own cause may or may not be gone. */
+/** An incident from before Vault was sealed is left unchanged, because its own cause may or may not be gone. */
 function isHiddenBySeal(
   { group, calmSince }: FailureIncident,
   { hasSealIncident, failures }: FailureObservation,
@@ -426,7 +429,7 @@ function truncateMembers(members: readonly Member[]): Pick<FailureIncident, 'mem
   };
 }
 
-/** One line for the thread; empty if the members are the same. */
+/** Returns one line for the thread, or an empty string if the members are the same. */
 function describeFailureChange(before: FailureIncident, members: readonly Member[]): string {
   // Not all names are stored, so they can't be compared.
   if (before.beyond > 0 || members.length > maxStored.members) return '';
@@ -443,7 +446,7 @@ function describeFailureChange(before: FailureIncident, members: readonly Member
   return words.join('; ').slice(0, 300);
 }
 
-/** `media/jellyfin, media/plex, home/homarr and 4 more` */
+/** Lists names like `media/jellyfin, media/plex, home/homarr and 4 more`. */
 export function listNames(names: readonly string[], few = 3): string {
   if (names.length <= few + 1) return joinNames(names);
   return `${names.slice(0, few).join(', ')} and ${names.length - few} more`;
@@ -454,7 +457,7 @@ function missingOf(
   missing: FailureObservation['missing'],
 ): Pick<FailureIncident, 'missing'> {
   const names = missing?.get(first?.name ?? '');
-  // Cut, it would name another property.
+  // A truncated list could name the wrong key.
   return names === undefined || names.length > 300 ? {} : { missing: names };
 }
 

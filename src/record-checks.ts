@@ -4,7 +4,7 @@ import { checkOf, checkOfJournals } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { announcedFreezes } from './freeze/announced-freezes.ts';
 import { freezeRecord } from './freeze/freeze.ts';
-import { failureRecord } from './incidents/failures.ts';
+import { failureRecord } from './incidents/failure-incidents.ts';
 import { sealRecord } from './incidents/seal-state.ts';
 import { snapshotRecord } from './incidents/snapshot-incidents.ts';
 import { deletedPathKind, proposalKind } from './proposals/proposal.ts';

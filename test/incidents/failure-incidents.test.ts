@@ -1,11 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { timelineCard } from '../../src/incidents/cards.ts';
-import {
-  FailureState,
-  failureCard,
-  initialFailureState,
-  updateFailures,
-} from '../../src/incidents/failures.ts';
+import { failureCard } from '../../src/incidents/failure-cards.ts';
+import { FailureState, initialFailureState, updateFailures } from '../../src/incidents/failure-incidents.ts';
 import { removePublishedEntry } from '../../src/incidents/incident.ts';
 import type { SyncFailure } from '../../src/ports/secret-sync.ts';
 import { renderCard } from '../../src/terminal/cli.ts';

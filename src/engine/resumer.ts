@@ -1,0 +1,141 @@
+/** Takes over the operations of bot pods that are gone. */
+
+import type { Call } from '../core/call.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import type { Log } from '../core/log.ts';
+import type { Lease } from '../ports/leases.ts';
+import type { JournalOptions } from './journal.ts';
+import { Journal } from './journal.ts';
+import type { JournalEntry } from './journal-entry.ts';
+import { journalName, journals, phaseOf } from './journal-entry.ts';
+import { lockRole } from './locks.ts';
+import { maxTakeOvers, takenOverTooOften } from './operation.ts';
+
+export interface ResumerOptions extends JournalOptions {
+  readonly log: Log;
+  readonly stop: AbortSignal;
+  /** Throws record-rejected for an operation that this release doesn't know. Another pod may know it. */
+  readonly assertKnown: (entry: JournalEntry) => void;
+  /** Resolves when the operation has ended or was released again. */
+  readonly resume: (journal: Journal) => Promise<void>;
+}
+
+/** Closed journals are kept this long, so that a request that is delivered again doesn't run again. */
+const closedRetentionMs = 10 * 60_000;
+
+/**
+ * A pod counts as gone when its Lease hasn't changed for the lease duration, by this process's own clock. The clocks
+ * of different machines are never compared.
+ */
+export class Resumer {
+  readonly #options: ResumerOptions;
+  readonly #observations = new Map<string, Observation>();
+  readonly #takenOver = new Set<string>();
+  #loop: Promise<void> | undefined;
+
+  constructor(options: ResumerOptions) {
+    this.#options = options;
+  }
+
+  start(): void {
+    this.#loop = this.#run();
+  }
+
+  async close(): Promise<void> {
+    await this.#loop;
+  }
+
+  async #run(): Promise<void> {
+    const { clock, stop, durationSeconds, log } = this.#options;
+    while (!stop.aborted) {
+      try {
+        await this.#checkAll();
+      } catch (error) {
+        log.warn({ reason: describeUnknown(error) }, 'search for abandoned operations failed');
+      }
+      await clock.sleep((durationSeconds * 1000) / 3, stop).catch(() => undefined);
+    }
+  }
+
+  async #checkAll(): Promise<void> {
+    const call: Call = { signal: this.#options.stop, requestId: 'resume' };
+    const { records } = this.#options;
+    const all = await records.listAll(call);
+    const leases = all.filter((lease) => records.roleOf(lease) === journals.role);
+    await this.#removeLeftLocks(all, call);
+    const names = new Set(leases.map(({ name }) => name));
+    for (const name of this.#observations.keys()) if (!names.has(name)) this.#observations.delete(name);
+    for (const lease of leases) {
+      const observed = this.#observe(lease);
+      try {
+        await this.#takeOverIfLeft(lease, observed, call);
+      } catch (error) {
+        if (isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing') || observed.isLogged) continue;
+        if (isKnownError(error, 'record-rejected')) observed.isLogged = true;
+        this.#options.log.warn(
+          { operation: lease.name, reason: describeUnknown(error) },
+          'operation not taken over',
+        );
+      }
+    }
+  }
+
+  /**
+   * Removes the locks of ended operations, which already count as free. They remain if the API server failed at the
+   * very end, or if the pod died before it released them.
+   */
+  async #removeLeftLocks(all: readonly Lease[], call: Call): Promise<void> {
+    const { records } = this.#options;
+    for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
+      const journal = all.find(({ name }) => name === journalName(lock.holder));
+      const isHeld = journal !== undefined && phaseOf(records.readAndLog(journals, journal)) !== 'closed';
+      if (!isHeld) await records.leases.remove(lock, call).catch(() => undefined);
+    }
+  }
+
+  #observe({ name, resourceVersion }: Lease): Observation {
+    const before = this.#observations.get(name);
+    if (before?.resourceVersion === resourceVersion) return before;
+    const observed = { resourceVersion, since: this.#options.clock.monotonic() };
+    this.#observations.set(name, observed);
+    return observed;
+  }
+
+  async #takeOverIfLeft(lease: Lease, observed: Observation, call: Call): Promise<void> {
+    const { records, clock } = this.#options;
+    const silentMs = clock.monotonic() - observed.since;
+    observed.phase ??= records.decode(journals, lease).phase;
+    if (observed.phase === 'closed') {
+      if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
+      return;
+    }
+    // Threat: a duration of 0 would let this pod take the journal from a healthy one.
+    const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
+    const left = lease.holder === '' || silentMs >= seconds * 1000;
+    if (!left || this.#takenOver.has(lease.name)) return;
+    await this.#takeOver(lease, call);
+  }
+
+  async #takeOver(lease: Lease, call: Call): Promise<void> {
+    // Checked first, or an older release would keep taking the journal from a pod that can run it.
+    this.#options.assertKnown(this.#options.records.decode(journals, lease));
+    const journal = await Journal.takeOver(this.#options, lease, call);
+    // If the operation has already ended, only its final card is left to show.
+    const { phase, takenOver } = journal.entry;
+    if (phase === 'working' && takenOver > maxTakeOvers)
+      await journal.save({ phase: 'ended', fault: takenOverTooOften(maxTakeOvers) }, call);
+    this.#takenOver.add(lease.name);
+    // Not awaited, so that the loop continues in the meantime.
+    void this.#options.resume(journal).finally(() => this.#takenOver.delete(lease.name));
+  }
+}
+
+/** A version of a Lease, and when this process first saw it. */
+interface Observation {
+  readonly resourceVersion: string;
+  readonly since: number;
+  /** Cached, because most journals are closed and are listed hundreds of times before they are removed. */
+  phase?: JournalEntry['phase'];
+  /** Whether it was already logged that this version of the Lease can't be taken over. */
+  isLogged?: true;
+}

@@ -1,0 +1,110 @@
+/** The cards for an incident about failing ExternalSecrets. */
+
+import type { Action, Card, Inline, Text } from '../core/card.ts';
+import { capitalise, formatWords } from '../core/card.ts';
+import { count } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import { duplicateCard, lateLine } from './cards.ts';
+import { FailureIncident } from './failure-incidents.ts';
+
+export interface FailureCardOptions {
+  /** How long an ExternalSecret must fail before it is reported. */
+  readonly graceMs: number;
+  /** How long no ExternalSecret may fail before the incident ends. */
+  readonly calmMs: number;
+}
+
+/** Depends on nothing but its arguments, so that the message is edited only when something changes. */
+export function failureCard(incident: FailureIncident, { graceMs, calmMs }: FailureCardOptions): Card {
+  const card = incident.calmSince === undefined ? openCard(incident) : solvedCard(incident, calmMs);
+  return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
+}
+
+const list: Action = { label: 'All that fail', command: 'secret list --failing' };
+
+function openCard(incident: FailureIncident): Card {
+  const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
+  const total = members.length + beyond;
+  const [first] = members;
+  const impact = noSecret
+    ? 'There is no Secret: pods that need it can’t start.'
+    : 'Apps keep running with what they have, and get no new values.';
+  return {
+    state: noSecret ? 'failure' : 'warning',
+    title: `${total === 1 && first !== undefined ? first.name : count(total, 'ExternalSecret')} can’t be synced`,
+    lines: [repairLine(incident), ['Since ', { time: since }, `. ${impact}`]],
+    actions: [
+      ...repairActions(incident),
+      ...(first === undefined ? [] : [{ label: 'Status', command: `secret status ${first.name}` }]),
+      ...(total > 1 ? [list] : []),
+    ],
+    details: [
+      ...(total > 1 ? [memberLine(incident)] : []),
+      `Failure ${number}.`,
+      ...(suppressed === 0
+        ? []
+        : [`It changed ${count(changes, 'time')}; ${suppressed} of them are not reported one by one.`]),
+    ],
+  };
+}
+
+/** Says what is wrong and how to fix it. */
+function repairLine({ says, fix, members, beyond, missing }: FailureIncident): Text {
+  const [first] = members;
+  if (first !== undefined && missing !== undefined) {
+    const names = missing.replaceAll(' ', ', ');
+    return `Vault has no ${names} for ${first.name}. Whoever looks after it generates a value, or enters the one that they have.`;
+  }
+  const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;
+  if (members.length + beyond > 1)
+    return formatWords(`${cause} Then External Secrets syncs all of them by itself, within minutes.`);
+  return formatWords(first === undefined ? cause : `${cause} Then: \`/secret sync ${first.name}\``);
+}
+
+/** A missing value can be written right away. Any other cause has to be fixed first. */
+function repairActions({ members: [first, second], missing }: FailureIncident): readonly Action[] {
+  if (first === undefined) return [];
+  if (missing !== undefined) {
+    const what = `${first.name} ${missing}`;
+    return [
+      { label: 'Generate a value', command: `secret rotate ${what}`, style: 'primary' },
+      { label: 'Enter a value', command: `secret set ${what}` },
+    ];
+  }
+  return second === undefined ? [{ label: 'Sync', command: `secret sync ${first.name}` }] : [];
+}
+
+export const maxNamed = 10;
+
+function memberLine({ members, beyond }: FailureIncident): Text {
+  const line: Inline[] = members
+    .slice(0, maxNamed)
+    .flatMap(({ name, since }, index) => [`${index === 0 ? '' : ', '}${name} (since `, { time: since }, ')']);
+  const rest = members.length + beyond - Math.min(members.length, maxNamed);
+  return [...line, rest > 0 ? ` and ${rest} more.` : '.'];
+}
+
+/** The ExternalSecrets may now be failing for another reason, which another message reports. */
+function solvedCard(incident: FailureIncident, calmMs: number): Card {
+  const { number, says, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
+  const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
+  const ends = new Date(Date.parse(calmSince) + calmMs).toISOString();
+  return {
+    state: 'success',
+    title: `${lastNames ?? 'What failed'} syncs again`,
+    lines: [
+      `It had failed${endedAt === undefined ? '' : ` for ${took}`} with “${says}”. Nothing is left to do.`,
+    ],
+    actions: [list],
+    details: [
+      [`Failure ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
+      ...(endedAt === undefined ? [['Closes ', { time: ends }, ' if nothing else fails.']] : []),
+      ...(peak < 2 ? [] : [`${count(peak, 'ExternalSecret')} failed at the same time, at most.`]),
+      ...(changes < 3 ? [] : [`It changed ${changes} times.`]),
+    ],
+  };
+}
+
+export function duplicateFailureCard(incident: FailureIncident): Card {
+  return duplicateCard(incident, list);
+}

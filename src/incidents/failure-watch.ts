@@ -1,0 +1,152 @@
+/** Monitors ExternalSecrets for sync failures. */
+
+import { LRUCache } from 'lru-cache';
+import type { Call, Clock } from '../core/call.ts';
+import { isKnownError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import type { Log } from '../core/log.ts';
+import type { ObjectName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
+import type { RecordStore } from '../engine/records.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { SecretSync, SyncFailure } from '../ports/secret-sync.ts';
+import type { ReplyTarget, ThreadedSurface } from '../ports/surface.ts';
+import { timelineCard } from './cards.ts';
+import { duplicateFailureCard, failureCard, maxNamed } from './failure-cards.ts';
+import { FailureState, failureRecord, updateFailures } from './failure-incidents.ts';
+import { IncidentStore, reconcileStored } from './incident-store.ts';
+
+export interface WatchFailuresOptions {
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'failures'>;
+  readonly records: RecordStore;
+  readonly surface: ThreadedSurface;
+  readonly place: ReplyTarget;
+  readonly role: () => Role;
+  /** Whether a seal incident explains the failures that Vault causes. */
+  readonly hasSealIncident: () => boolean;
+  /**
+   * The ExternalSecrets that were merged and are waiting for their first value, which is not a failure. Default:
+   * none.
+   */
+  readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
+  /** The keys that an ExternalSecret reads but Vault lacks. Default: unknown. */
+  readonly missingProperties?: (name: ObjectName, call: Call) => Promise<readonly string[]>;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly pollMs: number;
+  /** How long an ExternalSecret must fail before it is reported. */
+  readonly graceMs: number;
+  readonly calmMs: number;
+}
+
+const maxPollMs = 10_000;
+
+const checkTimeoutMs = 10_000;
+
+/**
+ * Reports failing ExternalSecrets, with one message per cause. Only the elected leader does this. Without the API
+ * server there is no leader, but the status of ExternalSecrets is unknown then anyway.
+ */
+export class FailureWatch {
+  readonly #options: WatchFailuresOptions;
+  readonly #incidents: IncidentStore<FailureState>;
+  /** Caches the missing keys by ExternalSecret and failure start time, so that Vault is queried only once. */
+  readonly #missing = new LRUCache<string, string>({ max: 100 });
+  #problem: string | undefined;
+  #failing: number | undefined;
+
+  constructor(options: WatchFailuresOptions) {
+    this.#options = options;
+    const { graceMs, calmMs } = options;
+    this.#incidents = new IncidentStore({
+      ...options,
+      record: failureRecord,
+      reconcile: reconcileStored,
+      cards: {
+        incident: (_, incident) => failureCard(incident, { graceMs, calmMs }),
+        entry: (entry, _, at) => timelineCard(entry, at),
+        duplicate: duplicateFailureCard,
+      },
+    });
+  }
+
+  loops(): readonly Loop[] {
+    return [
+      everyWhileLeading(this.#options, {
+        name: 'the watch for failing ExternalSecrets',
+        everyMs: Math.min(maxPollMs, this.#options.graceMs / 4),
+        timeoutMs: checkTimeoutMs,
+        isLeader: () => this.#incidents.isLeader(),
+        work: (call) => this.#check(call),
+        forget: () => {
+          this.#failing = undefined;
+        },
+      }),
+      ...this.#incidents.loops('alerts about failing ExternalSecrets'),
+    ];
+  }
+
+  /** The number of failing ExternalSecrets, whether or not they were reported. */
+  readings(): { readonly failing?: number } {
+    return this.#incidents.isLeader() ? { failing: this.#failing } : {};
+  }
+
+  /** Describes why alerts aren't being published. */
+  problems(): readonly string[] {
+    // If another pod leads, it reports its own problem.
+    const problem = this.#incidents.isLeader() ? this.#problem : undefined;
+    return [...(problem === undefined ? [] : [problem]), ...this.#incidents.problems()];
+  }
+
+  /** Saves unsaved changes. Never throws. */
+  flush(signal: AbortSignal): Promise<void> {
+    return this.#incidents.flush(signal);
+  }
+
+  async #check(call: Call): Promise<void> {
+    const { cluster, clock, hasSealIncident, graceMs, calmMs } = this.#options;
+    if (!cluster.health().ready) return;
+    const failures = await this.#findFailures(call).catch((error: unknown) => {
+      this.#failing = undefined;
+      if (isKnownError(error)) this.#problem = `it is not known which ExternalSecrets fail: ${error.wrong}`;
+      throw error;
+    });
+    this.#problem = undefined;
+    this.#failing = failures.length;
+    // Checked again, because this pod may have lost the election in the meantime.
+    if (!this.#incidents.isLeader()) return;
+    const missing = await this.#findMissing(failures, call);
+    const observation = { at: clock.now(), failures, missing, hasSealIncident: hasSealIncident() };
+    this.#incidents.update((state) => updateFailures(state, observation, { graceMs, calmMs }));
+  }
+
+  /** Looks up the missing keys of only the first few failures, because an alert offers to fix just one. */
+  async #findMissing(failures: readonly SyncFailure[], call: Call): Promise<ReadonlyMap<string, string>> {
+    const lacking = failures.filter(({ lacksValue }) => lacksValue === true).slice(0, maxNamed);
+    const found = new Map<string, string>();
+    for (const failure of lacking) {
+      const name = formatObjectName(failure);
+      const key = `${name} ${failure.since}`;
+      try {
+        const known =
+          this.#missing.get(key) ?? (await this.#options.missingProperties?.(failure, call))?.join(' ');
+        this.#missing.set(key, known);
+        if (known) found.set(name, known);
+      } catch (error) {
+        // Send the alert anyway, without the buttons for the missing keys.
+        if (!isRecoverable(error, call)) throw error;
+      }
+    }
+    return found;
+  }
+
+  async #findFailures(call: Call): Promise<readonly SyncFailure[]> {
+    const failures = await this.#options.secretSync.failures(call);
+    const awaiting = failures.length === 0 ? undefined : await this.#options.awaitingValues?.(call);
+    return failures.filter((each) => awaiting?.has(formatObjectName(each)) !== true);
+  }
+}

@@ -116,10 +116,10 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     const journal = await within(call, receiveTimeoutMs, 'saving this request', (brief) =>
       createJournal(start, entry, brief, { ...journalOptions, createTimeoutMs: receiveTimeoutMs / 2 }),
     );
-    return journal === undefined ? undefined : keepRequest(journal);
+    return journal === undefined ? undefined : toStoredRequest(journal);
   }
 
-  function keepRequest(journal: Journal): StoredRequest {
+  function toStoredRequest(journal: Journal): StoredRequest {
     const { requestId, actor, replyTo, state, fault } = journal.entry;
     const { asked, answer: card } = state as Pick<StoredRequest, 'asked' | 'answer'>;
     const call: Call = { signal: stop.signal, requestId, actor };
@@ -157,7 +157,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
 
   async function answer(journal: Journal): Promise<void> {
     try {
-      await options.answer?.(keepRequest(journal));
+      await options.answer?.(toStoredRequest(journal));
     } finally {
       await handOver(journal);
     }
@@ -181,7 +181,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       return await Journal.begin(creating, request.id, entry, call);
     } catch (error) {
       if (!isKnownError(error)) throw error;
-      if (await isKnown(error, request.id, call)) return undefined;
+      if (await journalExists(error, request.id, call)) return undefined;
       throw journalNotWritten(error);
     }
   }
@@ -196,7 +196,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
       await Journal.begin(journalOptions, request.id, { ...entry, phase: 'closed' }, call);
       return true;
     } catch (error) {
-      if (await isKnown(error, request.id, call)) return false;
+      if (await journalExists(error, request.id, call)) return false;
       throw error;
     }
   }
@@ -206,7 +206,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
    * quota. If the lookup fails, the journal is assumed to exist, because a refusal would say that nothing changed
    * while another pod may be running the request.
    */
-  async function isKnown(reason: unknown, id: string, call: Call): Promise<boolean> {
+  async function journalExists(reason: unknown, id: string, call: Call): Promise<boolean> {
     if (!isKnownError(reason, 'kubernetes-conflict')) return false;
     return options.records.leases.get(journalName(id), call).then(
       (found) => found !== undefined,

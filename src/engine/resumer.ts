@@ -62,13 +62,13 @@ export class Resumer {
     const { records } = this.#options;
     const all = await records.listAll(call);
     const leases = all.filter((lease) => records.roleOf(lease) === journals.role);
-    await this.#removeLeftLocks(all, call);
+    await this.#removeStaleLocks(all, call);
     const names = new Set(leases.map(({ name }) => name));
     for (const name of this.#observations.keys()) if (!names.has(name)) this.#observations.delete(name);
     for (const lease of leases) {
       const observed = this.#observe(lease);
       try {
-        await this.#takeOverIfLeft(lease, observed, call);
+        await this.#takeOverIfAbandoned(lease, observed, call);
       } catch (error) {
         if (isKnownError(error, 'kubernetes-conflict', 'kubernetes-missing') || observed.isLogged) continue;
         if (isKnownError(error, 'record-rejected')) observed.isLogged = true;
@@ -84,7 +84,7 @@ export class Resumer {
    * Removes the locks of ended operations, which already count as free. They remain if the API server failed at the
    * very end, or if the pod died before it released them.
    */
-  async #removeLeftLocks(all: readonly Lease[], call: Call): Promise<void> {
+  async #removeStaleLocks(all: readonly Lease[], call: Call): Promise<void> {
     const { records } = this.#options;
     for (const lock of all.filter((lease) => records.roleOf(lease) === lockRole)) {
       const journal = all.find(({ name }) => name === journalName(lock.holder));
@@ -101,18 +101,18 @@ export class Resumer {
     return observed;
   }
 
-  async #takeOverIfLeft(lease: Lease, observed: Observation, call: Call): Promise<void> {
+  async #takeOverIfAbandoned(lease: Lease, observed: Observation, call: Call): Promise<void> {
     const { records, clock } = this.#options;
-    const silentMs = clock.monotonic() - observed.since;
+    const unchangedMs = clock.monotonic() - observed.since;
     observed.phase ??= records.decode(journals, lease).phase;
     if (observed.phase === 'closed') {
-      if (silentMs > closedRetentionMs) await records.leases.remove(lease, call);
+      if (unchangedMs > closedRetentionMs) await records.leases.remove(lease, call);
       return;
     }
     // Threat: a duration of 0 would let this pod take the journal from a healthy one.
     const seconds = lease.durationSeconds > 0 ? lease.durationSeconds : this.#options.durationSeconds;
-    const left = lease.holder === '' || silentMs >= seconds * 1000;
-    if (!left || this.#takenOver.has(lease.name)) return;
+    const isAbandoned = lease.holder === '' || unchangedMs >= seconds * 1000;
+    if (!isAbandoned || this.#takenOver.has(lease.name)) return;
     await this.#takeOver(lease, call);
   }
 

@@ -16,11 +16,11 @@ export interface FailureCardOptions {
 
 /** Depends on nothing but its arguments, so that the message is edited only when something changes. */
 export function failureCard(incident: FailureIncident, { graceMs, calmMs }: FailureCardOptions): Card {
-  const card = incident.calmSince === undefined ? openCard(incident) : solvedCard(incident, calmMs);
+  const card = incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, calmMs);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
 }
 
-const list: Action = { label: 'All that fail', command: 'secret list --failing' };
+const listFailingAction: Action = { label: 'All that fail', command: 'secret list --failing' };
 
 function openCard(incident: FailureIncident): Card {
   const { number, since, noSecret, suppressed, changes, members, beyond } = incident;
@@ -36,7 +36,7 @@ function openCard(incident: FailureIncident): Card {
     actions: [
       ...repairActions(incident),
       ...(first === undefined ? [] : [{ label: 'Status', command: `secret status ${first.name}` }]),
-      ...(total > 1 ? [list] : []),
+      ...(total > 1 ? [listFailingAction] : []),
     ],
     details: [
       ...(total > 1 ? [memberLine(incident)] : []),
@@ -85,7 +85,7 @@ function memberLine({ members, beyond }: FailureIncident): Text {
 }
 
 /** The ExternalSecrets may now be failing for another reason, which another message reports. */
-function solvedCard(incident: FailureIncident, calmMs: number): Card {
+function resolvedCard(incident: FailureIncident, calmMs: number): Card {
   const { number, says, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));
   const ends = new Date(Date.parse(calmSince) + calmMs).toISOString();
@@ -95,7 +95,7 @@ function solvedCard(incident: FailureIncident, calmMs: number): Card {
     lines: [
       `It had failed${endedAt === undefined ? '' : ` for ${took}`} with “${says}”. Nothing is left to do.`,
     ],
-    actions: [list],
+    actions: [listFailingAction],
     details: [
       [`Failure ${number}: from `, { time: since }, ' to ', { time: calmSince }, '.'],
       ...(endedAt === undefined ? [['Closes ', { time: ends }, ' if nothing else fails.']] : []),
@@ -106,5 +106,5 @@ function solvedCard(incident: FailureIncident, calmMs: number): Card {
 }
 
 export function duplicateFailureCard(incident: FailureIncident): Card {
-  return duplicateCard(incident, list);
+  return duplicateCard(incident, listFailingAction);
 }

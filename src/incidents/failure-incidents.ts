@@ -15,7 +15,7 @@ import {
   timestamp,
 } from './incident.ts';
 
-export const maxStored = { members: 200, incidents: 50 } as const;
+export const failureStorageLimits = { members: 200, incidents: 50 } as const;
 
 const Member = z.strictObject({ name: z.string().max(320), since: timestamp });
 
@@ -32,7 +32,7 @@ export const FailureIncident = z.strictObject({
   /** Whether the Secrets of its members are missing, too. */
   noSecret: z.boolean(),
   /** The ExternalSecrets that are failing now. `beyond` counts those that aren't stored by name. */
-  members: z.array(Member).max(maxStored.members),
+  members: z.array(Member).max(failureStorageLimits.members),
   beyond: z.int().min(0),
   /** The maximum number that failed at the same time. */
   peak: z.int().min(0),
@@ -46,7 +46,7 @@ export type FailureIncident = z.infer<typeof FailureIncident>;
 export const FailureState = z.strictObject({
   last: z.int().min(0),
   /** The incidents that are open or not fully published, oldest first. */
-  incidents: z.array(FailureIncident).max(maxStored.incidents),
+  incidents: z.array(FailureIncident).max(failureStorageLimits.incidents),
 });
 
 export type FailureState = z.infer<typeof FailureState>;
@@ -88,7 +88,7 @@ export function updateFailures(
     groups.delete(incident.group);
     return updateOpen(incident, current, seen, rules);
   });
-  const free = maxStored.incidents - incidents.length;
+  const free = failureStorageLimits.incidents - incidents.length;
   const opened = [...groups.values()]
     .slice(0, free)
     .map((failures, index) => startIncident(before.last + 1 + index, failures, seen));
@@ -173,15 +173,15 @@ function describeCause(
 
 function truncateMembers(members: readonly Member[]): Pick<FailureIncident, 'members' | 'beyond'> {
   return {
-    members: members.slice(0, maxStored.members),
-    beyond: Math.max(0, members.length - maxStored.members),
+    members: members.slice(0, failureStorageLimits.members),
+    beyond: Math.max(0, members.length - failureStorageLimits.members),
   };
 }
 
 /** Returns one line for the thread, or an empty string if the members are the same. */
 function describeFailureChange(before: FailureIncident, members: readonly Member[]): string {
   // Not all names are stored, so they can't be compared.
-  if (before.beyond > 0 || members.length > maxStored.members) return '';
+  if (before.beyond > 0 || members.length > failureStorageLimits.members) return '';
   const previous = new Set(before.members.map(({ name }) => name));
   const current = new Set(members.map(({ name }) => name));
   const added = members.filter(({ name }) => !previous.has(name)).map(({ name }) => name);

@@ -2,7 +2,7 @@
 
 import { addRateLimitedEntry, updateIncident } from './incident.ts';
 import { describeResyncResult } from './resync-wording.ts';
-import { FailedResync, maxStored, Resync, SealState } from './seal-state.ts';
+import { FailedResync, Resync, resyncStorageLimits, SealState } from './seal-state.ts';
 
 /** Records the progress of a resync, and adds its result to the thread. An abandoned resync is ignored. */
 export function applyResync(state: SealState, number: number, healing: Resync): SealState {
@@ -41,10 +41,12 @@ export function updateResync(
   const total = Math.max(before.total - (before.names.length - existing.length), names.length);
   return {
     since: before.since,
-    names: endedAt === undefined ? names.slice(0, maxStored.names) : [],
+    names: endedAt === undefined ? names.slice(0, resyncStorageLimits.names) : [],
     total,
     live: total - failing.length,
-    failed: failed.slice(0, maxStored.failed).map(({ name, why }) => ({ name, why: why.slice(0, 300) })),
+    failed: failed
+      .slice(0, resyncStorageLimits.failed)
+      .map(({ name, why }) => ({ name, why: why.slice(0, 300) })),
     ...(stores === undefined ? {} : { stores: stores.slice(0, 300) }),
     ...(endedAt === undefined ? {} : { endedAt }),
   };

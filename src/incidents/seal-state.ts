@@ -25,7 +25,7 @@ export const SecretsDue = z.strictObject({
 
 export type SecretsDue = z.infer<typeof SecretsDue>;
 
-export const maxStored = { names: 500, failed: 10 } as const;
+export const resyncStorageLimits = { names: 500, failed: 10 } as const;
 
 /** An ExternalSecret that still fails. */
 export const FailedResync = z.strictObject({ name: z.string().max(320), why: shortText });
@@ -37,11 +37,11 @@ export const Resync = z.strictObject({
   /** When Vault became available again. */
   since: timestamp,
   /** The ExternalSecrets that failed during the outage. `total` may exceed the number of stored names. */
-  names: z.array(z.string().max(320)).max(maxStored.names),
+  names: z.array(z.string().max(320)).max(resyncStorageLimits.names),
   total: z.int().min(0),
   live: z.int().min(0),
   /** The first few that still fail. */
-  failed: z.array(FailedResync).max(maxStored.failed),
+  failed: z.array(FailedResync).max(resyncStorageLimits.failed),
   /** A description of the stores that aren't Ready. */
   stores: shortText.optional(),
   endedAt: timestamp.optional(),

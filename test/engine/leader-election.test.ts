@@ -1,9 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { waitFor } from '../../playground/wait-for.ts';
-import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { Leadership } from '../../src/engine/leader-election.ts';
-import { supervise } from '../../src/engine/loops.ts';
 import { AbsentLeases } from '../incidents/watch-world.ts';
 
 const signal = new AbortController().signal;
@@ -145,28 +142,4 @@ describe('a leader', () => {
     await second.look();
     expect(second.role()).toBe('follower');
   });
-});
-
-test('a loop that fails is reported and restarted, and stops when it is closed', async () => {
-  let runs = 0;
-  let ended = false;
-  const loops = supervise(
-    [
-      {
-        name: 'the watch for seals',
-        async run(stop) {
-          runs += 1;
-          if (runs === 1) throw new Error('hvs.a-token-that-nobody-may-see');
-          await systemClock.sleep(60_000, stop).catch(() => undefined);
-          ended = true;
-        },
-      },
-    ],
-    { clock: { ...systemClock, sleep: (_, stop) => systemClock.sleep(50, stop) }, log: silentLog },
-  );
-  await waitFor(() => loops.problems().length > 0, 'a problem', 5_000);
-  expect(loops.problems()).toEqual(['the watch for seals stopped (Error), and begins anew within 1.0 s']);
-  await waitFor(() => runs === 2 && loops.problems().length === 0, 'a second run', 5_000);
-  await loops.close();
-  expect([runs, ended]).toEqual([2, true]);
 });

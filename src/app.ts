@@ -210,7 +210,7 @@ async function assemble(
   const git = openGit(options);
   const kubernetes = await openKubernetes(options);
   vault.start();
-  const { cluster, secretSync, workloads, databases, snapshots, flux, certificates, clock } = kubernetes;
+  const { cluster, secretSync, workloads, databases, snapshots, deployer, certificates, clock } = kubernetes;
   const permissions = permissionsFrom(loaded.grants, secretSync);
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
@@ -224,7 +224,7 @@ async function assemble(
     workloads,
     databases,
     snapshots,
-    flux,
+    deployer,
     certificates,
     gitHost: git?.gitHost,
     permissions,

@@ -269,7 +269,7 @@ function proposalOptions(
     vault: vault.vault,
     cluster: kubernetes.cluster,
     secretSync: kubernetes.secretSync,
-    flux: kubernetes.flux,
+    deployer: kubernetes.deployer,
     freezes,
     conflictMs,
     pollMs: git.pollSeconds * 1000,

@@ -10,7 +10,7 @@ import type { Secrets } from '../permissions/visible-secrets.ts';
 import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';
-import type { Flux } from '../ports/flux.ts';
+import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
@@ -242,7 +242,7 @@ export interface Ports {
   readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
-  readonly flux: Flux;
+  readonly deployer: Deployer;
   readonly certificates: Certificates;
   /** Absent if the configuration names none. */
   readonly gitHost?: GitHost;

@@ -565,6 +565,7 @@ export async function showFirstCard(
 
 /** Copies only the ports, so that a step can't reach the engine's other options. */
 function portsOf(ports: Ports): Ports {
-  const { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost } = ports;
-  return { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost };
+  const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
+    ports;
+  return { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost };
 }

@@ -415,7 +415,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
   // Taking a snapshot changes no secret, so a freeze doesn't stop it.
   snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
-  flux: ['status'],
+  deployer: ['deployments'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
     'info',
@@ -447,7 +447,8 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
         };
       },
     });
-  const { vault, cluster, secretSync, workloads, databases, snapshots, flux, certificates, gitHost } = ports;
+  const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
+    ports;
   return {
     vault: guard(vault, allowedWhileFrozen.vault),
     cluster: guard(cluster, allowedWhileFrozen.cluster),
@@ -455,7 +456,7 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
     workloads: guard(workloads, allowedWhileFrozen.workloads),
     databases: guard(databases, allowedWhileFrozen.databases),
     snapshots: snapshots && guard(snapshots, allowedWhileFrozen.snapshots),
-    flux: guard(flux, allowedWhileFrozen.flux),
+    deployer: guard(deployer, allowedWhileFrozen.deployer),
     certificates: guard(certificates, allowedWhileFrozen.certificates),
     gitHost: gitHost && guard(gitHost, allowedWhileFrozen.gitHost),
   };

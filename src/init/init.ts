@@ -7,10 +7,9 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { count, trimEndSlashes } from '../core/text.ts';
+import type { Deployments } from '../ports/deployer.ts';
 import type { ClusterSurvey, VaultPod } from '../ports/doctor.ts';
 import type { Encrypter } from '../ports/encrypter.ts';
-import type { FluxStatus } from '../ports/flux.ts';
-import { isSameRepository } from '../ports/flux.ts';
 import type { Chart } from './chart-source.ts';
 import type { Checkout, NewFile } from './checkout.ts';
 import { writeFiles } from './checkout.ts';
@@ -81,8 +80,8 @@ export async function initialise(options: InitOptions): Promise<boolean> {
   const { prompt, checkout, ports, call } = options;
   prompt.say(`Looking at your cluster, and at ${checkout.folder}. Nothing is changed before you say so.`, '');
   const survey = await surveyCluster(options);
-  const source = sourceOf(survey.flux, checkout);
-  const layout = readLayout(checkout, survey.flux, source);
+  const source = sourceOf(survey.deployments, checkout);
+  const layout = readLayout(checkout, survey.deployments, source);
   reportRepository(prompt, layout, { survey, source, remote: checkout.remote });
   const store = await askStore(prompt, survey.stores);
   const vaultAddress = trimEndSlashes(store?.server ?? (await askVaultAddress(prompt)));
@@ -146,12 +145,9 @@ async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<Clus
 }
 
 /** Returns the URL and branch that Flux fetches, falling back to the clone's own remote and branch. */
-function sourceOf(flux: FluxStatus, { remote, branch }: Checkout): Source | undefined {
+function sourceOf(deployments: Deployments | undefined, { remote, branch }: Checkout): Source | undefined {
   if (remote === undefined) return undefined;
-  const sources = flux.state === 'installed' ? flux.sources : [];
-  const found = sources.find((each) => each.branch !== undefined && isSameRepository(each.url, remote));
-  if (found?.branch !== undefined) return { url: found.url, branch: found.branch };
-  return { url: remote, branch: branch ?? 'main' };
+  return deployments?.followedBranch(remote) ?? { url: remote, branch: branch ?? 'main' };
 }
 
 interface UserAnswers extends Pick<Facts, 'administrators' | 'alerts' | 'git'> {
@@ -265,7 +261,7 @@ function findTokensFile(
   if (layout.decryption === undefined) {
     return refuse(
       'Flux opens no encrypted files here, and would apply nothing any more',
-      `Give the Kustomization ${layout.covering?.name} spec.decryption with your age key, and run this again.`,
+      `Give the Kustomization ${layout.covering?.id.name} spec.decryption with your age key, and run this again.`,
     );
   }
   try {

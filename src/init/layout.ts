@@ -2,8 +2,7 @@
 
 import { basename, dirname, join, relative } from 'node:path/posix';
 import { trimSlashes } from '../core/text.ts';
-import type { FluxStatus, Kustomization } from '../ports/flux.ts';
-import { isBuiltFrom } from '../ports/flux.ts';
+import type { Deployments, DeployUnit } from '../ports/deployer.ts';
 import type { TextFile } from '../proposals/manifests/kustomization.ts';
 import { kustomizationNames, localEntries } from '../proposals/manifests/kustomization.ts';
 import type { PlainMap } from '../proposals/manifests/yaml.ts';
@@ -25,7 +24,7 @@ export interface AppLayout {
   /** The manifests that this cluster applies. */
   readonly files: readonly AppFile[];
   /** The Flux Kustomization that applies the root, if known. */
-  readonly covering?: Kustomization;
+  readonly covering?: DeployUnit;
   /**
    * How Flux will decrypt a new app's files. 'inherited' means that decryption is already set up for every app. A map is
    * the `spec.decryption` to copy from another app's Kustomization. Absent if Flux can't decrypt them.
@@ -56,11 +55,10 @@ export interface Source {
 /** Several clusters can share a repository, so only the files that Flux applies in this cluster are considered. */
 export function readLayout(
   { files }: Pick<Checkout, 'files'>,
-  flux: FluxStatus,
+  deployments: Deployments | undefined,
   source: Source | undefined,
 ): AppLayout {
-  const isInstalled = flux.state === 'installed' && source !== undefined;
-  const applied = isInstalled ? flux.kustomizations.filter((each) => isBuiltFrom(flux, each, source)) : [];
+  const applied = (source && deployments?.unitsFollowing(source)) ?? [];
   const isOwn = (path: string): boolean =>
     applied.length === 0 || applied.some((each) => isUnder(path, each.path));
   const bases = findBases(files, isOwn);
@@ -104,7 +102,7 @@ function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): 
   );
 }
 
-function kustomizationApplying(applied: readonly Kustomization[], folder: string): Kustomization | undefined {
+function unitApplying(applied: readonly DeployUnit[], folder: string): DeployUnit | undefined {
   return applied
     .filter(({ path }) => isUnder(folder, path))
     .toSorted((a, b) => b.path.length - a.path.length)[0];
@@ -112,34 +110,34 @@ function kustomizationApplying(applied: readonly Kustomization[], folder: string
 
 function perAppLayout(
   manifests: readonly AppFile[],
-  applied: readonly Kustomization[],
+  applied: readonly DeployUnit[],
   place: string,
 ): Omit<AppLayout, 'files'> {
   const [root = '', file = '', folder = ''] = place.split('|');
   const siblings = applied.filter(({ path }) => path.endsWith(`/${folder}`));
-  const decrypting = siblings.filter(({ decryption }) => decryption?.provider === 'sops');
+  const decrypting = siblings.filter(({ decrypts }) => decrypts === true);
   return {
     root,
     each: { file, folder },
     hasAppFolders: true,
-    covering: kustomizationApplying(applied, root),
+    covering: unitApplying(applied, root),
     decryption: decrypting.length > siblings.length / 2 ? 'inherited' : manifests.flatMap(decryptionIn)[0],
   };
 }
 
 function sharedLayout(
   manifests: readonly AppFile[],
-  applied: readonly Kustomization[],
+  applied: readonly DeployUnit[],
 ): Omit<AppLayout, 'files'> {
   const apps = manifests.filter(({ kind }) => appKinds.has(kind)).map(({ place }) => dirname(place));
   const root =
-    mostCommon(apps.flatMap((folder) => kustomizationApplying(applied, folder)?.path ?? [])) ??
+    mostCommon(apps.flatMap((folder) => unitApplying(applied, folder)?.path ?? [])) ??
     rootWithoutApps(applied);
   const depths = apps
     .filter((folder) => isUnder(folder, root))
     .map((folder) => String(depthBelow(folder, root)));
-  const covering = kustomizationApplying(applied, root);
-  const isDecrypted = covering === undefined || covering.decryption?.provider === 'sops';
+  const covering = unitApplying(applied, root);
+  const isDecrypted = covering === undefined || covering.decrypts === true;
   return {
     root,
     covering,
@@ -149,7 +147,7 @@ function sharedLayout(
 }
 
 /** Chooses the root for a repository that has no apps yet. */
-function rootWithoutApps(applied: readonly Kustomization[]): string {
+function rootWithoutApps(applied: readonly DeployUnit[]): string {
   const isUsual = applied.length === 0 || applied.some(({ path }) => isUnder(defaultRoot, path));
   return isUsual ? defaultRoot : (applied[0]?.path ?? defaultRoot);
 }

@@ -47,7 +47,7 @@ export function readRelease(checkout: Checkout): {
   readonly namespace: Namespace;
   readonly configuration: Configuration;
 } {
-  const found = findRelease(readLayout(checkout, { state: 'not-installed' }, undefined));
+  const found = findRelease(readLayout(checkout, undefined, undefined));
   const config = valueAt(found?.manifest, 'spec', 'values', 'config');
   return {
     namespace: found === undefined ? (releaseName as string as Namespace) : namespaceOf(found),

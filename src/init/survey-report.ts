@@ -10,7 +10,6 @@ export const emptySurvey: ClusterSurvey = {
   server: '',
   namespaces: [],
   stores: [],
-  flux: { state: 'not-installed' },
   issuers: [],
   hasAdmissionPolicies: true,
   unseen: [],
@@ -34,7 +33,7 @@ export function reportRepository(
   if (remote === undefined)
     say('  ▲ this clone has no remote: nothing can be proposed until `git` is in the configuration');
   if (!isClusterReachable(survey)) return;
-  if (survey.flux.state === 'not-installed') {
+  if (survey.deployments === undefined) {
     say('  ✗ Flux was not seen in the cluster. The files are for Flux: https://fluxcd.io/flux/installation');
   } else if (covering === undefined) {
     say(`  ▲ no Kustomization of Flux applies ${root} of ${remote ?? 'this repository'}: see that one does`);

@@ -14,8 +14,8 @@ import { headerSafe } from '../core/text.ts';
 import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster, FetchSchema } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';
+import type { Deployer } from '../ports/deployer.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
-import type { Flux } from '../ports/flux.ts';
 import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
@@ -38,8 +38,8 @@ import { revalidateStore } from './external-secrets/revalidate-store.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import { listFailures } from './external-secrets/sync-failures.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
+import { createFluxDeployer } from './flux/deployer.ts';
 import { createFluxInspector } from './flux/doctor.ts';
-import { createFlux } from './flux/flux.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
 import { awaitRollout, restart, watchRollout } from './workloads/restart.ts';
 
@@ -84,7 +84,7 @@ export interface KubernetesAdapter {
   readonly databases: Databases;
   /** Absent if the configuration names no CronJob that takes Raft snapshots. */
   readonly snapshots?: Snapshots | undefined;
-  readonly flux: Flux;
+  readonly deployer: Deployer;
   readonly certificates: Certificates;
   readonly leases: Leases;
   /** The API server's wall clock, for times that bot pods store for each other. */
@@ -129,7 +129,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   const context = { api, send, cache, guard, clock, ...defaultTiming, ...options.timing };
   const inventory = createInventory(send, cache);
   const { namespace, vault, snapshots: cronJob } = options;
-  const flux = createFlux({ ...context, repository: options.repository });
+  const deployer = createFluxDeployer({ ...context, repository: options.repository });
   const certificates = createCertificates(context);
   const snapshotContext =
     cronJob === undefined
@@ -146,7 +146,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     workloads: createWorkloads(context),
     databases: createDatabases(context),
     snapshots: snapshotContext && createSnapshots(snapshotContext),
-    flux,
+    deployer,
     certificates,
     leases: createLeases(api, namespace),
     clock: serverClock,
@@ -184,7 +184,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
           return cache.workloads.using(inNamespace, secret);
         },
       }),
-      createFluxInspector({ flux, send, namespace }),
+      createFluxInspector({ send, repository: options.repository, namespace }),
       createCertificatesInspector(certificates, clock),
     ],
     async close() {

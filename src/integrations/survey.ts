@@ -21,6 +21,7 @@ import { readExternalSecret } from './external-secrets/external-secret.ts';
 import { normaliseKey } from './external-secrets/key-paths.ts';
 import { parsePath } from './external-secrets/names.ts';
 import { readStore } from './external-secrets/stores.ts';
+import { fluxDeployments } from './flux/deployments.ts';
 import { readGitSource, readKustomization } from './flux/objects.ts';
 
 export interface SurveyOptions {
@@ -107,10 +108,8 @@ async function survey({ api, send, server }: Asking, call: Call): Promise<Cluste
     stores: stores
       .map((store) => withPaths(store, secrets ?? []))
       .toSorted((one, other) => other.paths.length - one.paths.length),
-    flux:
-      kustomizations === undefined
-        ? { state: 'not-installed' }
-        : { state: 'installed', kustomizations, sources: sources ?? [] },
+    deployments:
+      kustomizations && fluxDeployments({ state: 'installed', kustomizations, sources: sources ?? [] }),
     issuers: issuers ?? [],
     hasAdmissionPolicies: (Served.safeParse(admission).data?.resources ?? []).some(
       ({ name }) => name === 'validatingadmissionpolicies',

@@ -7,7 +7,7 @@ import type { ChatelaineError } from '../core/errors.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Namespace, ObjectName, VaultPath } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
-import type { FluxStatus } from './flux.ts';
+import type { Deployments } from './deployer.ts';
 import type { Replica } from './vault.ts';
 
 /** Checks one part of the installation. */
@@ -163,7 +163,8 @@ export interface ClusterSurvey {
   readonly namespaces: readonly string[];
   /** The External Secrets stores that read from Vault or OpenBao, most used first. */
   readonly stores: readonly VaultStore[];
-  readonly flux: FluxStatus;
+  /** Absent if no deployer is installed. */
+  readonly deployments?: Deployments;
   /** The names of cert-manager's ClusterIssuers. */
   readonly issuers: readonly string[];
   /**

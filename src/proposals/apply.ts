@@ -12,8 +12,7 @@ import { plural } from '../core/text.ts';
 import { syncReaders } from '../delivery/sync.ts';
 import type { Operation, OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import type { ApplyOutcome } from '../ports/flux.ts';
-import { findApplyingKustomization, findCoverage } from '../ports/flux.ts';
+import type { Applier, ApplyOutcome } from '../ports/deployer.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { generatedSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { isWriteFinished, recordProven } from '../secrets/write.ts';
@@ -67,7 +66,7 @@ export function applyOperation({ random, gitops }: ApplyOptions): Operation {
     steps: [
       { name: 'write', run: (context) => writeApproved(context, random) },
       { name: 'record', run: recordApproved },
-      { name: 'apply', run: applyWithFlux },
+      { name: 'apply', run: deployCommit },
       { name: 'see', run: waitForObject },
       { name: 'end', run: (context) => finishInVault(context, gitops) },
     ],
@@ -238,23 +237,26 @@ function applyCommand(path: string): string {
 }
 
 /** Has Flux fetch and apply the commit, and waits for it. Safe to repeat. */
-async function applyWithFlux(context: StepContext<ApplyState>): Promise<void> {
+async function deployCommit(context: StepContext<ApplyState>): Promise<void> {
   const { commit, object, progress, applyMs } = context.state;
   if (progress.applied?.state === 'done') return;
   const report = (applied: StepProgress): Promise<void> =>
     context.save({ progress: { ...context.state.progress, applied } });
   const short = commit.slice(0, 7);
-  await report({ state: 'working', words: `waiting for Flux to apply ${short}` });
+  await report({ state: 'working', words: `waiting for ${context.deployer.name} to apply ${short}` });
   try {
     const call = context.within(applyMs);
     await report(await applyCommit(context, { object, commit, mark: context.id }, call));
   } catch (error) {
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
-    await report({ state: 'failed', words: `Flux could not be asked to apply ${short}: ${error.wrong}` });
+    await report({
+      state: 'failed',
+      words: `${context.deployer.name} could not be asked to apply ${short}: ${error.wrong}`,
+    });
   }
 }
 
-type FluxPorts = Pick<StepContext<never>, 'gitHost' | 'flux' | 'clock'>;
+type DeployPorts = Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>;
 
 interface MergedObject {
   readonly object: ApplyState['object'];
@@ -268,40 +270,38 @@ interface MergedObject {
  * file, the result says so: something else may apply it. Safe to repeat.
  */
 export async function applyCommit(
-  ports: FluxPorts,
+  ports: DeployPorts,
   { object, commit, mark }: MergedObject,
   call: Call,
 ): Promise<StepProgress> {
-  const { flux, clock } = ports;
+  const { deployer, clock } = ports;
   const host = requireGitHost(ports);
   const { url } = await retryWhileUnavailable(clock, call, () => host.info(call));
-  const status = await retryWhileUnavailable(clock, call, () => flux.status(call));
-  const covered = findCoverage(status, { url, branch: host.base, path: object.path });
-  const [builder, why] =
-    covered.state === 'covered' ? [covered.kustomization] : [object.builtBy, covered.why];
-  if (builder === undefined) return { state: 'skipped', words: `Flux was not asked: ${why}` };
-  const { namespace, name } = builder;
+  const deployments = await retryWhileUnavailable(clock, call, () => deployer.deployments(call));
+  const coverage = deployments.coverageOf({ url, branch: host.base, path: object.path });
+  const [unit, why] = coverage.state === 'covered' ? [coverage.unit.id] : [object.builtBy, coverage.why];
+  if (unit === undefined) return { state: 'skipped', words: `${deployer.name} was not asked: ${why}` };
   const isDescendant = (other: CommitId): Promise<boolean> =>
     retryWhileUnavailable(clock, call, () => host.isDescendant({ ancestor: commit, of: other }, call));
-  const outcome = await flux.apply({ kustomization: { namespace, name }, commit, isDescendant }, mark, call);
-  return describeOutcome(outcome, formatObjectName({ namespace, name }));
+  const outcome = await deployer.apply({ unit, commit, isDescendant }, mark, call);
+  return describeOutcome(outcome, deployer.name, formatObjectName(unit));
 }
 
-function describeOutcome(outcome: ApplyOutcome, name: string): StepProgress {
+function describeOutcome(outcome: ApplyOutcome, deployer: string, unit: string): StepProgress {
   switch (outcome.state) {
     case 'applied':
-      return { state: 'done', words: `Flux applied ${outcome.commit.slice(0, 7)} (${name})` };
+      return { state: 'done', words: `${deployer} applied ${outcome.commit.slice(0, 7)} (${unit})` };
     case 'suspended':
-      return { state: 'unsure', words: `Flux applies nothing now: ${outcome.what}` };
+      return { state: 'unsure', words: `${deployer} applies nothing now: ${outcome.what}` };
     case 'failed':
       return {
         state: 'failed',
-        words: `Flux failed: ${outcome.what}: ${outcome.message}`.slice(0, 500),
+        words: `${deployer} failed: ${outcome.what}: ${outcome.message}`.slice(0, 500),
       };
     case 'late':
-      return { state: 'unsure', words: `Flux has not applied it yet: ${outcome.what}`.slice(0, 500) };
+      return { state: 'unsure', words: `${deployer} has not applied it yet: ${outcome.what}`.slice(0, 500) };
     case 'gone':
-      return { state: 'failed', words: `Flux can't apply it: ${outcome.what}`.slice(0, 500) };
+      return { state: 'failed', words: `${deployer} can't apply it: ${outcome.what}`.slice(0, 500) };
   }
 }
 
@@ -445,14 +445,9 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
     return certificate === undefined ? { state: 'done', words: `${label} is gone` } : 'not-yet';
   }
   if (kind === 'Secret') {
-    const appliedBy = findApplyingKustomization(await context.flux.status(call), {
-      namespace,
-      name,
-      group: '',
-      kind,
-    });
+    const appliedBy = await findSecretApplier(context, call);
     return appliedBy === undefined
-      ? { state: 'done', words: `${label} is in no inventory of Flux any more` }
+      ? { state: 'done', words: `${label} is in no inventory of ${context.deployer.name} any more` }
       : 'not-yet';
   }
   if (!context.cluster.health().ready) return 'not-yet';
@@ -554,22 +549,21 @@ async function checkCertificate(context: StepContext<ApplyState>, call: Call): P
 
 /** The bot has no rights on Secrets: all it can see is that Flux has the object in its inventory. */
 async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
-  const { namespace, name } = context.state.object;
-  const appliedBy = findApplyingKustomization(await context.flux.status(call), {
-    namespace,
-    name,
-    group: '',
-    kind: 'Secret',
-  });
+  const appliedBy = await findSecretApplier(context, call);
   const { progress, object } = context.state;
   if (appliedBy === undefined && progress.applied?.state === 'skipped')
-    return { state: 'unsure', words: `Flux doesn’t apply ${object.path}: a person does` };
+    return { state: 'unsure', words: `${context.deployer.name} doesn’t apply ${object.path}: a person does` };
   if (appliedBy === undefined) return 'not-yet';
   if (progress.change === 'edit' && progress.applied?.state !== 'done') {
     // It was in the inventory before the change, too.
-    const words = `Flux was not seen to apply the change of Secret ${formatObjectName(context.state.object)}`;
+    const words = `${context.deployer.name} was not seen to apply the change of Secret ${formatObjectName(context.state.object)}`;
     return { state: 'unsure', words };
   }
   const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}; the Secret itself can't be looked at`;
   return { state: 'done', words };
+}
+
+async function findSecretApplier(context: StepContext<ApplyState>, call: Call): Promise<Applier | undefined> {
+  const { namespace, name } = context.state.object;
+  return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
 }

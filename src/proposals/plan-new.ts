@@ -86,7 +86,7 @@ export type PlanningContext = Pick<
   | 'secretSync'
   | 'workloads'
   | 'databases'
-  | 'flux'
+  | 'deployer'
   | 'certificates'
   | 'gitHost'
   | 'gitops'

@@ -3,7 +3,7 @@ import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { CommitId } from '../core/names.ts';
 import { BranchName, PropertyName, RepoPath } from '../core/names.ts';
-import type { Flux } from '../ports/flux.ts';
+import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import type { Vault } from '../ports/vault.ts';
 import { existingProperties } from '../secrets/write.ts';
@@ -19,7 +19,7 @@ export interface RebaseOptions {
     ProposalServices,
     'manifests' | 'proposals' | 'labels' | 'generatedBy' | 'approval' | 'people'
   >;
-  readonly flux: Pick<Flux, 'status'>;
+  readonly deployer: Pick<Deployer, 'deployments'>;
   readonly vault: Pick<Vault, 'properties'>;
 }
 
@@ -133,14 +133,14 @@ async function openSuccessor(
 
 /** Undefined if the change no longer fits, or only people can make it again. */
 async function planAgain(
-  { gitHost, gitops: { manifests }, flux, vault }: RebaseOptions,
+  { gitHost, gitops: { manifests }, deployer, vault }: RebaseOptions,
   { object, path, edit, progress }: ProposalRecord,
   { base, pushed }: { readonly base: CommitId; readonly pushed: CommitId },
   call: Call,
 ): Promise<Plan | undefined> {
   const { kind, path: file, namespace, name } = object;
   const target = { namespace, name };
-  const snapshot = snapshotAt(gitHost, flux, base, call);
+  const snapshot = snapshotAt(gitHost, deployer, base, call);
   const properties = progress.properties.flatMap((each) => PropertyName.safeParse(each).data ?? []);
   try {
     if (edit !== undefined) return undefined;

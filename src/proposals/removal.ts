@@ -268,7 +268,7 @@ async function reasonInGit(
   const { files, unreadable, isComplete } = await retryWhileUnavailable(context.clock, call, async () => {
     const head = await host.head(host.base, call);
     if (head === undefined) return { files: [], unreadable: [], isComplete: false };
-    return manifests.references(snapshotAt(host, context.flux, head, call).repository, path);
+    return manifests.references(snapshotAt(host, context.deployer, head, call).repository, path);
   });
   if (files.length > 0) return `${files.join(', ')} of ${host.base} names it`;
   if (unreadable.length > 0) return `${unreadable.join(', ')} of ${host.base} can’t be read, and may name it`;

@@ -7,18 +7,10 @@ import { formatObjectName, RepoPath } from '../core/names.ts';
 import { closestMatch } from '../core/text.ts';
 import type { Context } from '../engine/operation.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
-import type { Flux, FluxStatus, Kustomization } from '../ports/flux.ts';
-import {
-  buildersOf,
-  findApplyingKustomization,
-  findCoverage,
-  isBuiltFrom,
-  usersOfSecret,
-} from '../ports/flux.ts';
+import type { Deployer, Deployments } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type {
   Category,
-  CoveringKustomization,
   ManifestKind,
   ManifestName,
   Plan,
@@ -36,15 +28,15 @@ import { pullRequestFor } from './rejected-proposals.ts';
  * and forge-missing.
  */
 export async function readBase(
-  context: Pick<Context, 'call' | 'flux' | 'gitHost'>,
+  context: Pick<Context, 'call' | 'deployer' | 'gitHost'>,
   { proposals }: Pick<ProposalServices, 'proposals'>,
   target: ObjectName,
 ): Promise<{ readonly commit: CommitId; readonly snapshot: RepositorySnapshot }> {
-  const { call, flux } = context;
+  const { call, deployer } = context;
   const host = requireGitHost(context);
   await assertNotProposed(context, proposals, formatObjectName(target));
   const commit = await host.head(host.base, call);
-  if (commit !== undefined) return { commit, snapshot: snapshotAt(host, flux, commit, call) };
+  if (commit !== undefined) return { commit, snapshot: snapshotAt(host, deployer, commit, call) };
   throw new ChatelaineError({
     code: 'forge-missing',
     doing: `reading ${host.repository}`,
@@ -88,44 +80,36 @@ export async function assertNotProposed(
   }
 }
 
-/** The repository at one commit, with the Flux Kustomizations that build it. Flux is asked once, when first needed. */
+/** The repository at one commit, with the units that deploy it. The deployer is asked once, when first needed. */
 export function snapshotAt(
   host: GitHost,
-  flux: Pick<Flux, 'status'>,
+  deployer: Pick<Deployer, 'deployments'>,
   commit: CommitId,
   call: Call,
 ): RepositorySnapshot {
-  let status: ReturnType<Flux['status']> | undefined;
+  let requested: Promise<Deployments> | undefined;
   const read = async () => {
-    status ??= flux.status(call);
-    const [fluxStatus, { url }] = await Promise.all([status, host.info(call)]);
-    return { fluxStatus, url, branch: host.base };
+    requested ??= deployer.deployments(call);
+    const [deployments, { url }] = await Promise.all([requested, host.info(call)]);
+    return { deployments, base: { url, branch: host.base } };
   };
   return {
     repository: repositoryView(host, commit, call),
     async covering(path) {
-      const { fluxStatus, url, branch } = await read();
-      const coverage = findCoverage(fluxStatus, { url, branch, path });
-      return coverage.state === 'covered' ? toCovering(coverage.kustomization, fluxStatus) : undefined;
+      const { deployments, base } = await read();
+      const coverage = deployments.coverageOf({ ...base, path });
+      return coverage.state === 'covered' ? coverage.unit : undefined;
     },
-    async buildersOf(folder) {
-      const { fluxStatus, url, branch } = await read();
-      return buildersOf(fluxStatus, { url, branch, path: folder }).map(formatObjectName);
+    async buildersOf(path) {
+      const { deployments, base } = await read();
+      return deployments.unitsBuilding({ ...base, path }).map(({ id }) => formatObjectName(id));
     },
     async neededBy(secret, which) {
-      return usersOfSecret((await read()).fluxStatus, secret, which);
+      return (await read()).deployments.usersOfSecret(secret, which);
     },
     async appliedBy(object) {
-      const { fluxStatus, url, branch } = await read();
-      const found = findApplyingKustomization(fluxStatus, object);
-      if (found === undefined) return undefined;
-      const { namespace, name, source } = found;
-      return {
-        namespace,
-        name,
-        source: `${source.kind} ${formatObjectName(source)}`,
-        covering: isBuiltFrom(fluxStatus, found, { url, branch }) ? toCovering(found, fluxStatus) : undefined,
-      };
+      const { deployments, base } = await read();
+      return deployments.applierOf(object, base);
     },
   };
 }
@@ -147,23 +131,6 @@ export function withPlanned(snapshot: RepositorySnapshot, files: Plan['files']):
         return added.length === 0 ? entries : [...(entries ?? []), ...added];
       },
     },
-  };
-}
-
-function toCovering(kustomization: Kustomization, status: FluxStatus): CoveringKustomization {
-  const { namespace, name, path, components, decryption, targetNamespace, variables, waits } = kustomization;
-  const all = status.state === 'installed' ? status.kustomizations : [];
-  const dependents = all.filter(({ dependsOn }) =>
-    dependsOn.some((each) => each.namespace === kustomization.namespace && each.name === kustomization.name),
-  );
-  return {
-    kustomization: { namespace, name },
-    path,
-    components,
-    decrypts: decryption?.provider === 'sops',
-    targetNamespace,
-    holdsUp: waits ? dependents.map(formatObjectName) : [],
-    substitute: variables,
   };
 }
 
@@ -279,7 +246,7 @@ export async function assertNameIsFree(
   if (await isInCluster(context, name)) throw taken(`the cluster has the ${label} already`, name);
   const applied = await snapshot.appliedBy(appliedObject(name));
   if (applied !== undefined)
-    throw taken(`the Kustomization ${formatObjectName(applied)} applies the ${label} already`, name);
+    throw taken(`the ${applied.kind} ${formatObjectName(applied)} applies the ${label} already`, name);
 }
 
 async function isInCluster(
@@ -356,7 +323,7 @@ async function ownerOfSecret(
       const name = secret.slice(0, secret.length - suffix.length);
       const applied = await snapshot.appliedBy({ ...maker, namespace, name });
       if (applied !== undefined)
-        return `the ${maker.kind} ${name} of Kustomization ${formatObjectName(applied)}`;
+        return `the ${maker.kind} ${name} of ${applied.kind} ${formatObjectName(applied)}`;
     }
   }
   return undefined;

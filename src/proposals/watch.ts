@@ -14,7 +14,7 @@ import type { Operations } from '../engine/operation.ts';
 import type { BlockingFreeze, Freezes } from '../freeze/freeze.ts';
 import { findBlockingFreeze } from '../freeze/freeze.ts';
 import type { Cluster } from '../ports/cluster.ts';
-import type { Flux } from '../ports/flux.ts';
+import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ThreadedSurface } from '../ports/surface.ts';
@@ -564,7 +564,7 @@ export interface WatchProposalsOptions {
   readonly vault: Pick<Vault, 'properties'>;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecret' | 'sourceNamespaces'>;
-  readonly flux: Flux;
+  readonly deployer: Deployer;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly role: () => Role;
   readonly isQuiet?: () => boolean;

@@ -1,6 +1,7 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { oneLine as oneLineOfRules } from '../../src/clients/sops/rules.ts';
+import { isSameRepository } from '../../src/core/repository-url.ts';
 import { oneLine, quote } from '../../src/core/text.ts';
 import { parseDuration } from '../../src/core/time.ts';
 import { readExternalSecret } from '../../src/integrations/external-secrets/external-secret.ts';
@@ -9,7 +10,6 @@ import { readGenerator, readStore } from '../../src/integrations/external-secret
 import { readGitSource, readKustomization } from '../../src/integrations/flux/objects.ts';
 import { readWorkload } from '../../src/integrations/workloads/workload.ts';
 import { readServiceAccount } from '../../src/integrations/workloads/workload-index.ts';
-import { isSameRepository } from '../../src/ports/flux.ts';
 
 /*
  * Whoever may write one object in the cluster, or one file in the repository, chooses these texts. A pattern that takes

@@ -40,7 +40,7 @@ function dispatcherOf(command: Command, deadline?: number) {
     commands: [command],
     records: recordsIn(new FakeLeases()),
     ...clusterPorts(new FakeCluster()),
-    flux: new FakeFlux(),
+    deployer: new FakeFlux(),
     certificates: new FakeCertificates(),
     vault: new FakeVault(Date.now),
     operations: {

@@ -134,7 +134,7 @@ export class Replica {
       createGate: createGates({ freezes, permissions, clock: systemClock }),
       vault: this.#vault(),
       ...clusterPorts(this.#cluster()),
-      flux: new FakeFlux(),
+      deployer: new FakeFlux(),
       certificates: new FakeCertificates(),
       surface: this.#surface(),
       permissions,

@@ -136,7 +136,12 @@ test.each(['vault', 'cluster', 'secretSync', 'workloads', 'databases', 'snapshot
       () => ['media'],
       () => undefined,
     );
-    const ports = { ...house, ...clusterPorts(house.cluster), snapshots: new FakeSnapshots() };
+    const ports = {
+      ...house,
+      ...clusterPorts(house.cluster),
+      snapshots: new FakeSnapshots(),
+      deployer: house.flux,
+    };
     const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
     const guarded = gate.guard(ports)[name] as typeof port;
     await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });

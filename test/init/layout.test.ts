@@ -7,7 +7,8 @@ import type { AppLayout } from '../../src/init/layout.ts';
 import { readLayout } from '../../src/init/layout.ts';
 import { planFiles } from '../../src/init/plan.ts';
 import { chooseLocation } from '../../src/init/release.ts';
-import type { FluxStatus } from '../../src/ports/flux.ts';
+import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
+import type { FluxStatus } from '../../src/integrations/flux/status.ts';
 
 /* Repositories in miniature, in the shapes that homelabs have. The tree is built afterwards as Flux would. */
 
@@ -59,7 +60,7 @@ function fluxOf(paths: readonly string[], decrypts = true): FluxStatus {
 /** What a plan for a new release changes, and the repository with it. */
 function plan(files: Readonly<Record<string, string>>, flux: FluxStatus, name = 'chatelaine') {
   const checkout: Checkout = { folder: '/clone', files: new Map(Object.entries(files)) };
-  const layout: AppLayout = readLayout(checkout, flux, source);
+  const layout: AppLayout = readLayout(checkout, fluxDeployments(flux), source);
   const changes = planFiles({
     checkout,
     layout,
@@ -213,7 +214,7 @@ describe('where each cluster refers to a base that they share', () => {
 
 test('as long as nothing is published, the chart comes from Git and the image from who built it', () => {
   const checkout: Checkout = { folder: '/clone', files: new Map() };
-  const layout = readLayout(checkout, { state: 'not-installed' }, source);
+  const layout = readLayout(checkout, undefined, source);
   const image = 'registry.example.org:5000/chatelaine:0.1.0';
   const changes = planFiles({
     checkout,

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { plainText } from '../../src/core/card.ts';
-import type { AppliedObject } from '../../src/ports/flux.ts';
+import type { AppliedObject } from '../../src/ports/deployer.ts';
 import { certificate } from '../support/fake-certificates.ts';
 import { externalSecret, objectName, workload } from '../support/fake-cluster.ts';
 import { gitSource, kustomization, sightOf } from '../support/flux-objects.ts';

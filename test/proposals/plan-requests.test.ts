@@ -14,6 +14,7 @@ import {
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { Plan, RepositorySnapshot } from '../../src/proposals/manifests/manifests.ts';
 import { snapshotAt } from '../../src/proposals/repository.ts';
+import { objectName } from '../support/fake-cluster.ts';
 import { FakeFlux } from '../support/fake-flux.ts';
 import { sendInRounds } from '../support/send-in-rounds.ts';
 import { manifests } from './manifests/repository.ts';
@@ -87,7 +88,7 @@ async function plan(forge: GitHost): Promise<Plan> {
   const head = (await forge.head(base, call)) ?? expect.fail('no base');
   const place: RepositorySnapshot = {
     ...snapshotAt(forge, new FakeFlux(), head, call),
-    covering: () => ({ path: './kubernetes/apps' }),
+    covering: () => ({ id: objectName('flux-system/apps'), path: './kubernetes/apps' }),
   };
   return manifests().newExternalSecret(place, {
     target: { namespace: 'space-3' as Namespace, name: 'app-4' as ResourceName },

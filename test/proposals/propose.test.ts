@@ -104,7 +104,7 @@ describe('a new secret', () => {
       `done Flux applied ${commit.slice(0, 7)} (flux-system/jellyseerr)`,
       'done media/jellyseerr Ready with v1',
     ]);
-    expect(house.flux.asked.map(({ wanted }) => formatObjectName(wanted.kustomization))).toEqual([
+    expect(house.flux.asked.map(({ wanted }) => formatObjectName(wanted.unit))).toEqual([
       'flux-system/jellyseerr',
     ]);
     expect(house.vault.secrets.get('media/jellyseerr')?.custom['chatelaine-proven']).toBe('v1');

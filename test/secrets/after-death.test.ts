@@ -51,7 +51,7 @@ async function takeOver(vault: FakeVault, write: SetState['write'], pendingValue
     }),
     vault,
     ...clusterPorts(new FakeCluster()),
-    flux: new FakeFlux(),
+    deployer: new FakeFlux(),
     certificates: new FakeCertificates(),
     permissions,
     surface: {

@@ -1,7 +1,7 @@
 import type { KubeObject, Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { buildFolder, prepareManifests } from '../../playground/kubernetes/flux/build.ts';
+import type { Kustomization } from '../../src/integrations/flux/objects.ts';
 import { folderOf, readKustomization } from '../../src/integrations/flux/objects.ts';
-import type { Kustomization } from '../../src/ports/flux.ts';
 
 /** What a cluster gets from a repository, at once and without a cluster. */
 export interface Cluster {

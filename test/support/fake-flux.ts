@@ -1,13 +1,16 @@
-import type { ApplyOutcome, CommitToApply, Flux, FluxStatus } from '../../src/ports/flux.ts';
+import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
+import type { FluxStatus } from '../../src/integrations/flux/status.ts';
+import type { ApplyOutcome, CommitToApply, Deployer } from '../../src/ports/deployer.ts';
 
 /** A Flux that says what a test wants it to say; not installed unless told. */
-export class FakeFlux implements Flux {
+export class FakeFlux implements Deployer {
+  readonly name = 'Flux';
   sight: FluxStatus = { state: 'not-installed' };
   outcome: ApplyOutcome | undefined;
   readonly asked: { readonly wanted: CommitToApply; readonly mark: string }[] = [];
 
-  async status() {
-    return this.sight;
+  async deployments() {
+    return fluxDeployments(this.sight);
   }
 
   async apply(wanted: CommitToApply, mark: string): Promise<ApplyOutcome> {

@@ -1,4 +1,5 @@
-import type { FluxStatus, GitSource, Kustomization } from '../../src/ports/flux.ts';
+import type { GitSource, Kustomization } from '../../src/integrations/flux/objects.ts';
+import type { FluxStatus } from '../../src/integrations/flux/status.ts';
 import { objectName } from './fake-cluster.ts';
 
 /** A Kustomization that is Ready, with what a test wants otherwise. */

@@ -8,7 +8,7 @@ const never = new Promise<never>(() => undefined);
 /** The ports that a replica has. */
 type Ports = Pick<
   RunOptions,
-  'vault' | 'cluster' | 'secretSync' | 'workloads' | 'databases' | 'flux' | 'certificates' | 'surface'
+  'vault' | 'cluster' | 'secretSync' | 'workloads' | 'databases' | 'deployer' | 'certificates' | 'surface'
 > & {
   readonly leases: Leases;
   readonly forge: GitHost;

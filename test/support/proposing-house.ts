@@ -193,7 +193,7 @@ export function openProposingHouse(options: ProposingHouseOptions = {}): Proposi
     vault: through('vault', house.vault),
     cluster: house.cluster,
     secretSync: house.cluster,
-    flux: through('flux', house.flux),
+    deployer: through('deployer', house.flux),
     freezes: house.freezes,
     conflictMs: 0,
     role: options.role ?? (() => 'leader'),

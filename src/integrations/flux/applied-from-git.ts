@@ -3,9 +3,9 @@
 import { z } from 'zod';
 import type { ObjectName, RepositoryName } from '../../core/names.ts';
 import { formatObjectName, Namespace } from '../../core/names.ts';
-import type { GitSource, Kustomization } from '../../ports/flux.ts';
-import { hasRepositoryName } from '../../ports/flux.ts';
-import { folderOf, Reference, readKustomization } from './objects.ts';
+import { hasRepositoryName } from '../../core/repository-url.ts';
+import type { GitSource, Kustomization } from './objects.ts';
+import { readKustomization } from './objects.ts';
 import { isAsApplied, Ownership } from './ownership.ts';
 
 /** The repository in which people review changes. */
@@ -15,41 +15,6 @@ export interface ReviewedRepository {
   readonly url?: string;
   /** The folders that are packed from it for OCIRepositories, by `namespace/name`. */
   readonly artifacts?: Readonly<Record<string, string>>;
-}
-
-/**
- * Kustomizations of such artifacts, with their paths as the repository has them, and what they come from. A path in an
- * artifact begins at the folder that was packed.
- */
-export function followArtifacts(
-  kustomizations: readonly Kustomization[],
-  { url = '', branch, artifacts = {} }: ReviewedRepository,
-): { readonly kustomizations: readonly Kustomization[]; readonly sources: readonly GitSource[] } {
-  const packed = new Map(Object.entries(artifacts));
-  return {
-    kustomizations: kustomizations.map((each) => {
-      const folder = packed.get(formatObjectName(each.source));
-      if (each.source.kind !== 'OCIRepository' || folder === undefined) return each;
-      const inRepository = (path: string): string => folderOf(`${folder}/${path}`);
-      return { ...each, path: inRepository(each.path), components: each.components.map(inRepository) };
-    }),
-    sources: [...packed.keys()].flatMap((source) => {
-      const [namespace, name] = source.split('/');
-      const read = Reference.safeParse({ namespace, name }).data;
-      if (read?.namespace === undefined) return [];
-      return {
-        kind: 'OCIRepository' as const,
-        namespace: read.namespace,
-        name: read.name,
-        uid: '',
-        url,
-        branch,
-        folders: [],
-        suspended: false,
-        ready: { status: 'Unknown' as const, reason: '', message: '' },
-      };
-    }),
-  };
 }
 
 /** Flux's objects in the cluster, and the ExternalSecrets that they apply from the reviewed repository. */

@@ -9,12 +9,12 @@ import { formatObjectName } from '../../core/names.ts';
 import { resumeCommand } from '../../ports/cluster.ts';
 import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
-import type { Flux, FluxStatus, Kustomization } from '../../ports/flux.ts';
-import { findApplyingKustomization } from '../../ports/flux.ts';
+import { findApplyingKustomization } from './deployments.ts';
+import type { Kustomization } from './objects.ts';
+import type { FluxObjects, FluxReader } from './status.ts';
+import { readFluxStatus } from './status.ts';
 
-export interface FluxInspection {
-  readonly flux: Flux;
-  readonly send: Send;
+export interface FluxInspection extends FluxReader {
   /** The bot's own namespace. */
   readonly namespace: string;
 }
@@ -27,7 +27,7 @@ export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
     area: 'Flux',
     async inspect(call) {
       try {
-        const status = await inspection.flux.status(call);
+        const status = await readFluxStatus(inspection, call);
         if (status.state === 'not-installed') {
           return [fluxFindings.ok('Flux is not installed', 'the API server knows no kustomizations')];
         }
@@ -90,8 +90,6 @@ async function inspectReverting(send: Send, call: Call): Promise<readonly Findin
   ];
 }
 
-type InstalledFlux = FluxStatus & { readonly state: 'installed' };
-
 /** How Flux applies the bot: as a release, or as plain objects. */
 const ownKinds = [
   { group: 'helm.toolkit.fluxcd.io', kind: 'HelmRelease' },
@@ -99,7 +97,7 @@ const ownKinds = [
 ];
 
 /** Checks the Kustomization that applies the bot, and its source. */
-function checkOwnKustomization(sight: InstalledFlux, namespace: string): readonly Finding[] {
+function checkOwnKustomization(sight: FluxObjects, namespace: string): readonly Finding[] {
   const own = ownKinds
     .map((kind) => findApplyingKustomization(sight, { namespace, name: 'chatelaine', ...kind }))
     .find((each) => each !== undefined);
@@ -143,7 +141,7 @@ function notReady(what: string, { ready, namespace, name }: FluxObject): Finding
   return fluxFindings.warning(what, `${namespace}/${name}: ${message}`, [listFlux]);
 }
 
-function checkOthers({ kustomizations, sources }: InstalledFlux): readonly Finding[] {
+function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding[] {
   const namesOf = (chosen: readonly FluxObject[]): readonly string[] => chosen.map(formatObjectName);
   const [firstSuspended, ...otherSuspended] = [
     ...kustomizations.map((each) => ({ ...each, kind: 'kustomization' as const })),

@@ -10,8 +10,66 @@ import {
 import type { ObjectName } from '../../core/names.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
-import type { AppliedObject, GitSource, Kustomization } from '../../ports/flux.ts';
+import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
+
+export interface Kustomization extends ObjectName {
+  readonly uid: string;
+  readonly source: SourceName;
+  /** From the root of the repository, without `./`, leading or trailing slashes; empty for the root. */
+  readonly path: string;
+  /** Set on every object that it applies, so the files that it covers name no namespace themselves. */
+  readonly targetNamespace?: Namespace;
+  /** Folders of kustomize's components that it adds to what its path builds, from the root. */
+  readonly components: readonly string[];
+  /**
+   * What `${…}` in its files is replaced by; absent if it stays. What comes from ConfigMaps and Secrets (substituteFrom) is
+   * not in here.
+   */
+  readonly variables?: Readonly<Record<string, string>>;
+  /** How it reads encrypted files; absent: it can't. */
+  readonly decryption?: { readonly provider: string; readonly secret?: string };
+  /** Secrets in its namespace that it needs: to decrypt, to fill in variables, to reach another cluster. */
+  readonly secrets: readonly string[];
+  readonly prunes: boolean;
+  /** Whether it is Ready only once everything that it applies is. */
+  readonly waits: boolean;
+  readonly suspended: boolean;
+  /** It applies nothing until these are Ready. */
+  readonly dependsOn: readonly ObjectName[];
+  /** The message is our own: Flux's can quote a Secret. */
+  readonly ready: ReadyCondition;
+  /** The last commit that was applied and passed the health checks; absent before the first. */
+  readonly applied?: CommitId;
+  /** The last commit that it tried to apply, successfully or not. */
+  readonly attempted?: CommitId;
+  readonly inventory: readonly AppliedObject[];
+}
+
+export interface SourceName {
+  /** GitRepository, or OCIRepository. Others (Bucket, ExternalArtifact) are named, and can't be followed. */
+  readonly kind: string;
+  readonly namespace: Namespace;
+  readonly name: ResourceName;
+}
+
+/** What a branch of a repository comes from. */
+export interface GitSource extends ObjectName {
+  /** OCIRepository: the configuration says which folder it is packed from. Nothing else is known of it. */
+  readonly kind: 'GitRepository' | 'OCIRepository';
+  readonly uid: string;
+  readonly url: string;
+  /** The branch that it follows; absent if it follows a tag, a version or a commit. */
+  readonly branch?: string;
+  /** The Secret in its namespace that it logs in with. */
+  readonly secret?: string;
+  /** The only folders that it fetches; empty if it fetches everything. */
+  readonly folders: readonly string[];
+  readonly suspended: boolean;
+  readonly ready: ReadyCondition;
+  /** The last commit that it fetched. */
+  readonly fetched?: CommitId;
+}
 
 export const Reference = z.object({ name: ResourceName, namespace: Namespace.optional() });
 

@@ -3,9 +3,10 @@
 import { join, normalize } from 'node:path/posix';
 import type { Namespace } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
+import type { DeployUnit } from '../../ports/deployer.ts';
 import type { TextFile } from './kustomization.ts';
 import { kustomizationNames, localEntries } from './kustomization.ts';
-import type { CoveringKustomization, RepositoryView } from './manifests.ts';
+import type { RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
 /** Normalises a path: `./kubernetes/apps/` becomes `kubernetes/apps`, and the root becomes ''. */
@@ -58,7 +59,7 @@ const maxConcurrentFolders = 8;
  */
 export async function pathsBuilt(
   repository: RepositoryView,
-  { path, components = [], targetNamespace: namespace }: CoveringKustomization,
+  { path, components = [], targetNamespace: namespace }: DeployUnit,
 ): Promise<Built> {
   const files: BuiltPath[] = [];
   const roots: readonly BuiltPath[] = [

@@ -4,12 +4,12 @@ import { join } from 'node:path/posix';
 import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, ResourceName } from '../../core/names.ts';
+import type { Applier } from '../../ports/deployer.ts';
 import { cleanPath } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
 import { requireObject, secretNameOf, sharedWith } from './find-object.ts';
 import type {
-  ApplyingKustomization,
   Category,
   FoundManifest,
   ManifestKind,
@@ -102,19 +102,19 @@ export async function findEncryptedFile(
   return isRecord(file) && isRecord(file['sops']) && !('kind' in file) ? path : undefined;
 }
 
-function notInRepositoryError({ kind, target }: ObjectInGit, applied: ApplyingKustomization): Error {
-  const { source, covering } = applied;
-  const kustomization = `the Kustomization ${formatObjectName(applied)} applies it`;
+function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): Error {
+  const { source, isFromArtifact, covering } = applied;
+  const applier = `the ${applied.kind} ${formatObjectName(applied)} applies it`;
   const [wrong, next] =
     covering === undefined
       ? [
-          `${kustomization} from ${source ?? 'elsewhere'}, which doesn’t follow this branch of this repository`,
-          source?.startsWith('OCIRepository ') === true
+          `${applier} from ${source ?? 'elsewhere'}, which doesn’t follow this branch of this repository`,
+          isFromArtifact === true
             ? 'If that is packed from this repository, git.artifacts of the configuration says so. Otherwise change it where it is kept.'
             : 'Change it where that is kept.',
         ]
       : [
-          `${kustomization}, and no file that it builds has this name: a generator, a patch or a variable makes it`,
+          `${applier}, and no file that it builds has this name: a generator, a patch or a variable makes it`,
           `Look for those in ${cleanPath(covering.path) || 'the root'}, and change it by hand, in a pull request of your own.`,
         ];
   return planRefused({
@@ -137,7 +137,7 @@ export function plannedObject(
     target,
     path: file.path,
     secret: secret.success ? secret.data : target.name,
-    builtBy: survey.covering?.kustomization,
+    builtBy: survey.covering?.id,
   };
 }
 

@@ -10,7 +10,7 @@ import type {
   VaultPath,
 } from '../../core/names.ts';
 import { fillPath } from '../../core/names.ts';
-import type { AppliedObject } from '../../ports/flux.ts';
+import type { AppliedObject, Applier, DeployUnit } from '../../ports/deployer.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
 import type { ProposedProperty } from '../../secrets/sources.ts';
 
@@ -96,24 +96,17 @@ export interface Manifests {
 
 export interface RepositorySnapshot {
   readonly repository: RepositoryView;
-  /** The Flux Kustomization that builds a path; undefined if none does, or none is known. */
-  covering(path: string): CoveringKustomization | undefined | Promise<CoveringKustomization | undefined>;
-  /** The Flux Kustomization that has applied an object; undefined if none has, or none is known. */
-  appliedBy(object: AppliedObject): Promise<ApplyingKustomization | undefined>;
-  /** The Flux Kustomizations of this repository that build a folder: it is their path, or one of their components. */
+  /** The unit that builds a path; undefined if none does, or none is known. */
+  covering(path: string): DeployUnit | undefined | Promise<DeployUnit | undefined>;
+  /** The unit that has applied an object; undefined if none has, or none is known. */
+  appliedBy(object: AppliedObject): Promise<Applier | undefined>;
+  /** The units of this repository that build a folder: it is their path, or one of their components. */
   buildersOf(folder: string): Promise<readonly string[]>;
   /**
-   * Lists the Flux objects that can't work without a Secret. With 'working', lists them only if the Secret is known
+   * Lists the deployer's objects that can't work without a Secret. With 'working', lists them only if the Secret is known
    * to exist.
    */
   neededBy(secret: ObjectName, which?: 'all' | 'working'): Promise<readonly string[]>;
-}
-
-export interface ApplyingKustomization extends ObjectName {
-  /** Absent if it doesn't build this branch of this repository. */
-  readonly covering?: CoveringKustomization;
-  /** Its source: `OCIRepository flux-system/home-ops`. */
-  readonly source?: string;
 }
 
 /** A repository at one commit. It limits its own concurrency, so callers can request any number of files at once. */
@@ -121,25 +114,6 @@ export interface RepositoryView {
   readFile(path: string): Promise<string | undefined>;
   /** `''` is the root. */
   listFolder(path: string): Promise<readonly FolderEntry[] | undefined>;
-}
-
-/** The parts of a Flux Kustomization that matter here. */
-export interface CoveringKustomization {
-  readonly kustomization?: ObjectName;
-  /** `spec.path`, from the repository's root, with or without a leading `./`. */
-  readonly path: string;
-  readonly targetNamespace?: Namespace;
-  /** The directories of its `spec.components`. */
-  readonly components?: readonly string[];
-  /** The known variables of `spec.postBuild`. Absent if Flux substitutes no variables. */
-  readonly substitute?: Readonly<Record<string, string>>;
-  /**
-   * The Kustomizations that are blocked while any object of this one isn't Ready, such as an ExternalSecret whose
-   * value is missing.
-   */
-  readonly holdsUp?: readonly string[];
-  /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */
-  readonly decrypts?: boolean;
 }
 
 export interface NewExternalSecret extends NewObject {
@@ -179,7 +153,7 @@ export interface PlannedObject extends ManifestName {
   readonly path: string;
   /** The Kubernetes Secret that it produces. */
   readonly secret: ResourceName;
-  /** The Flux Kustomization that builds its file; absent if none is known to. */
+  /** The unit that builds its file; absent if none is known to. */
   readonly builtBy?: ObjectName | undefined;
 }
 

@@ -3,9 +3,10 @@
 import { basename, dirname, join } from 'node:path/posix';
 import type { ObjectName } from '../../core/names.ts';
 import { ResourceName } from '../../core/names.ts';
+import type { DeployUnit } from '../../ports/deployer.ts';
 import { planRefused } from './errors.ts';
 import { isSameObject } from './find-object.ts';
-import type { Category, CoveringKustomization, ManifestSettings, RepositorySnapshot } from './manifests.ts';
+import type { Category, ManifestSettings, RepositorySnapshot } from './manifests.ts';
 import { bootstrapFolder, configuredPath } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
 import type { Survey } from './survey.ts';
@@ -95,7 +96,7 @@ const appKinds = [
 interface AppFolder {
   readonly folder: string;
   /** The Flux Kustomization known to build the directory. Its own path may be elsewhere, if clusters share a base. */
-  readonly builtBy?: CoveringKustomization;
+  readonly builtBy?: DeployUnit;
 }
 
 /** Finds the directory of the file from which Flux applied the app with this name. */

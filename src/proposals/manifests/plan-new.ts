@@ -128,7 +128,7 @@ function planFile(kind: ManifestKind, { survey, path, notes }: Placement, conten
       target: request.target,
       path,
       secret: ResourceName.parse(secret),
-      builtBy: survey.covering?.kustomization,
+      builtBy: survey.covering?.id,
     },
   };
 }
@@ -151,7 +151,7 @@ export async function planWrittenFile(
   return {
     files: [{ path, text }, ...listing.files],
     notes: listing.notes,
-    object: { kind, target, path, secret, builtBy: survey.covering?.kustomization },
+    object: { kind, target, path, secret, builtBy: survey.covering?.id },
   };
 }
 
@@ -183,7 +183,7 @@ export async function planEncryptedSecret(
       target: request.target,
       path,
       secret: request.target.name,
-      builtBy: survey.covering?.kustomization,
+      builtBy: survey.covering?.id,
     },
   };
 }

@@ -2,6 +2,7 @@
 
 import { dirname, join } from 'node:path/posix';
 import type { Namespace, ObjectName } from '../../core/names.ts';
+import type { DeployUnit } from '../../ports/deployer.ts';
 import type { Built, BuiltPath } from './built-paths.ts';
 import {
   cleanPath,
@@ -16,7 +17,7 @@ import { planRefused } from './errors.ts';
 import { isChartTemplate, unescapeHelm } from './helm-chart.ts';
 import type { TextFile } from './kustomization.ts';
 import { localEntries, openKustomization } from './kustomization.ts';
-import type { CoveringKustomization, RepositorySnapshot, RepositoryView } from './manifests.ts';
+import type { RepositorySnapshot, RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
 /** The manifests and kustomization around a path in the repository. */
@@ -25,7 +26,7 @@ export interface Survey {
   readonly folder: string;
   /** Whether Helm renders the files in the folder. No kustomization applies to them then. */
   readonly isInChart: boolean;
-  readonly covering: CoveringKustomization | undefined;
+  readonly covering: DeployUnit | undefined;
   /**
    * The nearest kustomization file. Undefined if Flux builds every file, or if nothing is known to build the
    * directory.
@@ -67,7 +68,7 @@ export async function surveyAround(
   snapshot: RepositorySnapshot,
   path: string,
   target: ObjectName,
-  builtBy?: CoveringKustomization,
+  builtBy?: DeployUnit,
 ): Promise<Survey> {
   const { repository } = snapshot;
   const folder = dirname(path);

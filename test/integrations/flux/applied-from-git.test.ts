@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { RepositoryName } from '../../../src/core/names.ts';
 import { AppliedFromGit, readTracked } from '../../../src/integrations/flux/applied-from-git.ts';
-import type { GitSource, Kustomization } from '../../../src/ports/flux.ts';
+import type { GitSource, Kustomization } from '../../../src/integrations/flux/objects.ts';
 import { objectName } from '../../support/fake-cluster.ts';
 import { gitSource, kustomization } from '../../support/flux-objects.ts';
 import { manifest, startCluster, until } from '../cluster.ts';

@@ -8,9 +8,8 @@ import type {
   VaultPath,
 } from '../../../src/core/names.ts';
 import type { FetchSchema } from '../../../src/ports/cluster.ts';
+import type { Applier, DeployUnit } from '../../../src/ports/deployer.ts';
 import type {
-  ApplyingKustomization,
-  CoveringKustomization,
   ManifestSettings,
   Manifests,
   Plan,
@@ -70,8 +69,8 @@ export function manifests(changed: Partial<ManifestSettings> = {}): Manifests {
 /** In the usual layout, one Flux Kustomization builds each app's folder. */
 export function snapshotOf(
   files: Files,
-  covering?: Partial<CoveringKustomization> | 'none',
-  applied?: ApplyingKustomization,
+  covering?: Partial<DeployUnit> | 'none',
+  applied?: Applier,
 ): RepositorySnapshot {
   return {
     repository: repositoryOf(files),

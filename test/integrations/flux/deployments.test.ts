@@ -1,13 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import {
-  type Coverage,
-  findApplyingKustomization,
-  findCoverage,
-  isSameRepository,
-  usersOfSecret,
-} from '../../src/ports/flux.ts';
-import { objectName } from '../support/fake-cluster.ts';
-import { gitSource, kustomization, sightOf } from '../support/flux-objects.ts';
+import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
+import type { Coverage } from '../../../src/ports/deployer.ts';
+import { objectName } from '../../support/fake-cluster.ts';
+import { gitSource, kustomization, sightOf } from '../../support/flux-objects.ts';
 
 const url = 'https://github.com/robin/home-ops';
 const source = gitSource('flux-system/home-ops', { url });
@@ -22,9 +17,7 @@ const sight = sightOf(
 
 function told(coverage: Coverage): string {
   const { state } = coverage;
-  return state === 'covered'
-    ? `${coverage.kustomization.namespace}/${coverage.kustomization.name}`
-    : coverage.why;
+  return state === 'covered' ? `${coverage.unit.id.namespace}/${coverage.unit.id.name}` : coverage.why;
 }
 
 function at(path: string, more: object = {}) {
@@ -42,17 +35,17 @@ describe('the Kustomization of a file in Git is', () => {
       'no Kustomization of flux-system/home-ops',
     ],
   ])('%s', (_what, path, expected) => {
-    expect(told(findCoverage(sight, at(path)))).toContain(expected);
+    expect(told(fluxDeployments(sight).coverageOf(at(path)))).toContain(expected);
   });
 
   test('unknown if Flux follows another branch or repository', () => {
-    expect(told(findCoverage(sight, at('kubernetes/apps/x', { branch: 'next' })))).toBe(
+    expect(told(fluxDeployments(sight).coverageOf(at('kubernetes/apps/x', { branch: 'next' })))).toBe(
       'no GitRepository follows the branch next of this repository: flux-system/home-ops follows main',
     );
-    expect(told(findCoverage(sight, at('x', { url: 'https://github.com/robin/other' })))).toBe(
+    expect(told(fluxDeployments(sight).coverageOf(at('x', { url: 'https://github.com/robin/other' })))).toBe(
       "no GitRepository has the address of this repository; what Flux takes from Bucket can't be followed",
     );
-    expect(told(findCoverage({ state: 'not-installed' }, at('x')))).toBe(
+    expect(told(fluxDeployments({ state: 'not-installed' }).coverageOf(at('x')))).toBe(
       'Flux is not installed in this cluster',
     );
   });
@@ -62,7 +55,7 @@ describe('the Kustomization of a file in Git is', () => {
       [kustomization('a/one', { path: 'apps' }), kustomization('b/two', { path: 'apps' })],
       [source],
     );
-    expect(told(findCoverage(twice, at('apps/x')))).toBe('a/one and b/two both apply apps');
+    expect(told(fluxDeployments(twice).coverageOf(at('apps/x')))).toBe('a/one and b/two both apply apps');
   });
 
   test('unknown if the source fetches only other folders', () => {
@@ -70,8 +63,10 @@ describe('the Kustomization of a file in Git is', () => {
       [kustomization('flux-system/all', { path: '' })],
       [gitSource('flux-system/home-ops', { url, folders: ['talos'] })],
     );
-    expect(told(findCoverage(sparse, at('kubernetes/x')))).toContain('fetches other folders only');
-    expect(told(findCoverage(sparse, at('talos/x')))).toBe('flux-system/all');
+    expect(told(fluxDeployments(sparse).coverageOf(at('kubernetes/x')))).toContain(
+      'fetches other folders only',
+    );
+    expect(told(fluxDeployments(sparse).coverageOf(at('talos/x')))).toBe('flux-system/all');
   });
 });
 
@@ -84,24 +79,11 @@ test('an object belongs to the Kustomization that has it in its inventory', () =
   };
   const applied = kustomization('media/jellyfin', { inventory: [object] });
   const both = sightOf([kustomization('media/other'), applied], []);
-  expect(findApplyingKustomization(both, object)).toBe(applied);
-  expect(findApplyingKustomization(both, { ...object, name: 'sonarr' })).toBeUndefined();
-});
-
-describe('addresses of the same repository', () => {
-  test.each([
-    ['ssh://git@github.com/robin/home-ops.git', true],
-    ['git@github.com:robin/home-ops.git', true],
-    ['https://GitHub.com/Robin/home-ops/', true],
-    ['https://token@github.com/robin/home-ops', true],
-    ['ssh://git@github.com:22/robin/home-ops', true],
-    ['https://github.com:8443/robin/home-ops', false],
-    ['https://github.com/robin/home-ops-2', false],
-    ['https://evil.example/github.com/robin/home-ops', false],
-    ['not an address', false],
-  ])('%s: %s', (address, same) => {
-    expect(isSameRepository(url, address)).toBe(same);
+  expect(fluxDeployments(both).applierOf(object)).toMatchObject({
+    kind: 'Kustomization',
+    ...objectName('media/jellyfin'),
   });
+  expect(fluxDeployments(both).applierOf({ ...object, name: 'sonarr' })).toBeUndefined();
 });
 
 test('Flux can’t do without the Secrets that it logs in, decrypts and fills in variables with', () => {
@@ -109,11 +91,11 @@ test('Flux can’t do without the Secrets that it logs in, decrypts and fills in
     [kustomization('flux-system/apps', { secrets: ['sops-age', 'variables'] }), kustomization('media/apps')],
     [gitSource('flux-system/home-ops', { secret: 'deploy-key' })],
   );
-  expect(usersOfSecret(status, objectName('flux-system/sops-age'))).toEqual([
+  expect(fluxDeployments(status).usersOfSecret(objectName('flux-system/sops-age'))).toEqual([
     'Kustomization flux-system/apps',
   ]);
-  expect(usersOfSecret(status, objectName('flux-system/deploy-key'))).toEqual([
+  expect(fluxDeployments(status).usersOfSecret(objectName('flux-system/deploy-key'))).toEqual([
     'GitRepository flux-system/home-ops',
   ]);
-  expect(usersOfSecret(status, objectName('media/sops-age'))).toEqual([]);
+  expect(fluxDeployments(status).usersOfSecret(objectName('media/sops-age'))).toEqual([]);
 });

@@ -1,27 +1,20 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import {
-  annotateOnce,
-  listIfInstalled,
-  ownAnnotations,
-  undefinedIfMissing,
-} from '../../clients/kubernetes/api.ts';
+import { annotateOnce, ownAnnotations, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
-import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { pollUntilDeadline } from '../../core/poll.ts';
-import type { ApplyOutcome, CommitToApply, Flux, Kustomization } from '../../ports/flux.ts';
+import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { PolicyGuard } from '../admission-guard.ts';
-import type { ReviewedRepository } from './applied-from-git.ts';
-import { followArtifacts } from './applied-from-git.ts';
+import type { Kustomization } from './objects.ts';
 import { readGitSource, readKustomization } from './objects.ts';
 
-export interface FluxContext {
+export interface ApplyWatchOptions {
   readonly api: KubernetesApi;
   readonly guard: PolicyGuard;
   readonly clock: Clock;
@@ -30,24 +23,6 @@ export interface FluxContext {
   readonly pollMs: number;
   /** When to ask a source again that has answered without having the commit. */
   readonly refetchAfterMs: number;
-  readonly repository?: ReviewedRepository | undefined;
-}
-
-export function createFlux(context: FluxContext & { readonly send: Send }): Flux {
-  return {
-    async status(call) {
-      const [kustomizations, sources] = await Promise.all([
-        listIfInstalled(context.send, 'Kustomization', readKustomization, call),
-        listIfInstalled(context.send, 'GitRepository', readGitSource, call),
-      ]);
-      if (kustomizations === undefined) return { state: 'not-installed' };
-      const { repository } = context;
-      if (repository === undefined) return { state: 'installed', kustomizations, sources: sources ?? [] };
-      const followed = followArtifacts(kustomizations, repository);
-      return { state: 'installed', ...followed, sources: [...(sources ?? []), ...followed.sources] };
-    },
-    apply: (request, mark, call) => new ApplyWatch(context, request, mark, call).run(),
-  };
 }
 
 type StepResult = ApplyOutcome | 'waiting';
@@ -56,7 +31,7 @@ type FluxKind = 'Kustomization' | 'GitRepository';
 
 /** Asks Flux to apply a commit, and waits until it has. */
 export class ApplyWatch {
-  readonly #context: FluxContext;
+  readonly #options: ApplyWatchOptions;
   readonly #request: CommitToApply;
   readonly #mark: string;
   readonly #call: Call;
@@ -68,15 +43,15 @@ export class ApplyWatch {
   #isRequested = false;
   #waitingFor = 'Flux has not answered yet';
 
-  constructor(context: FluxContext, request: CommitToApply, mark: string, call: Call) {
-    this.#context = context;
+  constructor(options: ApplyWatchOptions, request: CommitToApply, mark: string, call: Call) {
+    this.#options = options;
     this.#request = request;
     this.#mark = mark;
     this.#call = call;
   }
 
   async run(): Promise<ApplyOutcome> {
-    const { clock, pollMs } = this.#context;
+    const { clock, pollMs } = this.#options;
     const outcome = await pollUntilDeadline({ clock, call: this.#call }, { intervalMs: pollMs }, async () => {
       const step = await this.#check().catch((error: unknown) => this.#tolerate(error));
       return step === 'waiting' ? undefined : step;
@@ -93,7 +68,7 @@ export class ApplyWatch {
   }
 
   async #check(): Promise<StepResult> {
-    const name = this.#request.kustomization;
+    const name = this.#request.unit;
     const what = `Kustomization ${formatObjectName(name)}`;
     const object = await this.#read('Kustomization', name);
     if (object === undefined) return { state: 'gone', what };
@@ -139,9 +114,9 @@ export class ApplyWatch {
 
   /** A Git host may show a merge only some moments after reporting it. */
   #refetchLater(): void {
-    const now = this.#context.clock.monotonic();
+    const now = this.#options.clock.monotonic();
     this.#handledAt ??= now;
-    if (now - this.#handledAt < this.#context.refetchAfterMs) return;
+    if (now - this.#handledAt < this.#options.refetchAfterMs) return;
     this.#attempts += 1;
     this.#handledAt = undefined;
   }
@@ -161,9 +136,9 @@ export class ApplyWatch {
   }
 
   #reportFailure(what: string, { reason, message }: ReadyCondition, commit?: CommitId): StepResult {
-    const now = this.#context.clock.monotonic();
+    const now = this.#options.clock.monotonic();
     if (this.#failing?.what !== what) this.#failing = { what, since: now };
-    if (now - this.#failing.since >= this.#context.failureGraceMs)
+    if (now - this.#failing.since >= this.#options.failureGraceMs)
       return { state: 'failed', what, reason, message, commit };
     this.#waitingFor = `${what} fails: ${message}`;
     return 'waiting';
@@ -198,13 +173,13 @@ export class ApplyWatch {
   async #requestReconcile(kind: FluxKind, { namespace, name }: ObjectName, mark: string): Promise<void> {
     const doing = `asking Flux to reconcile ${kind} ${namespace}/${name}`;
     const where = { kind, namespace, name };
-    await this.#context.guard.require(kind, doing, this.#call);
-    await annotateOnce(this.#context.api, { where, what: 'reconcile', mark, doing }, undefined, this.#call);
+    await this.#options.guard.require(kind, doing, this.#call);
+    await annotateOnce(this.#options.api, { where, what: 'reconcile', mark, doing }, undefined, this.#call);
   }
 
   #read(kind: FluxKind, { namespace, name }: ObjectName): Promise<unknown> {
     const where = { kind, namespace, name };
-    return undefinedIfMissing(this.#context.api.get(where, doingOf(kind, where), this.#call));
+    return undefinedIfMissing(this.#options.api.get(where, doingOf(kind, where), this.#call));
   }
 
   #assertParsed<T>(kind: FluxKind, name: ObjectName, object: T | undefined): T {

@@ -4,11 +4,11 @@ import type { GitTree, ReadTree } from '../../../playground/kubernetes/flux/buil
 import type { KubernetesApi } from '../../../src/clients/kubernetes/api.ts';
 import { CommitId, RepositoryName } from '../../../src/core/names.ts';
 import type { PolicyGuard } from '../../../src/integrations/admission-guard.ts';
-import { followArtifacts } from '../../../src/integrations/flux/applied-from-git.ts';
-import { createFlux } from '../../../src/integrations/flux/flux.ts';
-import { readKustomization } from '../../../src/integrations/flux/objects.ts';
-import type { ApplyOutcome } from '../../../src/ports/flux.ts';
-import { findCoverage } from '../../../src/ports/flux.ts';
+import { createFluxDeployer } from '../../../src/integrations/flux/deployer.ts';
+import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
+import { readGitSource, readKustomization } from '../../../src/integrations/flux/objects.ts';
+import { followArtifacts } from '../../../src/integrations/flux/status.ts';
+import type { ApplyOutcome } from '../../../src/ports/deployer.ts';
 import { manualClock } from '../../slack/manual-clock.ts';
 import type { TestCluster } from '../cluster.ts';
 import { call, codeOf, name, startCluster, until } from '../cluster.ts';
@@ -79,8 +79,8 @@ function apply(
   more: { ms?: number; mark?: string; isDescendant?: (other: CommitId) => Promise<boolean> } = {},
 ): Promise<ApplyOutcome> {
   const { ms = 10_000, mark = 'op-1', isDescendant } = more;
-  const asked = { kustomization: apps, commit: wanted, ...(isDescendant && { isDescendant }) };
-  return adapter.flux.apply(asked, mark, call(ms));
+  const asked = { unit: apps, commit: wanted, ...(isDescendant && { isDescendant }) };
+  return adapter.deployer.apply(asked, mark, call(ms));
 }
 
 function marksOf({ standIn }: TestCluster): readonly (string | undefined)[] {
@@ -93,20 +93,24 @@ function marksOf({ standIn }: TestCluster): readonly (string | undefined)[] {
 describe('Flux', () => {
   test('is reported as not installed if the cluster has no such kinds, which is no error', async () => {
     const cluster = await startCluster();
-    expect(await cluster.adapter.flux.status(call())).toMatchObject({
-      state: 'installed',
-      kustomizations: [],
-    });
+    const coverage = async () =>
+      (await cluster.adapter.deployer.deployments(call())).coverageOf({ url, branch: 'main', path: 'apps' });
+    expect(await coverage()).toMatchObject({ why: 'no GitRepository has the address of this repository' });
     cluster.standIn.faults.missingGroups.add('kustomize.toolkit.fluxcd.io');
-    expect(await cluster.adapter.flux.status(call())).toEqual({ state: 'not-installed' });
+    expect(await coverage()).toMatchObject({ why: 'Flux is not installed in this cluster' });
     expect(await apply(cluster, commit('a'))).toMatchObject({ state: 'gone' });
   });
 
   test('is listed with everything that decides which Kustomization applies a file', async () => {
     const cluster = await startFlux({ dependsOn: [{ name: 'store', namespace: 'security' }], suspend: true });
-    const sight = await cluster.adapter.flux.status(call());
-    expect(sight).toMatchObject({
-      state: 'installed',
+    const deployments = await cluster.adapter.deployer.deployments(call());
+    expect(deployments.unitsFollowing({ url, branch: 'main' })).toMatchObject([
+      { id: apps, path: 'apps', targetNamespace: 'media', substitute: { WORD: 'hello' } },
+    ]);
+    expect({
+      kustomizations: cluster.standIn.objects('Kustomization', 'flux-system').map(readKustomization),
+      sources: cluster.standIn.objects('GitRepository', 'flux-system').map(readGitSource),
+    }).toMatchObject({
       kustomizations: [
         {
           ...apps,
@@ -154,11 +158,12 @@ describe('Flux', () => {
       { path: 'kubernetes/apps', components: ['kubernetes/components/backup'] },
     ]);
     expect(
-      findCoverage(
-        { state: 'installed', ...followed },
-        { url, branch: 'main', path: 'kubernetes/apps/x.yaml' },
-      ),
-    ).toMatchObject({ state: 'covered', kustomization: apps });
+      fluxDeployments({ state: 'installed', ...followed }).coverageOf({
+        url,
+        branch: 'main',
+        path: 'kubernetes/apps/x.yaml',
+      }),
+    ).toMatchObject({ state: 'covered', unit: { id: apps } });
   });
 
   test('applies a commit on request: first the source, then the Kustomization', async () => {
@@ -168,13 +173,9 @@ describe('Flux', () => {
     expect(await apply(cluster, commit('b'))).toEqual({ state: 'applied', commit: commit('b') });
     expect(marksOf(cluster)[0]).toBe('op-1');
     expect(cluster.standIn.object('ConfigMap', 'media', 'two')?.data).toEqual({ word: 'hello' });
-    const sight = await cluster.adapter.flux.status(call());
-    expect(sight.state === 'installed' && sight.kustomizations[0]?.inventory).toContainEqual({
-      namespace: 'media',
-      name: 'two',
-      group: '',
-      kind: 'ConfigMap',
-    });
+    const deployments = await cluster.adapter.deployer.deployments(call());
+    const object = { namespace: 'media', name: 'two', group: '', kind: 'ConfigMap' };
+    expect(deployments.applierOf(object)).toMatchObject(apps);
   });
 
   test('gets no request for a commit that is already applied', async () => {
@@ -317,7 +318,7 @@ test('what fails after its source has recovered is given its own time to retry',
       return { ...made, metadata: { ...made.metadata, ...asked }, status };
     },
   };
-  const flux = createFlux({
+  const flux = createFluxDeployer({
     api: { get: async ({ kind }: { kind: string }) => objects[kind]?.() } as unknown as KubernetesApi,
     guard: { require: async () => undefined } as unknown as PolicyGuard,
     send: undefined as never,
@@ -328,7 +329,7 @@ test('what fails after its source has recovered is given its own time to retry',
   });
   let outcome: ApplyOutcome | undefined;
   const apply = async (): Promise<void> => {
-    outcome = await flux.apply({ kustomization: apps, commit: wanted }, 'op-1', call());
+    outcome = await flux.apply({ unit: apps, commit: wanted }, 'op-1', call());
   };
   void apply();
   await clock.advance(12_000);

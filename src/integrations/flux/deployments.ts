@@ -1,0 +1,177 @@
+/** Answers the Deployer port's questions from Flux's Kustomizations and sources. */
+
+import type { CommitId, ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { isSameRepository } from '../../core/repository-url.ts';
+import type {
+  AppliedObject,
+  Applier,
+  Coverage,
+  Deployments,
+  DeployUnit,
+  GitBranch,
+  GitLocation,
+} from '../../ports/deployer.ts';
+import type { GitSource, Kustomization } from './objects.ts';
+import type { FluxObjects, FluxStatus } from './status.ts';
+
+export function fluxDeployments(status: FluxStatus): Deployments {
+  const isInstalled = status.state === 'installed';
+  const flux: FluxObjects = isInstalled ? status : { kustomizations: [], sources: [] };
+  const following = (branch: GitBranch): readonly Kustomization[] =>
+    flux.kustomizations.filter((each) => isBuiltFrom(flux, each, branch));
+  return {
+    coverageOf: (location) =>
+      isInstalled ? findCoverage(flux, location) : uncovered('Flux is not installed in this cluster'),
+    unitsBuilding: (location) =>
+      following(location)
+        .filter(({ path, components }) => path === location.path || components.includes(location.path))
+        .map((each) => toUnit(flux, each)),
+    unitsFollowing: (branch) => following(branch).map((each) => toUnit(flux, each)),
+    followedBranch(url) {
+      const found = flux.sources.find((each) => each.branch !== undefined && isSameRepository(each.url, url));
+      return found?.branch === undefined ? undefined : { url: found.url, branch: found.branch };
+    },
+    applierOf: (object, branch) => findApplier(flux, object, branch),
+    usersOfSecret: (secret, which = 'all') => usersOfSecret(flux, secret, which),
+  };
+}
+
+function toUnit({ kustomizations }: FluxObjects, kustomization: Kustomization): DeployUnit {
+  const { namespace, name, path, components, decryption, targetNamespace, variables, waits } = kustomization;
+  const dependsOnIt = ({ dependsOn }: Kustomization): boolean =>
+    dependsOn.some((each) => each.namespace === namespace && each.name === name);
+  return {
+    id: { namespace, name },
+    path,
+    components,
+    decrypts: decryption?.provider === 'sops',
+    targetNamespace,
+    holdsUp: waits ? kustomizations.filter(dependsOnIt).map(formatObjectName) : [],
+    substitute: variables,
+  };
+}
+
+/** Finds the Kustomization that has this object in its inventory. */
+export function findApplyingKustomization(
+  { kustomizations }: FluxObjects,
+  object: AppliedObject,
+): Kustomization | undefined {
+  return kustomizations.find(({ inventory }) =>
+    inventory.some(
+      (each) =>
+        each.name === object.name &&
+        each.namespace === object.namespace &&
+        each.kind === object.kind &&
+        each.group === object.group,
+    ),
+  );
+}
+
+function findApplier(flux: FluxObjects, object: AppliedObject, branch?: GitBranch): Applier | undefined {
+  const found = findApplyingKustomization(flux, object);
+  if (found === undefined) return undefined;
+  const { namespace, name, source } = found;
+  return {
+    kind: 'Kustomization',
+    namespace,
+    name,
+    source: `${source.kind} ${formatObjectName(source)}`,
+    isFromArtifact: source.kind === 'OCIRepository',
+    covering: branch !== undefined && isBuiltFrom(flux, found, branch) ? toUnit(flux, found) : undefined,
+  };
+}
+
+/** Of the Kustomizations that follow the branch, picks the one with the longest path that contains the file. */
+function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
+  const sources = flux.sources.filter(({ url }) => isSameRepository(url, location.url));
+  const following = sources.filter(({ branch }) => branch === location.branch);
+  if (following.length === 0) return uncovered(explainMissingSource(flux, sources, location));
+  const [found, next] = flux.kustomizations
+    .flatMap((kustomization) => {
+      const source = following.find((each) => isSourceOf(each, kustomization));
+      return source !== undefined && isUnder(location.path, kustomization.path)
+        ? [{ kustomization, source }]
+        : [];
+    })
+    .toSorted((a, b) => b.kustomization.path.length - a.kustomization.path.length);
+  if (found === undefined) {
+    return uncovered(
+      `no Kustomization of ${following.map(formatObjectName).join(', ')} has a path above ${location.path || 'the root'}`,
+    );
+  }
+  if (next !== undefined && next.kustomization.path === found.kustomization.path) {
+    const both = [found, next].map(({ kustomization }) => formatObjectName(kustomization));
+    return uncovered(`${both.join(' and ')} both apply ${found.kustomization.path || 'the root'}`);
+  }
+  if (!isFetched(found.source, location.path)) {
+    return uncovered(
+      `GitRepository ${formatObjectName(found.source)} fetches other folders only (sparseCheckout)`,
+    );
+  }
+  return { state: 'covered', unit: toUnit(flux, found.kustomization) };
+}
+
+function explainMissingSource(
+  flux: FluxObjects,
+  sources: readonly GitSource[],
+  { branch }: GitBranch,
+): string {
+  if (sources.length > 0) {
+    const followed = sources.map(
+      (source) => `${formatObjectName(source)} follows ${source.branch ?? 'a tag or a commit'}`,
+    );
+    return `no GitRepository follows the branch ${branch} of this repository: ${followed.join(', ')}`;
+  }
+  const others = [...new Set(flux.kustomizations.map(({ source }) => source.kind))].filter(
+    (kind) => kind !== 'GitRepository',
+  );
+  const hint =
+    others.length === 0
+      ? ''
+      : `; what Flux takes from ${others.join(', ')} can't be followed${others.includes('OCIRepository') ? ', unless git.artifacts of the configuration says what it is packed from' : ''}`;
+  return `no GitRepository has the address of this repository${hint}`;
+}
+
+function usersOfSecret(
+  { kustomizations, sources }: FluxObjects,
+  { namespace, name }: ObjectName,
+  which: 'all' | 'working',
+): readonly string[] {
+  const counts = (each: Kustomization | GitSource, lastCommit: CommitId | undefined): boolean =>
+    each.namespace === namespace &&
+    (which === 'all' || lastCommit !== undefined || each.ready.status === 'True');
+  return [
+    ...kustomizations
+      .filter((each) => counts(each, each.applied) && each.secrets.includes(name))
+      .map((each) => `Kustomization ${formatObjectName(each)}`),
+    ...sources
+      .filter((each) => counts(each, each.fetched) && each.secret === name)
+      .map((each) => `${each.kind} ${formatObjectName(each)}`),
+  ];
+}
+
+function isBuiltFrom(
+  { sources }: FluxObjects,
+  kustomization: Kustomization,
+  { url, branch }: GitBranch,
+): boolean {
+  const source = sources.find((each) => isSourceOf(each, kustomization));
+  return source !== undefined && source.branch === branch && isSameRepository(source.url, url);
+}
+
+function isSourceOf(source: GitSource, { source: named }: Kustomization): boolean {
+  return named.kind === source.kind && named.namespace === source.namespace && named.name === source.name;
+}
+
+function isFetched({ folders }: GitSource, path: string): boolean {
+  return folders.length === 0 || folders.some((folder) => isUnder(path, folder));
+}
+
+function isUnder(path: string, folder: string): boolean {
+  return folder === '' || path === folder || path.startsWith(`${folder}/`);
+}
+
+function uncovered(why: string): Coverage {
+  return { state: 'uncovered', why };
+}

@@ -1,0 +1,129 @@
+/**
+ * The port for the GitOps controller that applies the repository to the cluster, such as Flux.
+ *
+ * A "unit" is the controller's object that builds one directory and applies the result, such as a Flux Kustomization.
+ */
+
+import type { Call } from '../core/call.ts';
+import type { CommitId, Namespace, ObjectName } from '../core/names.ts';
+
+export interface Deployer {
+  /** The product's name, for messages: `Flux`. */
+  readonly name: string;
+  /**
+   * Reads what is deployed now. Nothing is cached. A deployer that isn't installed deploys nothing, which is not an
+   * error. Throws kubernetes-denied, kubernetes-unreachable.
+   */
+  deployments(call: Call): Promise<Deployments>;
+  /**
+   * Asks the deployer to fetch and apply a commit. Waits until it has, or until the call times out (state 'late').
+   * `mark` identifies the request. Safe to repeat with the same mark, even after a crash: a commit that is already
+   * applied is not requested again. Throws policy-not-enforced, kubernetes-denied.
+   */
+  apply(request: CommitToApply, mark: string, call: Call): Promise<ApplyOutcome>;
+}
+
+/** Answers questions about what was deployed at one moment, without further requests. */
+export interface Deployments {
+  /** Finds the unit that applies a file or directory. The caller checks whether a kustomization file lists it. */
+  coverageOf(location: GitLocation): Coverage;
+  /** Lists the units that build exactly this directory, either as their path or as a component. */
+  unitsBuilding(location: GitLocation): readonly DeployUnit[];
+  /** Lists the units that build any part of this branch. */
+  unitsFollowing(branch: GitBranch): readonly DeployUnit[];
+  /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
+  followedBranch(url: string): GitBranch | undefined;
+  /**
+   * Finds the unit that has applied an object and still manages it. The result has `covering` only if that unit builds
+   * the given branch.
+   */
+  applierOf(object: AppliedObject, branch?: GitBranch): Applier | undefined;
+  /**
+   * Names the deployer's objects that stop working without a Secret. With 'working', names only those that have
+   * succeeded before, which shows that the Secret exists.
+   */
+  usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
+}
+
+export interface GitBranch {
+  readonly url: string;
+  readonly branch: string;
+}
+
+/** A file or directory in a branch. */
+export interface GitLocation extends GitBranch {
+  /** Relative to the repository's root: `kubernetes/apps/media/jellyfin/app`. */
+  readonly path: string;
+}
+
+/** A unit, with the settings that decide what its files become. */
+export interface DeployUnit {
+  readonly id: ObjectName;
+  /** The directory that it builds, relative to the repository's root. Empty for the root. */
+  readonly path: string;
+  /** The namespace that it sets on every object, so that its files don't need to name one. */
+  readonly targetNamespace?: Namespace;
+  /** The directories of the Kustomize components that it adds, relative to the repository's root. */
+  readonly components?: readonly string[];
+  /** The known values for `${…}` variables in its files. Absent if it substitutes no variables. */
+  readonly substitute?: Readonly<Record<string, string>>;
+  /**
+   * The units that are blocked while any object of this one isn't Ready, such as an ExternalSecret whose value is
+   * missing.
+   */
+  readonly holdsUp?: readonly string[];
+  /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */
+  readonly decrypts?: boolean;
+}
+
+export type Coverage =
+  | { readonly state: 'covered'; readonly unit: DeployUnit }
+  /** `why` is a sentence without its full stop. */
+  | { readonly state: 'uncovered'; readonly why: string };
+
+export interface AppliedObject {
+  /** Empty for a cluster-scoped kind. */
+  readonly namespace: string;
+  readonly name: string;
+  readonly group: string;
+  readonly kind: string;
+}
+
+/** The unit that has applied an object. */
+export interface Applier extends ObjectName {
+  /** The unit's kind, for messages: `Kustomization`. */
+  readonly kind: string;
+  /** Where its files come from, for messages: `OCIRepository flux-system/home-ops`. */
+  readonly source?: string;
+  /** Whether its source is a packed artifact, which `git.artifacts` can map to the repository. */
+  readonly isFromArtifact?: boolean;
+  /** Absent if it doesn't build the branch in question. */
+  readonly covering?: DeployUnit;
+}
+
+export interface CommitToApply {
+  readonly unit: ObjectName;
+  readonly commit: CommitId;
+  /**
+   * Tells whether another commit contains this one, because other changes may be merged in the meantime. Called once
+   * per commit. If absent, only this exact commit counts.
+   */
+  readonly isDescendant?: (commit: CommitId, call: Call) => Promise<boolean>;
+}
+
+export type ApplyOutcome =
+  /** As reported by the deployer. The applied object can still fail, so the caller verifies its status. */
+  | { readonly state: 'applied'; readonly commit: CommitId }
+  /** `what` names the suspended object. Nothing is applied until someone resumes it. */
+  | { readonly state: 'suspended'; readonly what: string }
+  /** `commit` is the commit that failed, if known. The message never quotes the deployer, which could leak a Secret. */
+  | {
+      readonly state: 'failed';
+      readonly what: string;
+      readonly reason: string;
+      readonly message: string;
+      readonly commit?: CommitId;
+    }
+  /** `what` says what was still pending at the timeout, as a sentence without its full stop. */
+  | { readonly state: 'late'; readonly what: string }
+  | { readonly state: 'gone'; readonly what: string };

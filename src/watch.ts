@@ -32,8 +32,8 @@ import type { Vault } from './ports/vault.ts';
 import type { ProposalServices } from './proposals/proposal.ts';
 import { defaultApplyTimeoutMs, secretsAwaitingValues } from './proposals/proposal.ts';
 import { remindDeletedPaths } from './proposals/removal.ts';
-import type { WatchProposalsOptions } from './proposals/watch.ts';
 import { ProposalWatch } from './proposals/watch.ts';
+import type { ProposalWatchOptions } from './proposals/watch-options.ts';
 import { stateOfDue } from './rotation/batch.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory, readerOf } from './rotation/inventory.ts';
@@ -114,7 +114,7 @@ export interface WatchOptions extends LeadershipOptions {
   /** Absent if there is no channel for alerts. */
   readonly alerts?: Omit<AlertOptions, 'role' | 'isQuiet' | 'records'>;
   /** Absent if there is no Git host. */
-  readonly proposals?: Omit<WatchProposalsOptions, 'role' | 'isQuiet' | 'surface' | 'vault'> & {
+  readonly proposals?: Omit<ProposalWatchOptions, 'role' | 'isQuiet' | 'surface' | 'vault'> & {
     readonly surface: ThreadedSurface;
     readonly vault: Pick<Vault, 'mount' | 'metadata' | 'properties'>;
   };

@@ -338,10 +338,10 @@ export function expiredCard(progress: ProposalProgress, freeze: BlockingFreeze):
 }
 
 /** Shown after the merge, while there is no ExternalSecret yet that a value could be entered for. */
-export function awaitingFluxCard(progress: ProposalProgress): Card {
+export function awaitingDeployerCard(progress: ProposalProgress, deployer: string): Card {
   return proposalCard(progress, {
     state: 'info',
-    title: `${describeProposed(progress)}: merged, waits for Flux`,
+    title: `${describeProposed(progress)}: merged, waits for ${deployer}`,
     lines: ['As soon as the cluster has it, you are asked for the value that only you have.'],
   });
 }

@@ -1,23 +1,24 @@
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
-import type { Card } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { type CommitId, type PropertyName, RepoPath } from '../core/names.ts';
-import { approvalContext, type GitHost, type Proposal } from '../ports/git-host.ts';
+import type { CommitId, PropertyName } from '../core/names.ts';
+import { RepoPath } from '../core/names.ts';
+import type { GitHost, Proposal } from '../ports/git-host.ts';
+import { approvalContext } from '../ports/git-host.ts';
 import { showApproval } from './approval.ts';
 import { editCard, notPushedCard, waitingCard } from './card.ts';
 import type { PlannedObject, RepositorySnapshot } from './manifests/manifests.ts';
+import { ProposalMessages } from './messages.ts';
 import { stateForChange } from './plan-addition.ts';
 import { parseTarget } from './plan-new.ts';
-import {
-  type ProposalContext,
-  type ProposalRecord,
-  type ProposalServices,
-  type ProposeState,
-  requireGitHost,
-  requireProposalServices,
-  type StoredProposal,
+import type {
+  ProposalContext,
+  ProposalRecord,
+  ProposalServices,
+  ProposeState,
+  StoredProposal,
 } from './proposal.ts';
+import { requireGitHost, requireProposalServices } from './proposal.ts';
 import { readBase } from './repository.ts';
 
 export interface EditRequest {
@@ -85,17 +86,17 @@ export interface EditWatchOptions {
   readonly gitHost: GitHost;
   readonly gitops: Pick<ProposalServices, 'manifests' | 'proposals'>;
   readonly clock: Pick<Clock, 'now'>;
-  /** With `last`, throws if the surface didn't accept the card. */
-  readonly show: (record: ProposalRecord, card: Card, call: Call, last?: boolean) => Promise<void>;
 }
 
 /** Follows encrypted files that people change themselves, where that differs from other proposals. */
 export class EditWatch {
   readonly #options: EditWatchOptions;
+  readonly #messages: ProposalMessages;
   /** Commits at which the file is known to be encrypted. A commit never changes, so each is read only once. */
   readonly #encryptedCommits = new LRUCache<string, true>({ max: 100 });
 
-  constructor(options: EditWatchOptions) {
+  constructor(options: EditWatchOptions, messages: ProposalMessages) {
+    this.#messages = messages;
     this.#options = options;
   }
 
@@ -104,11 +105,11 @@ export class EditWatch {
    * other.
    */
   async checkBranch(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
-    const { gitHost, gitops, clock, show } = this.#options;
+    const { gitHost, gitops, clock } = this.#options;
     const { record } = stored;
     const { expiresAt } = record;
     if (Date.parse(expiresAt) <= clock.now()) {
-      await show(record, notPushedCard(record.progress), call, true);
+      await this.#messages.showFinal(record, notPushedCard(record.progress), call);
       await gitops.proposals.forget(stored, call);
       return undefined;
     }
@@ -123,7 +124,7 @@ export class EditWatch {
     }
     const isPushed = branch.state === 'pushed';
     const problem = isPushed ? await this.#problemAt(record, branch.head, call) : undefined;
-    await show(record, editCard(record, { expires: expiresAt, isPushed, problem }), call);
+    await this.#messages.show(record, editCard(record, { expires: expiresAt, isPushed, problem }), call);
     if (problem !== undefined) await this.#addNote(stored, problem, call);
     return undefined;
   }
@@ -133,7 +134,7 @@ export class EditWatch {
    * whether it did.
    */
   async blockIfExposed(stored: StoredProposal, { head }: Proposal, call: Call): Promise<boolean> {
-    const { gitHost, show } = this.#options;
+    const { gitHost } = this.#options;
     const { record } = stored;
     if (record.edit === undefined) return false;
     const problem = await this.#problemAt(record, head, call);
@@ -141,7 +142,7 @@ export class EditWatch {
     const description = 'the encrypted file is not as it should be';
     await showApproval(gitHost, head, { context: approvalContext, state: 'pending', description }, call);
     const { approval: _outdated, ...progress } = record.progress;
-    await show(record, waitingCard(progress, { problem }), call);
+    await this.#messages.show(record, waitingCard(progress, { problem }), call);
     await this.#addNote(stored, problem, call);
     return true;
   }

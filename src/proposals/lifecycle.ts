@@ -1,0 +1,85 @@
+/** Moves one stored proposal forward, according to its phase. */
+
+import type { Call } from '../core/call.ts';
+import type { Proposal } from '../ports/git-host.ts';
+import { EditWatch } from './edit.ts';
+import type { ProposalMessages } from './messages.ts';
+import { phaseOf } from './phase.ts';
+import { endClosedProposal } from './phase-closed.ts';
+import { verifyMerge } from './phase-merged.ts';
+import { OpenProposals } from './phase-open.ts';
+import { VerifiedProposals } from './phase-verified.ts';
+import type { StoredProposal } from './proposal.ts';
+import { finishReplacing } from './rebase.ts';
+import type { ProposalWatchOptions } from './watch-options.ts';
+import { freezeBlocking } from './watch-options.ts';
+
+export class ProposalLifecycle {
+  readonly #options: ProposalWatchOptions;
+  readonly #messages: ProposalMessages;
+  readonly #edits: EditWatch;
+  readonly #open: OpenProposals;
+  readonly #verified: VerifiedProposals;
+
+  /** `onApplyEnded` is called with a proposal's ID when its 'apply' operation has ended or failed to start. */
+  constructor(options: ProposalWatchOptions, messages: ProposalMessages, onApplyEnded: (id: string) => void) {
+    this.#options = options;
+    this.#messages = messages;
+    this.#edits = new EditWatch(options, messages);
+    this.#open = new OpenProposals(options, messages, this.#edits);
+    this.#verified = new VerifiedProposals(options, messages, onApplyEnded);
+  }
+
+  /** Whether the proposal's 'apply' operation is running in this process. */
+  isBeingApplied(id: string): boolean {
+    return this.#verified.isBeingApplied(id);
+  }
+
+  /** Takes steps until the proposal has to wait for someone. Safe to repeat. */
+  async advance(stored: StoredProposal, call: Call): Promise<void> {
+    let next: StoredProposal | undefined = stored;
+    while (next !== undefined) next = await this.#step(next, call);
+  }
+
+  /** Returns the updated proposal if it needs another step right away. */
+  async #step(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
+    const { record } = stored;
+    const number = record.progress.proposal?.number;
+    if (number === undefined) return this.#runPhase(stored, undefined, call);
+    // An unfinished replacement decides which pull request to follow, so it comes first.
+    const isReplacing = (record.rebasing ?? record.replaces) !== undefined;
+    if (isReplacing && (await freezeBlocking(this.#options, record)) === undefined)
+      return finishReplacing(this.#options, stored, call);
+    if (record.messageRef === undefined) {
+      const posted = await this.#messages.postMissing(stored, call);
+      if (posted !== undefined) return posted;
+    }
+    return this.#runPhase(stored, await this.#options.gitHost.proposal(number, call), call);
+  }
+
+  async #runPhase(
+    stored: StoredProposal,
+    pull: Proposal | undefined,
+    call: Call,
+  ): Promise<StoredProposal | undefined> {
+    const phase = phaseOf(stored.record, pull);
+    switch (phase.name) {
+      case 'awaiting-pull-request':
+        return this.#edits.checkBranch(stored, call);
+      case 'open':
+        return this.#open.check(stored, phase.pull, call);
+      case 'closed':
+        await endClosedProposal(this.#options, this.#messages, stored, call);
+        return undefined;
+      case 'merged':
+      case 'held': {
+        const verified = await verifyMerge(this.#options, this.#messages, { stored, ...phase }, call);
+        if (verified !== undefined) await this.#verified.check(verified, phase.commit, call);
+        return undefined;
+      }
+      case 'verified':
+        await this.#verified.check(stored, phase.commit, call);
+        return undefined;
+    }
+  }
+}

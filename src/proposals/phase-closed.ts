@@ -1,0 +1,41 @@
+/** Ends a proposal whose pull request was closed without a merge. */
+
+import type { Call } from '../core/call.ts';
+import { closedCard, frozenProposalCard } from './card.ts';
+import type { ProposalMessages } from './messages.ts';
+import type { ProposalProgress, ProposalServices, StoredProposal } from './proposal.ts';
+import { deleteOwnBranch, discardRebase } from './rebase.ts';
+import type { ProposalWatchOptions } from './watch-options.ts';
+import { freezeBlocking } from './watch-options.ts';
+
+/** Nothing is written to Vault before a merge, so only the bot's own branches need cleaning up. */
+export async function endClosedProposal(
+  options: ProposalWatchOptions,
+  messages: ProposalMessages,
+  stored: StoredProposal,
+  call: Call,
+): Promise<void> {
+  const { gitHost, gitops, clock } = options;
+  const { record } = stored;
+  const progress = closedProgress(record.progress, gitops);
+  const freeze = await freezeBlocking(options, record);
+  if (freeze !== undefined) return messages.show(record, frozenProposalCard(progress, freeze), call);
+  if (record.edit === undefined) {
+    await deleteOwnBranch(gitHost, record.branch, call);
+    await discardRebase(gitHost, record, call);
+  }
+  // A pull request that was closed before its expiry was closed by a person.
+  const isExpired = Date.parse(record.expiresAt) <= clock.now();
+  await messages.showFinal(record, closedCard(progress, isExpired ? record.expiresAt : undefined), call);
+  await gitops.proposals.forget(stored, call);
+}
+
+/** Marks the proposal as closed, so that its card no longer waits for an approval. */
+function closedProgress(
+  progress: ProposalProgress,
+  { approval }: Pick<ProposalServices, 'approval'>,
+): ProposalProgress {
+  if (approval === 'anybody') return { ...progress, closed: true, approval: undefined };
+  if (progress.approval?.state === 'done') return { ...progress, closed: true };
+  return { ...progress, closed: true, approval: { state: 'skipped', words: 'nobody else approved it' } };
+}

@@ -1,0 +1,93 @@
+/** Checks a proposal whose pull request is open. */
+
+import type { Call } from '../core/call.ts';
+import type { CommitId } from '../core/names.ts';
+import { RepoPath } from '../core/names.ts';
+import { dayMs } from '../core/time.ts';
+import type { Proposal } from '../ports/git-host.ts';
+import { firstApproval, readApproval, showApproval } from './approval.ts';
+import { expiredCard, waitingCard } from './card.ts';
+import type { EditWatch } from './edit.ts';
+import type { ProposalMessages } from './messages.ts';
+import type { ProposalRecord, StepProgress, StoredProposal } from './proposal.ts';
+import { rebase } from './rebase.ts';
+import type { ProposalWatchOptions } from './watch-options.ts';
+import { freezeBlocking, isDueToExpire } from './watch-options.ts';
+
+/** How long before expiry the card starts to warn about it. */
+const expiryNoticeMs = 2 * dayMs;
+
+export class OpenProposals {
+  readonly #options: ProposalWatchOptions;
+  readonly #messages: ProposalMessages;
+  readonly #edits: EditWatch;
+  /** When the Git host first reported a conflict with the base branch, by the pull request's head commit. */
+  readonly #conflictSince = new Map<CommitId, number>();
+
+  constructor(options: ProposalWatchOptions, messages: ProposalMessages, edits: EditWatch) {
+    this.#options = options;
+    this.#messages = messages;
+    this.#edits = edits;
+  }
+
+  /** Returns the updated proposal if a conflict made a new pull request replace this one. */
+  async check(stored: StoredProposal, pull: Proposal, call: Call): Promise<StoredProposal | undefined> {
+    const { record } = stored;
+    if (isDueToExpire(this.#options, record)) {
+      await this.#expire(record, pull.number, call);
+      return undefined;
+    }
+    const isExpiring = Date.parse(record.expiresAt) - this.#options.clock.now() <= expiryNoticeMs;
+    if (await this.#edits.blockIfExposed(stored, pull, call)) return undefined;
+    const conflicts = this.#trackConflict(pull);
+    if (conflicts && (await freezeBlocking(this.#options, record)) === undefined) {
+      const rebased = await rebase(this.#options, stored, pull, call);
+      if (rebased !== undefined) return rebased;
+    }
+    const approval = await this.#updateApproval(record, pull, call);
+    const updated: ProposalRecord = { ...record, progress: { ...record.progress, approval } };
+    const card = waitingCard(updated.progress, { expires: updated.expiresAt, isExpiring, conflicts });
+    await this.#messages.show(updated, card, call);
+    if (approval.state === 'done' && record.progress.approval?.state !== 'done')
+      await this.#messages.reply(record, card, `#${pull.number} is approved`, call);
+    if (JSON.stringify(updated) !== JSON.stringify(record))
+      await this.#options.gitops.proposals.change(stored, updated, call);
+    return undefined;
+  }
+
+  /** Returns whether a conflict has lasted long enough to be real. Gitea briefly reports one after every push. */
+  #trackConflict({ mergeable, head }: Proposal): boolean {
+    if (mergeable !== 'no') {
+      this.#conflictSince.delete(head);
+      return false;
+    }
+    const now = this.#options.clock.monotonic();
+    const since = this.#conflictSince.get(head) ?? now;
+    this.#conflictSince.set(head, since);
+    return now - since >= this.#options.conflictMs;
+  }
+
+  async #updateApproval(
+    { actor, object }: ProposalRecord,
+    pull: Proposal,
+    call: Call,
+  ): Promise<StepProgress> {
+    const { gitHost, gitops } = this.#options;
+    if (gitops.approval === 'anybody') return firstApproval(gitops);
+    const file = RepoPath.parse(object.path);
+    const source = { proposal: pull, file, requester: actor, people: gitops.people };
+    const status = await readApproval(gitHost, source, call);
+    await showApproval(gitHost, pull.head, status, call);
+    return { state: status.state === 'success' ? 'done' : 'working', words: status.description };
+  }
+
+  /** Closes the pull request. The next check finds it closed, and ends the proposal. */
+  async #expire(record: ProposalRecord, number: number, call: Call): Promise<void> {
+    const { gitHost } = this.#options;
+    const freeze = await freezeBlocking(this.#options, record);
+    if (freeze !== undefined) return this.#messages.show(record, expiredCard(record.progress, freeze), call);
+    const text = 'Nobody merged this in time, so it is closed. Ask again in Slack if it is still wanted.';
+    await gitHost.comment(number, { mark: 'expired', text }, call);
+    await gitHost.closeProposal(number, call);
+  }
+}

@@ -1,0 +1,175 @@
+/** Starts the 'apply' operation for a verified merge, once Vault has the values that people must enter. */
+
+import type { Call } from '../core/call.ts';
+import { describeUnknown, isTransient } from '../core/errors.ts';
+import type { CommitId } from '../core/names.ts';
+import { existingProperties } from '../secrets/write.ts';
+import { applyCommit } from './apply.ts';
+import {
+  awaitingDeployerCard,
+  awaitingValuesCard,
+  awaitingVaultCard,
+  frozenProposalCard,
+  valuesNeededCard,
+} from './card.ts';
+import type { ProposalMessages } from './messages.ts';
+import type { ApplyState, ProposalRecord, StoredProposal } from './proposal.ts';
+import { missingValues } from './values.ts';
+import type { ProposalWatchOptions } from './watch-options.ts';
+import { freezeBlocking, idAfterMerge, isDueToExpire, proposalCheckTimeoutMs } from './watch-options.ts';
+
+/** How long to wait for the deployer to list an object that it has applied. */
+const inventoryTimeoutMs = 10_000;
+
+export class VerifiedProposals {
+  readonly #options: ProposalWatchOptions;
+  readonly #messages: ProposalMessages;
+  readonly #onApplyEnded: (id: string) => void;
+  /** The IDs of proposals whose 'apply' operation is running in this process. */
+  readonly #beingApplied = new Set<string>();
+  /** The IDs of proposals with a request to the deployer in progress. */
+  readonly #deploying = new Set<string>();
+  /** When an ExternalSecret was first seen in the cluster but not in the deployer's inventory, by proposal ID. */
+  readonly #unlistedSince = new Map<string, number>();
+
+  constructor(options: ProposalWatchOptions, messages: ProposalMessages, onApplyEnded: (id: string) => void) {
+    this.#options = options;
+    this.#messages = messages;
+    this.#onApplyEnded = onApplyEnded;
+  }
+
+  isBeingApplied(id: string): boolean {
+    return this.#beingApplied.has(id);
+  }
+
+  /** A value counts no matter who wrote it to Vault, or how. An expired proposal is applied without its values. */
+  async check(stored: StoredProposal, commit: CommitId, call: Call): Promise<void> {
+    const { gitops, vault, deployer } = this.#options;
+    const messages = this.#messages;
+    const { record } = stored;
+    const { expiresAt, progress } = record;
+    const isExpired = isDueToExpire(this.#options, record);
+    const outage = isExpired ? undefined : await this.#findVaultOutage(record, call);
+    if (outage !== undefined) return messages.show(record, awaitingVaultCard(progress, outage), call);
+    const missing = isExpired ? [] : ((await missingValues(vault, record, call)) ?? []);
+    if (missing.length === 0) return this.#startApply(stored, commit, call);
+    if (!(await this.#ensureDeployed(record, commit)))
+      return messages.show(record, awaitingDeployerCard(progress, deployer.name), call);
+    await messages.show(record, awaitingValuesCard(progress, missing, expiresAt), call);
+    if (record.valuesRequested === true) return;
+    await messages.post(record, valuesNeededCard(progress, missing), 'needs values', call);
+    await gitops.proposals.change(stored, { ...record, valuesRequested: true }, call);
+  }
+
+  /** Returns why Vault is unavailable, if it is. Unsealing can take hours, which is longer than an operation waits. */
+  async #findVaultOutage({ path }: ProposalRecord, call: Call): Promise<string | undefined> {
+    if (path === undefined) return undefined;
+    try {
+      await existingProperties(this.#options.vault, path, call);
+      return undefined;
+    } catch (error) {
+      if (call.signal.aborted) throw error;
+      // The operation reports any other error.
+      return isTransient(error) ? error.wrong : undefined;
+    }
+  }
+
+  /**
+   * Returns whether the ExternalSecret is in the cluster, which people need before they can enter a value. If it isn't,
+   * asks the deployer to apply it, in the background.
+   */
+  async #ensureDeployed(record: ProposalRecord, commit: CommitId): Promise<boolean> {
+    const { cluster, secretSync, deployer, log, applyMs } = this.#options;
+    const { id, object, requestId, actor } = record;
+    if (!cluster.health().ready) return false;
+    if (secretSync.externalSecret(object) !== undefined) return this.#trackInventory(record);
+    if (this.#deploying.has(id) || (await freezeBlocking(this.#options, record)) !== undefined) return false;
+    const call = { signal: AbortSignal.timeout(applyMs), requestId, actor };
+    this.#deploying.add(id);
+    void applyCommit(this.#options, { object, commit, mark: id }, call)
+      .catch((error: unknown) => {
+        log.warn(
+          { requestId, reason: describeUnknown(error) },
+          `${deployer.name} not asked to apply a proposal`,
+        );
+      })
+      .finally(() => this.#deploying.delete(id));
+    return false;
+  }
+
+  /**
+   * Returns whether to stop waiting for the deployer's inventory. An object appears there a moment after it is applied,
+   * and permission to enter a value can depend on that. If it never appears, people are asked anyway.
+   */
+  #trackInventory({ id, object }: ProposalRecord): boolean {
+    const { secretSync, clock } = this.#options;
+    if (secretSync.sourceNamespaces(object).length > 0) return true;
+    const now = clock.monotonic();
+    const since = this.#unlistedSince.get(id) ?? now;
+    this.#unlistedSince.set(id, since);
+    return now - since >= inventoryTimeoutMs;
+  }
+
+  /**
+   * Starts the operation in the background, unless writes are frozen. The proposal is deleted once the operation has
+   * ended, or once another bot pod has it.
+   */
+  async #startApply(stored: StoredProposal, commit: CommitId, call: Call): Promise<void> {
+    const { record } = stored;
+    const freeze = await freezeBlocking(this.#options, record);
+    if (freeze !== undefined)
+      return this.#messages.show(record, frozenProposalCard(record.progress, freeze), call);
+    const { operations, gitops, log } = this.#options;
+    const { id, requestId, actor, replyTo, messageRef } = record;
+    // An unreadable journal doesn't show that the operation was started, so the proposal must be kept.
+    if ((await operations.journalState(idAfterMerge(id), call)) === 'unknown') return;
+    const request = {
+      id: idAfterMerge(id),
+      kind: 'apply',
+      state: stateAfterMerge(record, commit, this.#options),
+      actor,
+      requestId,
+      replyTo,
+      locks: [],
+      messageRef,
+      continues: id,
+    };
+    void operations
+      .start(request)
+      .then(() => {
+        const signal = AbortSignal.timeout(proposalCheckTimeoutMs);
+        return gitops.proposals.forget(stored, { signal, requestId, actor });
+      })
+      .catch((error: unknown) => {
+        log.warn(
+          { operation: request.id, kind: request.kind, reason: describeUnknown(error) },
+          'could not start the operation that follows a proposal',
+        );
+      })
+      .finally(() => {
+        this.#beingApplied.delete(id);
+        this.#unlistedSince.delete(id);
+        this.#onApplyEnded(id);
+      });
+    this.#beingApplied.add(id);
+  }
+}
+
+function stateAfterMerge(
+  { progress, object, path, sources }: ProposalRecord,
+  commit: CommitId,
+  { applyMs, syncMs }: Pick<ProposalWatchOptions, 'applyMs' | 'syncMs'>,
+): ApplyState {
+  return {
+    progress,
+    object,
+    path,
+    sources,
+    commit,
+    readers: [],
+    consumers: [],
+    syncMs,
+    rolloutMs: 0,
+    applyMs,
+  };
+}

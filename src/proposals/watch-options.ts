@@ -1,0 +1,67 @@
+/** What the parts of the proposal watch share. */
+
+import type { Clock } from '../core/call.ts';
+import type { Log } from '../core/log.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Operations } from '../engine/operation.ts';
+import type { BlockingFreeze, Freezes } from '../freeze/freeze.ts';
+import { findBlockingFreeze } from '../freeze/freeze.ts';
+import type { Cluster } from '../ports/cluster.ts';
+import type { Deployer } from '../ports/deployer.ts';
+import type { GitHost } from '../ports/git-host.ts';
+import type { SecretSync } from '../ports/secret-sync.ts';
+import type { ThreadedSurface } from '../ports/surface.ts';
+import type { Vault } from '../ports/vault.ts';
+import type { ProposalRecord, ProposalServices } from './proposal.ts';
+import { touchedByProposal } from './proposal.ts';
+
+export interface ProposalWatchOptions {
+  readonly gitHost: GitHost;
+  readonly gitops: Omit<ProposalServices, 'encrypter'>;
+  readonly operations: Pick<Operations, 'start' | 'journalState'>;
+  readonly surface: ThreadedSurface;
+  readonly vault: Pick<Vault, 'properties'>;
+  readonly cluster: Pick<Cluster, 'health'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecret' | 'sourceNamespaces'>;
+  readonly deployer: Deployer;
+  readonly freezes: Pick<Freezes, 'readRecent'>;
+  readonly role: () => Role;
+  /** Whether it is quiet hours now. */
+  readonly isQuiet?: () => boolean;
+  readonly clock: Clock;
+  readonly log: Log;
+  /** How often each proposal is checked. */
+  readonly pollMs: number;
+  /** How often to look for requests for an immediate check. Absent if no webhook is configured to make them. */
+  readonly requestPollMs?: number;
+  /** How long the Git host must keep reporting a conflict before it counts. */
+  readonly conflictMs: number;
+  /** The timeout for the deployer to apply a merged proposal. */
+  readonly applyMs: number;
+  /** The timeout for External Secrets to sync it. */
+  readonly syncMs: number;
+}
+
+/** The timeout for one check of one proposal. */
+export const proposalCheckTimeoutMs = 60_000;
+
+/** Returns the freeze that blocks a proposal. Throws if the freezes can't be read, so that nothing is started. */
+export async function freezeBlocking(
+  { freezes }: Pick<ProposalWatchOptions, 'freezes'>,
+  record: ProposalRecord,
+): Promise<BlockingFreeze | undefined> {
+  return findBlockingFreeze(await freezes.readRecent(), () => touchedByProposal(record));
+}
+
+/** Expiry notifies the requester, so it is postponed during quiet hours. */
+export function isDueToExpire(
+  { clock, isQuiet }: Pick<ProposalWatchOptions, 'clock' | 'isQuiet'>,
+  { expiresAt }: Pick<ProposalRecord, 'expiresAt'>,
+): boolean {
+  return Date.parse(expiresAt) <= clock.now() && isQuiet?.() !== true;
+}
+
+/** The ID of the operation that applies a proposal. It is the same on every bot pod, so only one can be started. */
+export function idAfterMerge(id: string): string {
+  return `${id}a`;
+}

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest';
+import { CommitId } from '../../src/core/names.ts';
+import type { Proposal } from '../../src/ports/git-host.ts';
+import { phaseOf } from '../../src/proposals/phase.ts';
+import type { ProposalProgress } from '../../src/proposals/proposal.ts';
+
+const head = CommitId.parse('a'.repeat(40));
+const mergeCommit = CommitId.parse('b'.repeat(40));
+
+const unmerged = { progress: {} as ProposalProgress };
+const held = { progress: { merged: { state: 'done', words: 'merged' } } as ProposalProgress };
+const verified = { ...held, merged: mergeCommit };
+
+const pull = (state: Proposal['state'], more = {}) => ({ state, head, ...more }) as Proposal;
+
+test.each([
+  ['awaiting-pull-request', unmerged, undefined],
+  ['open', unmerged, pull('open')],
+  ['closed', unmerged, pull('closed')],
+  ['merged', unmerged, pull('merged', { mergeCommit })],
+  ['held', held, pull('merged', { mergeCommit })],
+  ['verified', verified, pull('merged', { mergeCommit })],
+])('derives the phase %s', (name, record, reported) => {
+  expect(phaseOf(record, reported).name).toBe(name);
+});
+
+test('a record that claims a verified merge does not override the Git host', () => {
+  expect(phaseOf(verified, pull('open')).name).toBe('open');
+  expect(phaseOf(verified, pull('closed')).name).toBe('closed');
+});
+
+test('a verification counts only for the commit that the Git host reports', () => {
+  const other = CommitId.parse('c'.repeat(40));
+  expect(phaseOf(verified, pull('merged', { mergeCommit: other }))).toMatchObject({
+    name: 'held',
+    commit: other,
+  });
+});
+
+test('uses the head commit if the Git host reports no merge commit', () => {
+  expect(phaseOf(unmerged, pull('merged'))).toMatchObject({ name: 'merged', commit: head });
+});

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { GitAdapter, GitAuth } from './clients/git/connect.ts';
 import { connectGit } from './clients/git/connect.ts';
-import type { ClusterAccess } from './clients/kubernetes/connection.ts';
+import type { ClusterAccess } from './clients/kubernetes/kubeconfig.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { connectVault } from './clients/vault/connect.ts';

@@ -1,7 +1,7 @@
 /** Lists what the cluster contains, for doctor checks of other systems. */
 
 import { z } from 'zod';
-import { listAll } from '../clients/kubernetes/api.ts';
+import { listAll } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { Call } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';

@@ -1,11 +1,13 @@
 /** Assembles the integrations behind their ports, on one connection to the cluster. */
 
 import { createApi } from '../clients/kubernetes/api.ts';
-import type { ClusterAccess } from '../clients/kubernetes/connection.ts';
-import { loadKubeConfig, openConnection, ServerClock } from '../clients/kubernetes/connection.ts';
+import { openConnection } from '../clients/kubernetes/connection.ts';
+import type { ClusterAccess } from '../clients/kubernetes/kubeconfig.ts';
+import { loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
 import { createLeases } from '../clients/kubernetes/leases.ts';
 import { readSchema } from '../clients/kubernetes/openapi.ts';
 import { createSend } from '../clients/kubernetes/request.ts';
+import { ServerClock } from '../clients/kubernetes/server-clock.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { systemClock } from '../core/call.ts';
 import type { Log } from '../core/log.ts';
@@ -20,20 +22,21 @@ import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { Workloads } from '../ports/workloads.ts';
-import { PolicyGuard } from './admission-guard.ts';
+import { PolicyGuard } from './admission/guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
 import { createCertificatesInspector } from './cert-manager/doctor.ts';
 import { ClusterCache } from './cluster-cache.ts';
 import type { ClusterInventory } from './cluster-inventory.ts';
 import { createInventory } from './cluster-inventory.ts';
 import { createDatabases } from './databases/databases.ts';
-import type { DatabasesInspection } from './databases/doctor.ts';
-import { createDatabasesInspector } from './databases/doctor.ts';
+import type { DatabasesInspection } from './databases/doctor/context.ts';
+import { createDatabasesInspector } from './databases/doctor/doctor.ts';
 import type { DeliveryContext } from './delivery-context.ts';
 import { createClusterInspector } from './doctor.ts';
+import { awaitSync } from './external-secrets/await-sync.ts';
 import type { SecretsInspection } from './external-secrets/doctor.ts';
 import { createSecretsInspector } from './external-secrets/doctor.ts';
-import { awaitSync, forceSync } from './external-secrets/force-sync.ts';
+import { forceSync } from './external-secrets/force-sync.ts';
 import { revalidateStore } from './external-secrets/revalidate-store.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import { listFailures } from './external-secrets/sync-failures.ts';
@@ -41,7 +44,8 @@ import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
 import { createFluxInspector } from './flux/doctor.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
-import { awaitRollout, restart, watchRollout } from './workloads/restart.ts';
+import { awaitRollout, watchRollout } from './workloads/await-rollout.ts';
+import { restart } from './workloads/restart.ts';
 
 export interface KubernetesOptions {
   readonly access: ClusterAccess;

@@ -2,8 +2,7 @@
 
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Clock } from '../core/call.ts';
-import { isKnownError } from '../core/errors.ts';
-import type { PolicyGuard } from './admission-guard.ts';
+import type { PolicyGuard } from './admission/guard.ts';
 import type { ClusterCache } from './cluster-cache.ts';
 
 export interface DeliveryContext {
@@ -15,11 +14,4 @@ export interface DeliveryContext {
   readonly failureGraceMs: number;
   /** How often the API server is polled while the watch is silent. */
   readonly fallbackPollMs: number;
-}
-
-/** A brief outage of the API server doesn't end the wait. */
-export function ignoreUnreachable(error: unknown): 'gone' | undefined {
-  if (isKnownError(error, 'kubernetes-missing')) return 'gone';
-  if (isKnownError(error)) return undefined;
-  throw error;
 }

@@ -3,11 +3,15 @@
 import { z } from 'zod';
 import { sendOnce } from '../clients/http.ts';
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
-import { createApi, listIfInstalled, undefinedIfMissing } from '../clients/kubernetes/api.ts';
-import type { ClusterAccess, Connection } from '../clients/kubernetes/connection.ts';
-import { loadKubeConfig, openConnection, ServerClock } from '../clients/kubernetes/connection.ts';
+import { createApi, undefinedIfMissing } from '../clients/kubernetes/api.ts';
+import type { Connection } from '../clients/kubernetes/connection.ts';
+import { openConnection } from '../clients/kubernetes/connection.ts';
+import type { ClusterAccess } from '../clients/kubernetes/kubeconfig.ts';
+import { loadKubeConfig } from '../clients/kubernetes/kubeconfig.ts';
+import { listIfInstalled } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import { createSend } from '../clients/kubernetes/request.ts';
+import { ServerClock } from '../clients/kubernetes/server-clock.ts';
 import { fetchReplicas } from '../clients/vault/replicas.ts';
 import type { Call, Clock } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';

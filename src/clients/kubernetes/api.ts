@@ -2,11 +2,9 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { ChatelaineError, isKnownError } from '../../core/errors.ts';
-import type { Asked } from './errors.ts';
-import { unexpectedAnswer } from './errors.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { Ask, Send } from './request.ts';
-import type { ResourceKind, Where } from './resources.ts';
+import type { Where } from './resources.ts';
 import { describeWhere, pathOf, resources } from './resources.ts';
 
 /**
@@ -247,110 +245,6 @@ function describeLeaseRequest(where: Where, doing: string) {
   return { where, doing: `${doing} ${describeWhere(where)}` };
 }
 
-/** An object's cached state, which is enough to attempt the annotation without reading the object first. */
-export interface KnownState {
-  readonly resourceVersion: string;
-  readonly mark?: string;
-}
-
-const StringMap = z.record(z.string(), z.string()).optional();
-
-/** An annotated object with its complete metadata, which is needed to verify a sync. */
-const Annotated = z.object({
-  metadata: z.object({
-    uid: z.string(),
-    resourceVersion: z.string(),
-    generation: z.number().optional(),
-    annotations: StringMap,
-    labels: StringMap,
-  }),
-  spec: z
-    .object({ template: z.object({ metadata: z.object({ annotations: StringMap }).optional() }).optional() })
-    .optional(),
-  status: z.object({ syncedResourceVersion: z.string().optional() }).optional(),
-});
-
-export type Annotated = z.infer<typeof Annotated>;
-
-const maxAttempts = 3;
-
-/**
- * Sets an annotation to `mark` unless it already has that value, so it is safe to repeat. Every attempt sends the
- * resourceVersion that it read (optimistic concurrency). Threat: a pod that wakes from a long pause overwrites the
- * mark of the pod that took over. Throws kubernetes-conflict if someone else's mark has appeared in between.
- */
-export async function annotateOnce(
-  api: KubernetesApi,
-  { check, ...change }: CheckedAnnotation,
-  known: KnownState | undefined,
-  call: Call,
-): Promise<Annotated> {
-  let state = known;
-  let previous: KnownState | undefined;
-  for (let attempt = 1; ; attempt += 1) {
-    if (state === undefined || state.mark === change.mark) {
-      const object = await readChecked(api, { check, ...change }, call);
-      state = stateOf(change, object);
-      if (state.mark === change.mark) return object;
-    }
-    if (previous !== undefined && previous.mark !== state.mark) throw annotatedByOtherFault(change);
-    previous = state;
-    try {
-      const { resourceVersion } = state;
-      return parse(change, await api.annotate({ ...change, resourceVersion }, call));
-    } catch (error) {
-      if (!isKnownError(error, 'kubernetes-conflict') || attempt > maxAttempts) throw error;
-      state = undefined;
-    }
-  }
-}
-
-interface CheckedAnnotation extends Omit<Annotation, 'resourceVersion'> {
-  /** Called with each version of the object that is read before annotating. Throw to prevent the annotation. */
-  readonly check?: ((object: unknown) => void) | undefined;
-}
-
-async function readChecked(api: KubernetesApi, change: CheckedAnnotation, call: Call): Promise<Annotated> {
-  const answer = await api.get(change.where, change.doing, call);
-  const object = parse(change, answer);
-  if (stateOf(change, object).mark !== change.mark) change.check?.(answer);
-  return object;
-}
-
-function parse({ where, doing }: Pick<Annotation, 'where' | 'doing'>, answer: unknown): Annotated {
-  const object = Annotated.safeParse(answer);
-  if (object.success) return object.data;
-  throw unexpectedAnswer({ verb: 'patch', where, doing });
-}
-
-function stateOf({ what }: Pick<Annotation, 'what'>, { metadata, spec }: Annotated): KnownState {
-  const mark =
-    what === 'restart'
-      ? spec?.template?.metadata?.annotations?.[restartAnnotation]
-      : metadata.annotations?.[ownAnnotations[what]];
-  return { resourceVersion: metadata.resourceVersion, mark };
-}
-
-function annotatedByOtherFault({ doing }: Pick<Annotation, 'doing'>): ChatelaineError {
-  return new ChatelaineError({
-    code: 'kubernetes-conflict',
-    doing,
-    wrong: 'somebody else changed it in the meantime',
-    state: 'Nothing changed.',
-    next: '`/secret status` shows who is working on it.',
-  });
-}
-
-/** All objects of a kind. Undefined if the cluster doesn't have the kind. */
-export async function listIfInstalled<T>(
-  send: Send,
-  kind: ResourceKind,
-  read: (object: unknown) => T | undefined,
-  call: Call,
-): Promise<readonly T[] | undefined> {
-  return (await undefinedIfMissing(listAll(send, kind, read, call)))?.items;
-}
-
 /** Returns the response, or undefined if the object or its kind doesn't exist. */
 export async function undefinedIfMissing<T>(response: Promise<T>): Promise<T | undefined> {
   try {
@@ -359,92 +253,4 @@ export async function undefinedIfMissing<T>(response: Promise<T>): Promise<T | u
     if (isKnownError(error, 'kubernetes-missing')) return undefined;
     throw error;
   }
-}
-
-const Page = z.object({
-  metadata: z.object({ resourceVersion: z.string().catch(''), continue: z.string().optional() }),
-  items: z.array(z.unknown()).nullish(),
-});
-
-/**
- * Lists all objects of a kind. Each is reduced as soon as its page arrives, so that ten thousand full objects are
- * never in memory. Throws the errors of `send`, including when the list expires between two pages.
- */
-export async function listAll<T>(
-  send: Send,
-  kind: ResourceKind,
-  read: (object: unknown) => T | undefined,
-  call: Call,
-): Promise<{ readonly resourceVersion: string; readonly items: T[] }> {
-  const where = { kind };
-  const asked: Asked = { verb: 'list', where, doing: `listing ${describeWhere(where)}` };
-  const items: T[] = [];
-  let resourceVersion = '';
-  const fetch: FetchPage = (query) =>
-    send({ ...asked, method: 'GET', path: pathOf(where), query, timeoutMs: 30_000 }, call);
-  for await (const page of listPages(asked, fetch)) {
-    resourceVersion = page.metadata.resourceVersion;
-    for (const object of page.items ?? []) {
-      const item = read(object);
-      if (item !== undefined) items.push(item);
-    }
-  }
-  return { resourceVersion, items };
-}
-
-type FetchPage = (query: Readonly<Record<string, string>>) => Promise<unknown>;
-
-/** Yields a list page by page. Throws the errors of `fetch`. */
-export async function* listPages(asked: Asked, fetch: FetchPage): AsyncGenerator<z.infer<typeof Page>> {
-  let limit = 500;
-  for (let next: string | undefined; ; ) {
-    const fetched = await fetchPage(fetch, limit, next);
-    const page = Page.safeParse(fetched.answer);
-    if (!page.success) throw unexpectedAnswer(asked);
-    yield page.data;
-    if (!page.data.metadata.continue) return;
-    ({ limit } = fetched);
-    next = page.data.metadata.continue;
-  }
-}
-
-/**
- * Retries with a smaller page if a page can't be read. Threat: anyone who can create very large objects could make a
- * page too long, and so hide all other objects.
- */
-async function fetchPage(
-  fetch: FetchPage,
-  limit: number,
-  next: string | undefined,
-): Promise<{ readonly answer: unknown; readonly limit: number }> {
-  try {
-    const query = { limit: String(limit), ...(next === undefined ? {} : { continue: next }) };
-    return { answer: await fetch(query), limit };
-  } catch (error) {
-    // An error with an HTTP status is a refusal, which a smaller page won't fix.
-    if (limit === 1 || !isKnownError(error, 'kubernetes-unexpected') || error.status !== undefined)
-      throw error;
-    return fetchPage(fetch, Math.ceil(limit / 10), next);
-  }
-}
-
-const Managed = z.object({
-  metadata: z.object({
-    managedFields: z
-      .array(
-        z.object({ manager: z.string(), time: z.string().optional(), subresource: z.string().optional() }),
-      )
-      .optional(),
-  }),
-});
-
-/**
- * When the API server stored the bot's annotation, in whole seconds of its own clock. It records this time for each
- * field manager.
- */
-export function annotatedAt(object: unknown): number | undefined {
-  const fields = Managed.safeParse(object).data?.metadata.managedFields ?? [];
-  const ours = fields.find(({ manager, subresource }) => manager === 'chatelaine' && !subresource);
-  const at = Date.parse(ours?.time ?? '');
-  return Number.isNaN(at) ? undefined : at;
 }

@@ -1,6 +1,7 @@
 /** Lets a caller wait for the next change to one cached object. */
 
 import type { Clock } from '../../core/call.ts';
+import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ResourceKind } from './resources.ts';
 
@@ -62,4 +63,11 @@ export class ChangeWaiter {
   close(): void {
     this.#unlisten();
   }
+}
+
+/** A brief outage of the API server doesn't end the wait. */
+export function ignoreUnreachable(error: unknown): 'gone' | undefined {
+  if (isKnownError(error, 'kubernetes-missing')) return 'gone';
+  if (isKnownError(error)) return undefined;
+  throw error;
 }

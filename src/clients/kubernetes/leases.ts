@@ -4,8 +4,9 @@ import { z } from 'zod';
 import { isKnownError } from '../../core/errors.ts';
 import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
 import type { KubernetesApi } from './api.ts';
-import { listPages, undefinedIfMissing } from './api.ts';
+import { undefinedIfMissing } from './api.ts';
 import { unexpectedAnswer } from './errors.ts';
+import { listPages } from './list.ts';
 
 const StringMap = z.record(z.string(), z.string()).catch({});
 

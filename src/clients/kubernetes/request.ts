@@ -6,9 +6,10 @@ import type { Log } from '../../core/log.ts';
 import { headerSafe } from '../../core/text.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { exchange, sendOnce } from '../http.ts';
-import type { Connection, ServerClock } from './connection.ts';
+import type { Connection } from './connection.ts';
 import type { Asked } from './errors.ts';
 import { noAnswerFault, refusalFault, unexpectedAnswer } from './errors.ts';
+import type { ServerClock } from './server-clock.ts';
 
 export interface SendOptions {
   readonly connection: Connection;

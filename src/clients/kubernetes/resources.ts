@@ -1,7 +1,5 @@
 /** The Kubernetes resources that the bot uses, with their API paths. */
 
-import type { StoreName } from '../../ports/secret-sync.ts';
-
 export const resources = {
   ExternalSecret: { base: '/apis/external-secrets.io/v1', plural: 'externalsecrets' },
   SecretStore: { base: '/apis/external-secrets.io/v1', plural: 'secretstores' },
@@ -58,10 +56,6 @@ export function pathOf({ kind, namespace, name, subresource }: Where): string {
   const inNamespace = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
   const object = name === undefined ? '' : `/${encodeURIComponent(name)}`;
   return `${base}${inNamespace}/${plural}${object}${subresource === undefined ? '' : `/${subresource}`}`;
-}
-
-export function whereOfStore({ kind, namespace, name }: StoreName): Where {
-  return { kind, name, namespace };
 }
 
 /** Describes a resource for messages: `ExternalSecret media/jellyfin`, `deployments`. */

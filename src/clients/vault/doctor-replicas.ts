@@ -1,8 +1,9 @@
 /** Doctor checks for the Vault nodes. */
 
 import { trimEndSlashes } from '../../core/text.ts';
+import { checkClock } from '../../ports/clock-skew.ts';
 import type { Finding } from '../../ports/doctor.ts';
-import { checkClock, findingsFor } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
 import type { Replica } from '../../ports/vault.ts';
 import type { ReplicaAddress } from './replicas.ts';
 import type { VaultConnection } from './request.ts';

@@ -4,7 +4,6 @@ import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
-import { describeWhere, whereOfStore } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
 import { isRecoverable } from '../../core/interruption.ts';
@@ -14,8 +13,10 @@ import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { Replica } from '../../ports/vault.ts';
-import type { StoreSummary, VaultIdentity } from './stores.ts';
-import { layoutInOwnVault, pointsAtMount, readStore } from './stores.ts';
+import { checkStores, readStores } from './store-checks.ts';
+import type { VaultIdentity } from './stores.ts';
+
+const findings = findingsFor('External Secrets');
 
 export interface SecretsInspection {
   readonly api: KubernetesApi;
@@ -29,8 +30,6 @@ export interface SecretsInspection {
   /** References into the mount whose path Chatelaine doesn't accept. */
   readonly unsupportedReferences: () => { readonly references: number; readonly names: readonly string[] };
 }
-
-const findings = findingsFor('External Secrets');
 
 /** Checks that the External Secrets API is fully served, and that its stores use the bot's Vault. */
 export function createSecretsInspector(inspection: SecretsInspection): DoctorCheck {
@@ -90,175 +89,6 @@ async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly F
     ];
   }
   return [findings.ok(`${group}/v1 is served`, list.join(', '))];
-}
-
-export interface InspectedStore extends StoreSummary {
-  readonly auth?: { readonly mountPath: string; readonly role: string };
-}
-
-const List = z.object({ items: z.array(z.unknown()) });
-
-const Auth = z.object({
-  spec: z.object({
-    provider: z.object({
-      vault: z.object({
-        auth: z.object({ kubernetes: z.object({ mountPath: z.string(), role: z.string() }) }),
-      }),
-    }),
-  }),
-});
-
-/** Reads the stores from the API server, so that they are known even if the caches never fill. */
-export async function readStores(api: KubernetesApi, call: Call): Promise<readonly InspectedStore[]> {
-  const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
-  const found = await Promise.all(
-    kinds.map(async (kind) => {
-      const answer = await api.get({ kind }, `listing each ${kind}`, call, { limit: '500' });
-      return (List.safeParse(answer).data?.items ?? []).map((object) => {
-        const auth = Auth.safeParse(object).data?.spec.provider.vault.auth.kubernetes;
-        return { ...readStore(kind, object), auth };
-      });
-    }),
-  );
-  return found.flat();
-}
-
-export interface StoreExpectations {
-  readonly vault: VaultIdentity;
-  readonly role?: string;
-}
-
-const storeManifest = 'manifests/external-secrets/cluster-secret-store.yaml';
-
-/** Checks which Vault the stores use, and whether they are Ready. */
-export function checkStores(
-  stores: readonly InspectedStore[],
-  { vault, role }: StoreExpectations,
-  replicas: readonly Replica[],
-): readonly Finding[] {
-  const ours = stores.filter((store) => pointsAtMount(store, vault));
-  const others = stores.filter(
-    (store) => store.vault !== undefined && layoutInOwnVault(store, vault) === undefined,
-  );
-  const expected = `the bot writes to ${vault.addresses.join(' or ')}, mount ${vault.mount}`;
-  if (ours.length === 0) {
-    const fix = `Name the address that the stores use in vault.knownAs, or apply ${storeManifest} with yours.`;
-    return [
-      findings.error(
-        'no store reads the mount that the bot writes to',
-        `${listSome(stores.map(describeStore)) || 'there is no store'}; ${expected}`,
-        fix,
-      ),
-    ];
-  }
-  return [
-    ...ours.flatMap((store) => checkStore(store, role)),
-    ...checkStandbyReads(ours.map(vaultClientOf), replicas),
-    ...(others.length === 0
-      ? []
-      : [
-          findings.warning(
-            'stores read another Vault, so what they read is not seen',
-            `${listSome(others.map(describeStore))}; ${expected}`,
-            'Where it is the same Vault by another name: add that to vault.knownAs.',
-          ),
-        ]),
-  ];
-}
-
-function describeStore(store: InspectedStore): string {
-  const { vault, auth } = store;
-  if (vault === undefined) return `${describeWhere(whereOfStore(store))} of another provider`;
-  const login = auth === undefined ? '' : `, auth/${auth.mountPath}, role ${auth.role}`;
-  return `${describeWhere(whereOfStore(store))} at ${vault.server}, mount ${vault.path ?? 'in the keys'}${login}`;
-}
-
-function checkStore(store: InspectedStore, role: string | undefined): readonly Finding[] {
-  const { ready, vault, auth } = store;
-  const name = describeWhere(whereOfStore(store));
-  const fix = `Compare it with ${storeManifest}, and its role in Vault with manifests/vault/setup.sh.`;
-  return [
-    ready.status === 'True'
-      ? findings.ok(`${name} is Ready`, describeStore(store))
-      : findings.error(
-          `${name} is not Ready: External Secrets delivers nothing`,
-          `${ready.reason}: ${ready.message}; ${describeStore(store)}`,
-          fix,
-        ),
-    ...(vault?.version === 'v1'
-      ? [findings.error(`${name} reads the mount as KV v1`, describeStore(store), fix)]
-      : []),
-    ...(role !== undefined && auth?.role === role
-      ? [
-          findings.error(
-            `${name} logs in with the bot’s own role`,
-            `${describeStore(store)}: External Secrets has to read, and the bot must not`,
-            fix,
-          ),
-        ]
-      : []),
-  ];
-}
-
-/** A store or generator through which External Secrets reads Vault. `what` names it: `ClusterSecretStore vault`. */
-export interface VaultClient {
-  readonly what: string;
-  readonly server: string;
-}
-
-export function vaultClientOf(store: StoreSummary): VaultClient {
-  return { what: describeWhere(whereOfStore(store)), server: store.vault?.server ?? '' };
-}
-
-/**
- * Checks whether External Secrets may read from a standby node. Since OpenBao 2.5, standbys serve reads themselves,
- * with some lag. A sync right after a write can then deliver the old value and still be Ready.
- */
-export function checkStandbyReads(
-  clients: readonly VaultClient[],
-  replicas: readonly Replica[],
-): readonly Finding[] {
-  return clients.flatMap((client) => {
-    const { what, server } = client;
-    const pinned =
-      replicas.length > 1 ? replicas.find(({ address }) => sameHost(address, server)) : undefined;
-    if (pinned !== undefined) return [checkPinned(client, pinned)];
-    const answering = replicas.filter(({ version }) => version !== undefined && standbyServesReads(version));
-    if (replicas.length < 2 || answering.length === 0 || /active/.test(hostOf(server))) return [];
-    return [
-      findings.warning(
-        `${what} may be answered by a standby, which may be behind`,
-        `${server} is not known to be the active service; ${answering.map(({ name, version }) => `${name} ${version}`).join(', ')}`,
-        'Point its server at the service of the active replica (vault-active, openbao-active).',
-      ),
-    ];
-  });
-}
-
-function sameHost(one: string, other: string): boolean {
-  const host = hostOf(one);
-  return host !== '' && host === hostOf(other);
-}
-
-function hostOf(address: string): string {
-  return URL.canParse(address) ? new URL(address).host : '';
-}
-
-function checkPinned({ what }: VaultClient, { name, state, address }: Replica): Finding {
-  const fix = 'Point its server at the service, which follows the active replica.';
-  const evidence = `${address} is ${name}, ${state} now`;
-  return state === 'active'
-    ? findings.warning(`${what} points at a single replica`, evidence, fix)
-    : findings.error(`${what} points at a replica that is not active`, evidence, fix);
-}
-
-/**
- * Only OpenBao is detected, whose versions start at 2.0. HashiCorp Vault is at 1.x, and only its Enterprise edition
- * serves reads from standbys.
- */
-function standbyServesReads(version: string): boolean {
-  const [major = 0, minor = 0] = version.split('.').map(Number);
-  return major > 2 || (major === 2 && minor >= 5);
 }
 
 async function inspectFailures(

@@ -352,3 +352,11 @@ function statusFields(status: Manifest['status']) {
     syncedResourceVersion,
   };
 }
+
+export function parseSecret(object: unknown): SecretSummary | undefined {
+  try {
+    return readExternalSecret(object);
+  } catch {
+    return undefined;
+  }
+}

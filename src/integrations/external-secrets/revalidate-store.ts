@@ -1,10 +1,11 @@
 /** Asks External Secrets to validate a store again. */
 
-import { annotateOnce } from '../../clients/kubernetes/api.ts';
-import { describeWhere, whereOfStore } from '../../clients/kubernetes/resources.ts';
+import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
+import { describeWhere } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
 import type { DeliveryContext } from '../delivery-context.ts';
+import { whereOfStore } from './stores.ts';
 
 export async function revalidateStore(
   { api, guard }: DeliveryContext,

@@ -2,9 +2,10 @@
 
 import { z } from 'zod';
 import { boundedText, Conditions, readyCondition } from '../../clients/kubernetes/fields.ts';
+import type { Where } from '../../clients/kubernetes/resources.ts';
 import { Namespace, RoleName, VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
-import type { ReadyCondition } from '../../ports/secret-sync.ts';
+import type { ReadyCondition, StoreName } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import type { StoreRef } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
@@ -153,4 +154,8 @@ function normaliseAddress(text: string): string | undefined {
   const { protocol, hostname, port, pathname } = new URL(text);
   const host = hostname.replace(/\.$/, '').replace(/^([^.]+\.[^.]+)\.svc(?:\.cluster\.local)?$/, '$1');
   return `${protocol}//${host}:${port}${trimEndSlashes(pathname)}`;
+}
+
+export function whereOfStore({ kind, namespace, name }: StoreName): Where {
+  return { kind, name, namespace };
 }

@@ -1,6 +1,7 @@
 import { z } from 'zod';
+import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import { annotateOnce, ownAnnotations, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { ownAnnotations, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
 import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
@@ -10,7 +11,7 @@ import { formatObjectName } from '../../core/names.ts';
 import { pollUntilDeadline } from '../../core/poll.ts';
 import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import type { PolicyGuard } from '../admission-guard.ts';
+import type { PolicyGuard } from '../admission/guard.ts';
 import type { Kustomization } from './objects.ts';
 import { readGitSource, readKustomization } from './objects.ts';
 

@@ -1,6 +1,7 @@
 import { z } from 'zod';
-import { listAll, ownAnnotations } from '../../clients/kubernetes/api.ts';
+import { ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
+import { listAll } from '../../clients/kubernetes/list.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
 import { isRecoverable } from '../../core/interruption.ts';

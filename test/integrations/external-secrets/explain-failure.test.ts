@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { oneLine } from '../../../src/core/text.ts';
-import { newerFailure } from '../../../src/integrations/external-secrets/force-sync.ts';
-import { explainFailure } from '../../../src/integrations/external-secrets/sync-failures.ts';
+import { explainFailure } from '../../../src/integrations/external-secrets/explain-failure.ts';
+import { newerFailure } from '../../../src/integrations/external-secrets/sync-outcome.ts';
 import { data, secretSummary } from '../manifests.ts';
 
 const reading = 'error processing spec.data[0] (key: kv/data/app), err: ';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Namespace, ResourceName } from '../../../src/core/names.ts';
-import { evaluateRollout, lateRollout } from '../../../src/integrations/workloads/restart.ts';
+import { evaluateRollout, lateRollout } from '../../../src/integrations/workloads/rollout-outcome.ts';
 import type { RolloutStatus } from '../../../src/integrations/workloads/workload.ts';
 import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
 import { readServiceAccount, WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { plainText } from '../../../src/core/card.ts';
-import type { DynamicRoleStatus, Replica, StaticRoleStatus } from '../../../src/ports/vault.ts';
-import { call, manifest, startCluster, vaultStore } from '../cluster.ts';
+import { plainText } from '../../../../src/core/card.ts';
+import type { DynamicRoleStatus, Replica, StaticRoleStatus } from '../../../../src/ports/vault.ts';
+import { call, manifest, startCluster, vaultStore } from '../../cluster.ts';
 
 const hour = 3_600_000;
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { hastyClock } from '../support/hasty-clock.ts';
-import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from './cluster.ts';
+import { hastyClock } from '../../support/hasty-clock.ts';
+import { call, codeOf, fault, manifest, name, startCluster, vaultStore } from '../cluster.ts';
 
 const dryRuns = (received: readonly { readonly method: string; readonly url: string }[]) =>
   received.filter(({ method, url }) => method === 'PATCH' && url.includes('dryRun=All')).length;

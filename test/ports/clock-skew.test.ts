@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { checkClock, clockSkew, findingsFor } from '../../src/ports/doctor.ts';
+import { checkClock, clockSkew } from '../../src/ports/clock-skew.ts';
+import { findingsFor } from '../../src/ports/doctor.ts';
 
 const now = Date.parse('2026-11-24T12:00:00.500Z');
 const cut = Date.parse('2026-11-24T12:00:00.000Z');

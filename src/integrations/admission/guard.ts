@@ -1,17 +1,17 @@
 /** Verifies that the admission policy is enforced before the bot patches anything. */
 
 import { z } from 'zod';
-import type { KubernetesApi } from '../clients/kubernetes/api.ts';
-import { undefinedIfMissing } from '../clients/kubernetes/api.ts';
-import { listOf } from '../clients/kubernetes/fields.ts';
-import type { Where } from '../clients/kubernetes/resources.ts';
-import { whereOfStore } from '../clients/kubernetes/resources.ts';
-import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
-import { isRecoverable } from '../core/interruption.ts';
-import type { PolicyStatus } from '../ports/admission.ts';
-import type { GuardedKind } from '../ports/cluster.ts';
-import type { ClusterCache } from './cluster-cache.ts';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { listOf } from '../../clients/kubernetes/fields.ts';
+import type { Where } from '../../clients/kubernetes/resources.ts';
+import type { Call, Clock } from '../../core/call.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import type { PolicyStatus } from '../../ports/admission.ts';
+import type { GuardedKind } from '../../ports/cluster.ts';
+import type { ClusterCache } from '../cluster-cache.ts';
+import { whereOfStore } from '../external-secrets/stores.ts';
 
 export interface GuardOptions {
   readonly api: KubernetesApi;

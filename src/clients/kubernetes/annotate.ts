@@ -1,0 +1,123 @@
+/** Sets one of the bot's annotations exactly once, even if the call is repeated. */
+
+import { z } from 'zod';
+import type { Call } from '../../core/call.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import type { Annotation, KubernetesApi } from './api.ts';
+import { ownAnnotations, restartAnnotation } from './api.ts';
+import { unexpectedAnswer } from './errors.ts';
+
+/** An object's cached state, which is enough to attempt the annotation without reading the object first. */
+export interface KnownState {
+  readonly resourceVersion: string;
+  readonly mark?: string;
+}
+
+const StringMap = z.record(z.string(), z.string()).optional();
+
+/** An annotated object with its complete metadata, which is needed to verify a sync. */
+const Annotated = z.object({
+  metadata: z.object({
+    uid: z.string(),
+    resourceVersion: z.string(),
+    generation: z.number().optional(),
+    annotations: StringMap,
+    labels: StringMap,
+  }),
+  spec: z
+    .object({ template: z.object({ metadata: z.object({ annotations: StringMap }).optional() }).optional() })
+    .optional(),
+  status: z.object({ syncedResourceVersion: z.string().optional() }).optional(),
+});
+
+export type Annotated = z.infer<typeof Annotated>;
+
+const maxAttempts = 3;
+
+/**
+ * Sets an annotation to `mark` unless it already has that value, so it is safe to repeat. Every attempt sends the
+ * resourceVersion that it read (optimistic concurrency). Threat: a pod that wakes from a long pause overwrites the
+ * mark of the pod that took over. Throws kubernetes-conflict if someone else's mark has appeared in between.
+ */
+export async function annotateOnce(
+  api: KubernetesApi,
+  { check, ...change }: CheckedAnnotation,
+  known: KnownState | undefined,
+  call: Call,
+): Promise<Annotated> {
+  let state = known;
+  let previous: KnownState | undefined;
+  for (let attempt = 1; ; attempt += 1) {
+    if (state === undefined || state.mark === change.mark) {
+      const object = await readChecked(api, { check, ...change }, call);
+      state = stateOf(change, object);
+      if (state.mark === change.mark) return object;
+    }
+    if (previous !== undefined && previous.mark !== state.mark) throw annotatedByOtherFault(change);
+    previous = state;
+    try {
+      const { resourceVersion } = state;
+      return parse(change, await api.annotate({ ...change, resourceVersion }, call));
+    } catch (error) {
+      if (!isKnownError(error, 'kubernetes-conflict') || attempt > maxAttempts) throw error;
+      state = undefined;
+    }
+  }
+}
+
+interface CheckedAnnotation extends Omit<Annotation, 'resourceVersion'> {
+  /** Called with each version of the object that is read before annotating. Throw to prevent the annotation. */
+  readonly check?: ((object: unknown) => void) | undefined;
+}
+
+async function readChecked(api: KubernetesApi, change: CheckedAnnotation, call: Call): Promise<Annotated> {
+  const answer = await api.get(change.where, change.doing, call);
+  const object = parse(change, answer);
+  if (stateOf(change, object).mark !== change.mark) change.check?.(answer);
+  return object;
+}
+
+function parse({ where, doing }: Pick<Annotation, 'where' | 'doing'>, answer: unknown): Annotated {
+  const object = Annotated.safeParse(answer);
+  if (object.success) return object.data;
+  throw unexpectedAnswer({ verb: 'patch', where, doing });
+}
+
+function stateOf({ what }: Pick<Annotation, 'what'>, { metadata, spec }: Annotated): KnownState {
+  const mark =
+    what === 'restart'
+      ? spec?.template?.metadata?.annotations?.[restartAnnotation]
+      : metadata.annotations?.[ownAnnotations[what]];
+  return { resourceVersion: metadata.resourceVersion, mark };
+}
+
+function annotatedByOtherFault({ doing }: Pick<Annotation, 'doing'>): ChatelaineError {
+  return new ChatelaineError({
+    code: 'kubernetes-conflict',
+    doing,
+    wrong: 'somebody else changed it in the meantime',
+    state: 'Nothing changed.',
+    next: '`/secret status` shows who is working on it.',
+  });
+}
+
+const Managed = z.object({
+  metadata: z.object({
+    managedFields: z
+      .array(
+        z.object({ manager: z.string(), time: z.string().optional(), subresource: z.string().optional() }),
+      )
+      .optional(),
+  }),
+});
+
+/**
+ * When the API server stored the bot's annotation, in whole seconds of its own clock. It records this time for each
+ * field manager.
+ */
+export function annotatedAt(object: unknown): number | undefined {
+  const fields = Managed.safeParse(object).data?.metadata.managedFields ?? [];
+  const ours = fields.find(({ manager, subresource }) => manager === 'chatelaine' && !subresource);
+  const at = Date.parse(ours?.time ?? '');
+  return Number.isNaN(at) ? undefined : at;
+}

@@ -1,0 +1,96 @@
+/** Builds the client configuration for each way to reach the API server. */
+
+import { delimiter } from 'node:path';
+import { KubeConfig } from '@kubernetes/client-node';
+import { ChatelaineError } from '../../core/errors.ts';
+import { trimEndSlashes } from '../../core/text.ts';
+import { tokenFileUser } from './token-file.ts';
+
+/** How to reach the API server. */
+export type ClusterAccess =
+  /** In a pod, with its ServiceAccount. */
+  | { readonly how: 'in-cluster' }
+  /** Like kubectl, with the current context or the named one. `file` may name several, as KUBECONFIG does: `one:other`. */
+  | { readonly how: 'kubeconfig'; readonly file: string; readonly context?: string }
+  /** By URL. Plain HTTP is allowed only on loopback. */
+  | {
+      readonly how: 'server';
+      readonly server: string;
+      readonly tokenFile?: string;
+      readonly caFile?: string;
+    };
+
+/** Throws config-invalid if something can't be read. Sends no request yet. */
+export function loadKubeConfig(access: ClusterAccess): KubeConfig {
+  const config = new KubeConfig();
+  if (access.how === 'kubeconfig') loadKubeconfigFile(config, access);
+  else if (access.how === 'in-cluster') loadInCluster(config);
+  else loadAddress(config, access);
+  return config;
+}
+
+function loadKubeconfigFile(
+  config: KubeConfig,
+  { file, context }: ClusterAccess & { how: 'kubeconfig' },
+): void {
+  const [first = '', ...others] = file.split(delimiter).filter((each) => each !== '');
+  try {
+    config.loadFromFile(first);
+    for (const other of others) {
+      const more = new KubeConfig();
+      more.loadFromFile(other);
+      config.mergeConfig(more, true);
+    }
+  } catch {
+    throw invalid('the kubeconfig can not be read');
+  }
+  if (context !== undefined) config.setCurrentContext(context);
+  if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
+    const which = context === undefined ? 'its current context' : 'the context that is configured';
+    throw invalid(`the kubeconfig has no cluster and user for ${which}`);
+  }
+}
+
+function invalid(wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'reading how to reach Kubernetes',
+    wrong,
+    state: 'Nothing was started.',
+    next: 'Correct the kubernetes section of the configuration.',
+  });
+}
+
+const serviceAccountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
+
+function loadInCluster(config: KubeConfig): void {
+  config.loadFromCluster();
+  const cluster = config.getCurrentCluster();
+  if (cluster === null || !URL.canParse(cluster.server) || cluster.server.includes('undefined')) {
+    throw invalid('this is not a pod: KUBERNETES_SERVICE_HOST is not set');
+  }
+  config.loadFromClusterAndUser(cluster, tokenFileUser(`${serviceAccountFolder}/token`));
+}
+
+function loadAddress(
+  config: KubeConfig,
+  { server, tokenFile, caFile }: ClusterAccess & { how: 'server' },
+): void {
+  if (!URL.canParse(server)) throw invalid("the API server's address is not a URL");
+  const { protocol, hostname } = new URL(server);
+  const plain = protocol === 'http:';
+  // Threat: the token is sent over a network in plaintext.
+  if (plain && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname)) {
+    throw invalid("the API server's address must begin with https:// unless it is on loopback");
+  }
+  config.loadFromClusterAndUser(
+    {
+      name: 'server',
+      server: trimEndSlashes(server),
+      // The library requires this for any http address. For https it stays off.
+      skipTLSVerify: plain,
+      caFile,
+    },
+    tokenFile === undefined ? { name: 'nobody' } : tokenFileUser(tokenFile),
+  );
+}

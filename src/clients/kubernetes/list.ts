@@ -1,0 +1,88 @@
+/** Lists objects page by page. */
+
+import { z } from 'zod';
+import type { Call } from '../../core/call.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { undefinedIfMissing } from './api.ts';
+import type { Asked } from './errors.ts';
+import { unexpectedAnswer } from './errors.ts';
+import type { Send } from './request.ts';
+import type { ResourceKind } from './resources.ts';
+import { describeWhere, pathOf } from './resources.ts';
+
+/** All objects of a kind. Undefined if the cluster doesn't have the kind. */
+export async function listIfInstalled<T>(
+  send: Send,
+  kind: ResourceKind,
+  read: (object: unknown) => T | undefined,
+  call: Call,
+): Promise<readonly T[] | undefined> {
+  return (await undefinedIfMissing(listAll(send, kind, read, call)))?.items;
+}
+
+const Page = z.object({
+  metadata: z.object({ resourceVersion: z.string().catch(''), continue: z.string().optional() }),
+  items: z.array(z.unknown()).nullish(),
+});
+
+/**
+ * Lists all objects of a kind. Each is reduced as soon as its page arrives, so that ten thousand full objects are
+ * never in memory. Throws the errors of `send`, including when the list expires between two pages.
+ */
+export async function listAll<T>(
+  send: Send,
+  kind: ResourceKind,
+  read: (object: unknown) => T | undefined,
+  call: Call,
+): Promise<{ readonly resourceVersion: string; readonly items: T[] }> {
+  const where = { kind };
+  const asked: Asked = { verb: 'list', where, doing: `listing ${describeWhere(where)}` };
+  const items: T[] = [];
+  let resourceVersion = '';
+  const fetch: FetchPage = (query) =>
+    send({ ...asked, method: 'GET', path: pathOf(where), query, timeoutMs: 30_000 }, call);
+  for await (const page of listPages(asked, fetch)) {
+    resourceVersion = page.metadata.resourceVersion;
+    for (const object of page.items ?? []) {
+      const item = read(object);
+      if (item !== undefined) items.push(item);
+    }
+  }
+  return { resourceVersion, items };
+}
+
+type FetchPage = (query: Readonly<Record<string, string>>) => Promise<unknown>;
+
+/** Yields a list page by page. Throws the errors of `fetch`. */
+export async function* listPages(asked: Asked, fetch: FetchPage): AsyncGenerator<z.infer<typeof Page>> {
+  let limit = 500;
+  for (let next: string | undefined; ; ) {
+    const fetched = await fetchPage(fetch, limit, next);
+    const page = Page.safeParse(fetched.answer);
+    if (!page.success) throw unexpectedAnswer(asked);
+    yield page.data;
+    if (!page.data.metadata.continue) return;
+    ({ limit } = fetched);
+    next = page.data.metadata.continue;
+  }
+}
+
+/**
+ * Retries with a smaller page if a page can't be read. Threat: anyone who can create very large objects could make a
+ * page too long, and so hide all other objects.
+ */
+async function fetchPage(
+  fetch: FetchPage,
+  limit: number,
+  next: string | undefined,
+): Promise<{ readonly answer: unknown; readonly limit: number }> {
+  try {
+    const query = { limit: String(limit), ...(next === undefined ? {} : { continue: next }) };
+    return { answer: await fetch(query), limit };
+  } catch (error) {
+    // An error with an HTTP status is a refusal, which a smaller page won't fix.
+    if (limit === 1 || !isKnownError(error, 'kubernetes-unexpected') || error.status !== undefined)
+      throw error;
+    return fetchPage(fetch, Math.ceil(limit / 10), next);
+  }
+}

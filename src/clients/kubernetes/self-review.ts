@@ -1,0 +1,32 @@
+/** Asks the API server what the caller's own account is allowed to do. */
+
+import { z } from 'zod';
+import type { Call } from '../../core/call.ts';
+import type { KubernetesApi } from './api.ts';
+import { listOf } from './fields.ts';
+
+const strings = listOf(z.string());
+
+const Rules = z.object({
+  status: z.object({
+    incomplete: z.boolean().catch(false),
+    resourceRules: listOf(z.object({ verbs: strings, apiGroups: strings, resources: strings })),
+  }),
+});
+
+export async function rulesIn(api: KubernetesApi, namespace: string, call: Call) {
+  const doing = `asking Kubernetes what the bot may do in ${namespace}`;
+  const answer = await api.review('SelfSubjectRulesReview', { namespace }, doing, call);
+  const read = Rules.safeParse(answer).data?.status;
+  return { rules: read?.resourceRules ?? [], incomplete: read?.incomplete ?? true };
+}
+
+/** A rule as in SelfSubjectRulesReview. `*` matches anything. */
+export interface Rule {
+  readonly verbs: readonly string[];
+  readonly apiGroups: readonly string[];
+  readonly resources: readonly string[];
+}
+
+/** In parallel, so that inspecting a distant API server doesn't take too long. */
+export const maxConcurrentRequests = 6;

@@ -1,0 +1,137 @@
+/** Finds permissions that the bot's account has, but that the bot doesn't need. */
+
+import pLimit from 'p-limit';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Rule } from '../../clients/kubernetes/self-review.ts';
+import { maxConcurrentRequests, rulesIn } from '../../clients/kubernetes/self-review.ts';
+import type { Call } from '../../core/call.ts';
+import { count } from '../../core/text.ts';
+import type { Finding, MakeProblem } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+import type { BotNamespace, BotNamespaces, Danger } from '../../ports/rbac.ts';
+import { basicUserRights, dangers, neededRights } from '../permissions.ts';
+
+const findings = findingsFor('Kubernetes');
+
+const maxNamespaces = 100;
+
+/**
+ * Reports permissions that the bot doesn't need. It checks every namespace, because a single RoleBinding is enough to
+ * grant one.
+ */
+export async function inspectExcessRights(
+  api: KubernetesApi,
+  botNamespaces: BotNamespaces,
+  namespaces: readonly string[],
+  call: Call,
+): Promise<readonly Finding[]> {
+  const ours = Object.values(botNamespaces);
+  const checked = [...new Set([...ours, ...namespaces])].slice(0, maxNamespaces);
+  const limit = pLimit(maxConcurrentRequests);
+  const answers = await Promise.all(
+    checked.map((namespace) => limit(async () => ({ namespace, ...(await rulesIn(api, namespace, call)) }))),
+  );
+  const found = new Map<string, { readonly harmful: boolean; readonly namespaces: string[] }>();
+  for (const { namespace, rules } of answers) {
+    for (const { right, harmful } of findExcessRights(rules, botNamespaceOf(namespace, botNamespaces))) {
+      const known = found.get(right) ?? { harmful, namespaces: [] };
+      if (!known.namespaces.includes(namespace)) known.namespaces.push(namespace);
+      found.set(right, known);
+    }
+  }
+  const describeRights = (isHarmful: boolean): readonly string[] =>
+    [...found]
+      .filter(([, { harmful }]) => harmful === isHarmful)
+      .map(([right, { namespaces: all }]) => `${right} (${describeNamespaces(all, checked.length)})`);
+  const [harmful, harmless] = [describeRights(true), describeRights(false)];
+  return [
+    ...reportExcess('the account has rights that lead to Secrets or to more rights', harmful, findings.error),
+    ...reportExcess('the account has rights that the bot does not need', harmless, findings.warning),
+    ...(harmful.length + harmless.length > 0
+      ? []
+      : [
+          findings.ok(
+            'the account has no other rights',
+            `SelfSubjectRulesReview in ${count(checked.length, 'namespace')}`,
+          ),
+        ]),
+    ...(answers.some(({ incomplete }) => incomplete)
+      ? [
+          findings.unknown(
+            'whether that is all of its rights',
+            'the API server says that its answer is not complete: it asks somebody else, too',
+          ),
+        ]
+      : []),
+  ];
+}
+
+export interface ExcessRight {
+  /** For example `get secrets` or `* *.apps`. */
+  readonly right: string;
+  /** Whether the permission gives access to a Secret or to more permissions. */
+  readonly harmful: boolean;
+}
+
+/** All permissions in these rules that the bot doesn't need in this namespace. */
+export function findExcessRights(
+  rules: readonly Rule[],
+  botNamespace?: BotNamespace,
+): readonly ExcessRight[] {
+  return rules.flatMap(({ verbs, apiGroups, resources }) =>
+    apiGroups.flatMap((group) =>
+      resources.flatMap((resource) =>
+        verbs.flatMap((verb) => {
+          const right = { group, resource, verb };
+          if (isNeeded(right, botNamespace)) return [];
+          return [{ right: describe(right), harmful: dangers.some((danger) => overlaps(right, danger)) }];
+        }),
+      ),
+    ),
+  );
+}
+
+interface Right {
+  readonly group: string;
+  readonly resource: string;
+  readonly verb: string;
+}
+
+function isNeeded({ group, resource, verb }: Right, botNamespace: BotNamespace | undefined): boolean {
+  return [...neededRights, ...basicUserRights].some(
+    (need) =>
+      need.group === group &&
+      need.resource === resource &&
+      need.verbs.includes(verb) &&
+      (need.only === undefined || need.only === botNamespace),
+  );
+}
+
+function describe({ group, resource, verb }: Right): string {
+  return `${verb} ${resource}${group === '' ? '' : `.${group}`}`;
+}
+
+function overlaps({ group, resource, verb }: Right, danger: Danger): boolean {
+  const matches = (given: string, listed: readonly string[]): boolean =>
+    given === '*' || listed.includes('*') || listed.includes(given);
+  return matches(group, [danger.group]) && matches(resource, danger.resources) && matches(verb, danger.verbs);
+}
+
+function botNamespaceOf(namespace: string, { own, snapshots }: BotNamespaces): BotNamespace | undefined {
+  if (namespace === own) return 'own';
+  return namespace === snapshots ? 'snapshots' : undefined;
+}
+
+function describeNamespaces(namespaces: readonly string[], all: number): string {
+  return namespaces.length === all && all > 1 ? 'everywhere' : `in ${listSome(namespaces)}`;
+}
+
+function reportExcess(what: string, rights: readonly string[], worse: MakeProblem): readonly Finding[] {
+  if (rights.length === 0) return [];
+  const fix = [
+    'Find what binds it: ',
+    { code: 'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine' },
+    '; what the chart has is all it needs',
+  ];
+  return [worse(what, listSome(rights, 6), fix)];
+}

@@ -1,0 +1,59 @@
+/** Doctor checks for the Leases in which the bot stores its state. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Call, Clock } from '../../core/call.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import { checkClock } from '../../ports/clock-skew.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
+import { reinstall } from './reinstall.ts';
+
+const findings = findingsFor('Kubernetes');
+
+const CreatedObject = z.object({ metadata: z.object({ creationTimestamp: z.string() }) });
+
+/** Checks with a dry run that a Lease can be stored. The Lease's timestamp also reveals the API server's clock. */
+export async function inspectLeases(
+  { api, clock }: { readonly api: KubernetesApi; readonly clock: Clock },
+  namespace: string,
+  call: Call,
+): Promise<readonly Finding[]> {
+  const name = 'doctor';
+  const body = {
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { name, namespace },
+    spec: { holderIdentity: name },
+  };
+  const before = clock.now();
+  try {
+    const answer = await api.tryLease({ kind: 'Lease', namespace }, body, call);
+    const theirs = Date.parse(CreatedObject.safeParse(answer).data?.metadata.creationTimestamp ?? '');
+    return [
+      findings.ok(`Leases can be written in ${namespace}`, 'the API server tried one (dry run)'),
+      ...(Number.isNaN(theirs)
+        ? []
+        : [checkClock(findings, 'the API server', { server: theirs, before, after: clock.now() })]),
+      otherLeaseWriters(namespace),
+    ];
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [
+      findings.error(
+        `no Lease can be written in ${namespace}: no work can be begun`,
+        error.wrong,
+        reinstall(namespace),
+      ),
+    ];
+  }
+}
+
+/** Threat: anyone who can write a journal can make the bot resume work that nobody requested. */
+function otherLeaseWriters(namespace: string): Finding {
+  return findings.unknown(`who else may write Leases in ${namespace}`, 'the bot may ask for itself alone', [
+    'A person who may: ',
+    { code: `kubectl get rolebindings -n ${namespace} -o wide` },
+    ': the role edit is enough to write them',
+  ]);
+}

@@ -1,0 +1,87 @@
+/** Finds permissions that the bot needs, but that its account lacks. */
+
+import pLimit from 'p-limit';
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
+import type { Call } from '../../core/call.ts';
+import type { Finding, MakeProblem } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+import type { BotNamespaces, NeededRight } from '../../ports/rbac.ts';
+import { neededRights } from '../permissions.ts';
+import { reinstall } from './reinstall.ts';
+
+const findings = findingsFor('Kubernetes');
+
+/** Checks that the account has the permissions that the chart grants. */
+export async function inspectNeededRights(
+  api: KubernetesApi,
+  botNamespaces: BotNamespaces,
+  call: Call,
+): Promise<readonly Finding[]> {
+  const limit = pLimit(maxConcurrentRequests);
+  const needed = neededRights.filter(({ only }) => only === undefined || botNamespaces[only] !== undefined);
+  const checked = await Promise.all(
+    needed.flatMap((right) =>
+      right.verbs.map((verb) =>
+        limit(async () => ({
+          right,
+          verb,
+          allowed: await isAllowed(api, { right, verb, botNamespaces }, call),
+        })),
+      ),
+    ),
+  );
+  const missing = checked.filter(({ allowed }) => !allowed);
+  if (missing.length === 0) {
+    return [
+      findings.ok(
+        'the account has the rights that the bot needs',
+        `${checked.length} asked by SelfSubjectAccessReview`,
+      ),
+    ];
+  }
+  const describeRights = (isOptional: boolean): readonly string[] =>
+    missing
+      .filter(({ right }) => (right.optional ?? false) === isOptional)
+      .map(
+        ({ right, verb }) =>
+          `${verb} ${right.resource}${right.only === undefined ? '' : ` in ${botNamespaces[right.only]}`}`,
+      );
+  const report = (what: string, names: readonly string[], worse: MakeProblem): readonly Finding[] =>
+    names.length === 0 ? [] : [worse(what, listSome(names, 6), reinstall(botNamespaces.own))];
+  return [
+    ...report('the account lacks rights that the bot needs', describeRights(false), findings.error),
+    ...report(
+      'the account lacks rights without which answers are less complete',
+      describeRights(true),
+      findings.warning,
+    ),
+  ];
+}
+
+const Access = z.object({ status: z.object({ allowed: z.boolean() }) });
+
+async function isAllowed(
+  api: KubernetesApi,
+  {
+    right,
+    verb,
+    botNamespaces,
+  }: { readonly right: NeededRight; readonly verb: string; readonly botNamespaces: BotNamespaces },
+  call: Call,
+): Promise<boolean> {
+  const { group, only } = right;
+  const [resource, subresource = ''] = right.resource.split('/');
+  const namespace = only === undefined ? undefined : botNamespaces[only];
+  const resourceAttributes = {
+    group,
+    resource,
+    verb,
+    ...(subresource === '' ? {} : { subresource }),
+    namespace,
+  };
+  const doing = 'asking Kubernetes what the bot may do';
+  const answer = await api.review('SelfSubjectAccessReview', { resourceAttributes }, doing, call);
+  return Access.safeParse(answer).data?.status.allowed ?? false;
+}

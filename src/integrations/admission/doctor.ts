@@ -1,0 +1,73 @@
+/** Doctor check for the admission policy that limits the bot to its annotations. */
+
+import type { Call } from '../../core/call.ts';
+import type { Text } from '../../core/card.ts';
+import type { GuardedKind } from '../../ports/cluster.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
+import { reinstall } from '../account/reinstall.ts';
+import type { ClusterInspection } from '../doctor.ts';
+import type { ProtectedKind } from './guard.ts';
+import { PolicyGuard } from './guard.ts';
+
+const findings = findingsFor('Kubernetes');
+
+const storeKinds = ['ClusterSecretStore', 'SecretStore'] as const;
+
+const requiredKinds: readonly GuardedKind[] = ['ExternalSecret', 'Deployment', 'StatefulSet', 'DaemonSet'];
+
+/**
+ * A cluster may have no objects of these kinds, which isn't reported. The RBAC audit reports kinds that can't be
+ * read.
+ */
+const optionalKinds: readonly ProtectedKind[] = ['Kustomization', 'GitRepository', 'Certificate'];
+
+/**
+ * Checks whether the admission policy is enforced for each kind. It uses a new guard, so that no cached result is
+ * reused.
+ */
+export async function inspectPolicy(options: ClusterInspection, call: Call): Promise<readonly Finding[]> {
+  const fix = reinstall(options.namespace);
+  const guard = new PolicyGuard(options);
+  const stores = options.cache.secrets.stores();
+  const used = storeKinds.filter((kind) => stores.some((store) => store.kind === kind));
+  const results = await Promise.all(
+    [...requiredKinds, ...used, ...optionalKinds].map(async (kind) => ({
+      kind,
+      guard: await guard.check(kind, call),
+    })),
+  );
+  const inState = (state: string): readonly ProtectedKind[] =>
+    results.filter((each) => each.guard.state === state).map(({ kind }) => kind);
+  const [enforced, unenforced] = [inState('enforced'), inState('not-enforced')];
+  return [
+    ...(unenforced.length === 0 ? [] : [notEnforced(unenforced, options.policy, fix)]),
+    ...results.flatMap(({ kind, guard: status }) =>
+      status.state === 'unknown' && !optionalKinds.includes(kind)
+        ? [
+            findings.unknown(
+              `whether the admission policy holds for ${kind}`,
+              status.why,
+              status.hasNone ? 'Nothing to do: it is tested once there is one.' : fix,
+            ),
+          ]
+        : [],
+    ),
+    ...(enforced.length === 0
+      ? []
+      : [
+          findings.ok(
+            `the admission policy holds for ${enforced.join(', ')}`,
+            `${options.policy} refused a dry run of what it forbids`,
+          ),
+        ]),
+  ];
+}
+
+function notEnforced(unenforced: readonly ProtectedKind[], policy: string, fix: Text): Finding {
+  return findings.error(
+    `the admission policy does not hold for ${unenforced.join(', ')}: the bot could have Secrets handed to it`,
+    `a dry run of what ${policy} forbids would have gone through: the policy, its binding or the action Deny is missing`,
+    fix,
+  );
+}

@@ -1,0 +1,80 @@
+/** Waits until an operator has set a new password in its database. */
+
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { backoff } from '../../core/backoff.ts';
+import type { Call } from '../../core/call.ts';
+import { isTransient } from '../../core/errors.ts';
+import { pollUntilDeadline } from '../../core/poll.ts';
+import type { DatabaseUserName, PasswordOutcome } from '../../ports/databases.ts';
+import type { DatabasesContext } from './objects.ts';
+import { operators, readUsers } from './objects.ts';
+import type { DatabaseOperator, Progress } from './operators.ts';
+
+/** Undefined if there is no such object, or it no longer declares the user. */
+export async function readProgress(
+  { api }: DatabasesContext,
+  { kind, namespace, name, user }: DatabaseUserName,
+  call: Call,
+): Promise<Progress | undefined> {
+  const doing = `reading ${kind} ${namespace}/${name}`;
+  const object = await undefinedIfMissing(api.get({ kind, namespace, name }, doing, call));
+  return object === undefined
+    ? undefined
+    : readUsers(kind, object).find((each) => each.user === user)?.progress;
+}
+
+/** The operator usually needs less than a second. */
+const firstPauseMs = 50;
+
+/**
+ * How long to wait for an operator that doesn't report its progress. According to its source code, it starts as soon
+ * as the Secret changes.
+ */
+const silentMs = 3_000;
+
+export async function awaitPassword(
+  context: DatabasesContext,
+  user: DatabaseUserName,
+  { before, call }: { readonly before: readonly string[]; readonly call: Call },
+): Promise<PasswordOutcome> {
+  const { clock, pollMs } = context;
+  const operator = operators[user.kind];
+  let last: PasswordOutcome = { state: 'late', why: 'the API server doesn’t answer' };
+  if (operator.isSilent === true) await clock.sleep(silentMs, call.signal).catch(() => undefined);
+  const intervalMs = (pauses: number): number => backoff({ initialMs: firstPauseMs, maxMs: pollMs }, pauses);
+  const outcome = await pollUntilDeadline({ clock, call }, { intervalMs }, async () => {
+    try {
+      last = outcomeOf(operator, before, await readProgress(context, user, call));
+      if (last.state !== 'late') return last;
+    } catch (error) {
+      if (!isTransient(error) && !call.signal.aborted) throw error;
+    }
+    return undefined;
+  });
+  return outcome ?? last;
+}
+
+function silentOutcome(operator: string, problem: string | undefined): PasswordOutcome {
+  if (problem !== undefined) return { state: 'late', why: problem };
+  const why = `whether ${operator} has set it isn’t in its status: see whether the app can log in, and if not, whether ${operator} is running`;
+  return { state: 'unprovable', why };
+}
+
+/** Returns `late` until the outcome is known. */
+function outcomeOf(
+  { operator, server, isSilent }: DatabaseOperator,
+  before: readonly string[],
+  progress: Progress | undefined,
+): PasswordOutcome {
+  if (progress === undefined) return { state: 'gone' };
+  const { seen, set, problem } = progress;
+  if (isSilent === true) return silentOutcome(operator, problem);
+  if (seen === undefined || before.includes(seen)) {
+    const why = problem ?? `${operator} hasn’t seen the new password: look whether its operator is running`;
+    return { state: 'late', why, isUnchanged: problem === undefined && seen !== undefined && set === seen };
+  }
+  if (problem !== undefined) return { state: 'failed', why: problem };
+  if (set === seen) return { state: 'set' };
+  const why = `${operator} has the new password, but ${server} hasn’t taken it: look whether it is up`;
+  return { state: 'late', why };
+}

@@ -1,0 +1,56 @@
+/** The dependencies that the database checks share. */
+
+import type { KubernetesApi } from '../../../clients/kubernetes/api.ts';
+import type { Send } from '../../../clients/kubernetes/request.ts';
+import type { Call } from '../../../core/call.ts';
+import { isRecoverable } from '../../../core/interruption.ts';
+import type { Namespace, ResourceName } from '../../../core/names.ts';
+import { findingsFor } from '../../../ports/doctor.ts';
+import type {
+  DynamicRole,
+  DynamicRoleStatus,
+  Replica,
+  StaticRole,
+  StaticRoleStatus,
+} from '../../../ports/vault.ts';
+import type { Workload } from '../../../ports/workloads.ts';
+import type { VaultIdentity } from '../../external-secrets/stores.ts';
+
+export interface DatabasesInspection {
+  readonly api: KubernetesApi;
+  readonly send: Send;
+  readonly vault: VaultIdentity;
+  readonly replicas: (call: Call) => Promise<readonly Replica[]>;
+  /** Returns undefined if the bot has no Vault. Throws the same errors as the Vault port. */
+  readonly staticRole: (role: StaticRole, call: Call) => Promise<StaticRoleStatus | undefined>;
+  /** Behaves like `staticRole`. */
+  readonly dynamicRole: (role: DynamicRole, call: Call) => Promise<DynamicRoleStatus | undefined>;
+  /** Throws cache-not-ready. */
+  readonly workloadsUsing: (
+    namespace: Namespace,
+    secret: ResourceName,
+    call: Call,
+  ) => Promise<readonly Workload[]>;
+}
+
+export const findings = findingsFor('Databases');
+
+/**
+ * Returns the fallback on a known error. Other checks already report the cause: the API server, Vault or a missing
+ * permission.
+ */
+export async function orIfUnseen<Seen>(
+  seen: Promise<Seen>,
+  otherwise: Seen,
+  { signal }: Call,
+): Promise<Seen> {
+  try {
+    return await seen;
+  } catch (error) {
+    if (!isRecoverable(error, { signal })) throw error;
+    return otherwise;
+  }
+}
+
+/** Each role costs one request to Vault. */
+export const maxRoles = 50;

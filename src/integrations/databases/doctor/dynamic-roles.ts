@@ -1,0 +1,125 @@
+/** Checks that dynamic users last until External Secrets reads the next ones. */
+
+import pLimit from 'p-limit';
+import type { Call } from '../../../core/call.ts';
+import type { Text } from '../../../core/card.ts';
+import { formatObjectName } from '../../../core/names.ts';
+import type { Finding } from '../../../ports/doctor.ts';
+import { listSome } from '../../../ports/doctor.ts';
+import type { DatabasesInspection } from './context.ts';
+import { findings, maxRoles, orIfUnseen } from './context.ts';
+import type { Login } from './logins.ts';
+import { describeLogins, refreshMs } from './logins.ts';
+
+/**
+ * After each read through a store, External Secrets revokes its token, and Vault drops the user that the token
+ * created. The ExternalSecret stays Ready.
+ */
+export function checkEndedAtOnce(logins: readonly Login[]): readonly Finding[] {
+  const ended = logins.filter(({ kind, through }) => kind === 'dynamic' && !through.isGenerator);
+  const [first] = ended;
+  if (first === undefined) return [];
+  return [
+    findings.error(
+      'database users end as soon as they are read: the store revokes its token, and Vault drops the user',
+      describeLogins(ended),
+      [
+        'Have Vault keep one user, and read ',
+        { code: `static-creds/${first.role.name}` },
+        ' there; or use the generator VaultDynamicSecret in place of the store',
+      ],
+    ),
+  ];
+}
+
+/** A dynamic user that expires before External Secrets reads the next one. */
+interface ShortLived {
+  readonly login: Login;
+  readonly longestMs: number;
+}
+
+export async function findShortLived(
+  { dynamicRole }: DatabasesInspection,
+  logins: readonly Login[],
+  call: Call,
+): Promise<readonly ShortLived[]> {
+  const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
+  const limit = pLimit(6);
+  const found = await Promise.all(
+    made.slice(0, maxRoles).map((login) =>
+      limit(async () => {
+        const { longestMs } = (await orIfUnseen(dynamicRole(login.role, call), undefined, call)) ?? {};
+        const nextMs = refreshMs(login.reader);
+        const isShort = longestMs !== undefined && nextMs !== undefined && longestMs <= nextMs;
+        return isShort ? { login, longestMs } : undefined;
+      }),
+    ),
+  );
+  return found.filter((each) => each !== undefined);
+}
+
+export function checkLives(shortLived: readonly ShortLived[]): readonly Finding[] {
+  const [first] = shortLived;
+  if (first === undefined) return [];
+  const evidence = shortLived.map(
+    ({ login: { reader, role }, longestMs }) =>
+      `${formatObjectName(reader.name)} reads again after ${reader.refreshInterval}, ${role.mount}/roles/${role.name} has default_ttl ${longestMs / 1000}s`,
+  );
+  return [
+    findings.error('database users end before the next ones are read', listSome([...new Set(evidence)]), [
+      'Have each ExternalSecret read sooner: ',
+      { code: `refreshInterval: ${Math.max(1, Math.floor(first.longestMs / 120_000))}m` },
+    ]),
+  ];
+}
+
+/** A dynamic user expires with the token that created it, and only Vault knows that token's lifetime. */
+export function checkTokens(logins: readonly Login[]): readonly Finding[] {
+  const made = logins.filter(({ kind, through }) => kind === 'dynamic' && through.isGenerator);
+  const once = made.filter(({ reader }) => refreshMs(reader) === undefined);
+  const again = made.filter(({ reader }) => refreshMs(reader) !== undefined);
+  return [
+    ...(once.length === 0
+      ? []
+      : [
+          findings.error(
+            'database users end, and External Secrets never reads the next ones',
+            describeLogins(once),
+            [
+              'Set ',
+              { code: 'refreshPolicy: Periodic' },
+              ' and a ',
+              { code: 'refreshInterval' },
+              ' shorter than the token_ttl of the generator’s role',
+            ],
+          ),
+        ]),
+    ...(again.length === 0 ? [] : [unseenTokens(again)]),
+  ];
+}
+
+function unseenTokens(logins: readonly Login[]): Finding {
+  const longestFirst = logins.toSorted((a, b) => (refreshMs(b.reader) ?? 0) - (refreshMs(a.reader) ?? 0));
+  const evidence = longestFirst.map(({ reader, through }) => {
+    const by = through.auth === undefined ? through.what : `Vault’s role ${through.auth.role}`;
+    return `${formatObjectName(reader.name)} reads again after ${reader.refreshInterval}, by ${by}`;
+  });
+  return findings.unknown(
+    'whether database users live until the next ones are read',
+    listSome([...new Set(evidence)]),
+    lengthenToken(longestFirst),
+  );
+}
+
+function lengthenToken(logins: readonly Login[]): Text {
+  const first = logins.find(({ through }) => through.auth !== undefined);
+  const { auth } = first?.through ?? {};
+  if (auth === undefined) return 'The token of each generator has to live longer than that and a restart.';
+  const hours = Math.ceil((2 * (refreshMs(first?.reader) ?? 0)) / 3_600_000);
+  return [
+    'A person who may: ',
+    { code: `bao read auth/${auth.mountPath}/role/${auth.role}` },
+    ' should say a token_ttl longer than that and a restart, or 0, which is 32 days. To change it: ',
+    { code: `bao write auth/${auth.mountPath}/role/${auth.role} token_ttl=${hours}h` },
+  ];
+}

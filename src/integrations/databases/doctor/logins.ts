@@ -1,0 +1,200 @@
+/** Finds the database credentials that ExternalSecrets read from Vault. */
+
+import { z } from 'zod';
+import { listOf } from '../../../clients/kubernetes/fields.ts';
+import { listAll, listIfInstalled } from '../../../clients/kubernetes/list.ts';
+import type { Send } from '../../../clients/kubernetes/request.ts';
+import type { Call } from '../../../core/call.ts';
+import { formatObjectName } from '../../../core/names.ts';
+import { parseDuration } from '../../../core/time.ts';
+import { listSome } from '../../../ports/doctor.ts';
+import type { Replica, StaticRole } from '../../../ports/vault.ts';
+import { credentialsPath } from '../../../ports/vault.ts';
+import type { EngineLogin } from '../../external-secrets/engine-logins.ts';
+import { parseLogin, readLogin } from '../../external-secrets/engine-logins.ts';
+import type { Reference, SecretSummary } from '../../external-secrets/external-secret.ts';
+import { readExternalSecret } from '../../external-secrets/external-secret.ts';
+import type { VaultClient } from '../../external-secrets/standby-reads.ts';
+import { vaultClientOf } from '../../external-secrets/standby-reads.ts';
+import type { InspectedStore } from '../../external-secrets/store-checks.ts';
+import { readStores } from '../../external-secrets/store-checks.ts';
+import type { Generator, VaultIdentity } from '../../external-secrets/stores.ts';
+import { layoutInOwnVault, readGenerator } from '../../external-secrets/stores.ts';
+import { propertiesInTemplate, SecretTemplate } from '../../external-secrets/template.ts';
+import type { DatabasesInspection } from './context.ts';
+import { orIfUnseen } from './context.ts';
+
+/** The credentials that one ExternalSecret reads from one role. */
+export interface Login extends EngineLogin {
+  readonly reader: SecretSummary;
+  readonly through: Through;
+  /** Whether the Secret receives `ttl`, the time left until the next rotation. */
+  readonly takesTtl: boolean;
+}
+
+interface Through extends VaultClient {
+  readonly isGenerator: boolean;
+  /** A generator's Kubernetes auth settings, if it uses that method. */
+  readonly auth?: InspectedStore['auth'];
+}
+
+export async function findLogins(
+  { api, send, vault }: DatabasesInspection,
+  replicas: readonly Replica[],
+  call: Call,
+): Promise<readonly Login[]> {
+  // Also match stores that point at a single Vault node.
+  const identity = { ...vault, addresses: [...vault.addresses, ...replicas.map(({ address }) => address)] };
+  const look = async (): Promise<readonly Login[]> => {
+    const [stores, generators] = await Promise.all([
+      readStores(api, call),
+      listGenerators(send, identity, call),
+    ]);
+    if (generators.length === 0 && !stores.some(({ vault: layout }) => layout?.version === 'v1')) return [];
+    const read = (object: unknown): readonly Login[] | undefined => {
+      try {
+        return readLogins(object, { identity, stores, generators });
+      } catch {
+        // The cache also skips objects that can't be parsed, and logs them.
+        return undefined;
+      }
+    };
+    return (await listAll(send, 'ExternalSecret', read, call)).items.flat();
+  };
+  return orIfUnseen(look(), [], call);
+}
+
+/** Lists the generators that read from the bot's Vault. */
+async function listGenerators(
+  send: Send,
+  identity: VaultIdentity,
+  call: Call,
+): Promise<readonly Generator[]> {
+  const read = (object: unknown): Generator | undefined => {
+    try {
+      const generator = readGenerator(object);
+      return layoutInOwnVault(generator, identity) && generator;
+    } catch {
+      return undefined;
+    }
+  };
+  const listed = listIfInstalled(send, 'VaultDynamicSecret', read, call);
+  return (await orIfUnseen(listed, undefined, call)) ?? [];
+}
+
+/** The parts of an ExternalSecret that its summary leaves out. */
+const Details = z.object({
+  spec: z.object({
+    target: z.object({ template: SecretTemplate.optional() }).prefault({}),
+    dataFrom: listOf(
+      z.object({
+        sourceRef: z
+          .object({ generatorRef: z.object({ kind: z.string(), name: z.string() }).optional() })
+          .optional(),
+      }),
+    ),
+  }),
+});
+
+type Template = z.infer<typeof Details>['spec']['target']['template'];
+
+interface Sources {
+  readonly identity: VaultIdentity;
+  readonly stores: readonly InspectedStore[];
+  readonly generators: readonly Generator[];
+}
+
+/** Throws a ZodError for anything but an ExternalSecret. */
+function readLogins(object: unknown, sources: Sources): readonly Login[] {
+  const { target, dataFrom } = Details.parse(object).spec;
+  const reader = readExternalSecret(object);
+  const { template } = target;
+  const generated = dataFrom.flatMap(({ sourceRef }) => {
+    const { kind, name } = sourceRef?.generatorRef ?? {};
+    return kind === 'VaultDynamicSecret' && name !== undefined
+      ? generatedLogin(name, reader, template, sources)
+      : [];
+  });
+  return [...generated, ...reader.references.flatMap((each) => storedLogin(each, reader, template, sources))];
+}
+
+function generatedLogin(
+  name: string,
+  reader: SecretSummary,
+  template: Template,
+  { generators }: Sources,
+): readonly Login[] {
+  const generator = generators.find((each) => each.name === name && each.namespace === reader.name.namespace);
+  const login = parseLogin(generator?.path ?? '');
+  if (generator === undefined || login === undefined) return [];
+  const what = `VaultDynamicSecret ${generator.namespace}/${name}`;
+  const { vault, auth } = generator;
+  return [
+    {
+      ...login,
+      reader,
+      through: { what, server: vault.server, isGenerator: true, auth },
+      takesTtl: login.kind === 'static' && takes(template, 'ttl'),
+    },
+  ];
+}
+
+/** The usual names of KV mounts. Such a mount may have a folder named `creds`, but its values don't expire. */
+const kvMount = /^(?:kv|secret)/;
+
+function storedLogin(
+  reference: Reference,
+  reader: SecretSummary,
+  template: Template,
+  { stores, identity }: Sources,
+): readonly Login[] {
+  const { kind, name } = reference.store;
+  const store = stores.find(
+    (each) =>
+      each.kind === kind &&
+      each.name === name &&
+      (kind === 'ClusterSecretStore' || each.namespace === reader.name.namespace),
+  );
+  const layout = layoutInOwnVault(store, identity);
+  const login = layout && readLogin(reference, layout);
+  if (store === undefined || login === undefined || kvMount.test(login.role.mount)) return [];
+  return [
+    {
+      ...login,
+      reader,
+      through: { ...vaultClientOf(store), isGenerator: false },
+      takesTtl: login.kind === 'static' && bringsTtl(reference, template),
+    },
+  ];
+}
+
+function bringsTtl(reference: Reference, template: Template): boolean {
+  if (reference.how === 'extract') return takes(template, 'ttl');
+  if (reference.how === 'find' || reference.property === undefined) return false;
+  return reference.property === 'ttl' && takes(template, reference.secretKey ?? '');
+}
+
+/** Whether a property ends up in the Secret. Returns false with `templateFrom`, where that is unknown. */
+function takes(template: Template, property: string): boolean {
+  if (template !== undefined && template.templateFrom.length > 0) return false;
+  return propertiesInTemplate(template)?.includes(property) ?? true;
+}
+
+/** Describes each login once. */
+export function describeLogins(logins: readonly Login[]): string {
+  return listSome([...new Set(logins.map(describeLogin))]);
+}
+
+function describeLogin({ reader, role, kind, through }: Login): string {
+  return `${formatObjectName(reader.name)} reads ${pathOf(role, kind)} through ${through.what}`;
+}
+
+export function pathOf(role: StaticRole, kind: Login['kind']): string {
+  return kind === 'static' ? credentialsPath(role) : `${role.mount}/creds/${role.name}`;
+}
+
+/** Returns undefined if the ExternalSecret doesn't refresh periodically. */
+export function refreshMs(reader: SecretSummary | undefined): number | undefined {
+  const interval = parseDuration(reader?.refreshInterval ?? '');
+  return reader?.refreshPolicy === 'Periodic' && interval > 0 ? interval : undefined;
+}

@@ -1,0 +1,108 @@
+/** Checks for workloads that nothing restarts when their database credentials change. */
+
+import type { Call } from '../../../core/call.ts';
+import { formatObjectName } from '../../../core/names.ts';
+import type { Finding } from '../../../ports/doctor.ts';
+import { listSome } from '../../../ports/doctor.ts';
+import { credentialsPath } from '../../../ports/vault.ts';
+import type { Workload } from '../../../ports/workloads.ts';
+import type { DatabasesInspection } from './context.ts';
+import { findings, orIfUnseen } from './context.ts';
+import type { Login } from './logins.ts';
+import { pathOf, refreshMs } from './logins.ts';
+import type { SeenRole } from './static-roles.ts';
+
+/** A login, with a workload that keeps the old credentials when they change. */
+interface Forgotten extends Login {
+  readonly workload: Workload;
+}
+
+export async function findForgotten(
+  { workloadsUsing }: DatabasesInspection,
+  logins: readonly Login[],
+  call: Call,
+): Promise<readonly Forgotten[]> {
+  const found = await Promise.all(
+    logins.map(async (login) => {
+      const { name, targetSecret } = login.reader;
+      const using = await orIfUnseen(workloadsUsing(name.namespace, targetSecret, call), [], call);
+      return using.filter(keepsOldValue).map((workload) => ({ ...login, workload }));
+    }),
+  );
+  return found.flat();
+}
+
+/**
+ * Whether the workload keeps the old value until someone restarts it. A CronJob reads the new value on its next run.
+ */
+function keepsOldValue({ kind, uses, replicas, restartedBy }: Workload): boolean {
+  const isFixed = uses.includes('env') || uses.includes('subPath');
+  return isFixed && kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'reloader';
+}
+
+/** Within a year, homelab apps are restarted for some other reason anyway. */
+const longMs = 365 * 24 * 3_600_000;
+
+export function checkRotated(
+  forgotten: readonly Forgotten[],
+  roles: readonly SeenRole[],
+): readonly Finding[] {
+  const soon = forgotten.flatMap((login) => {
+    const seen = roles.find(({ role }) => credentialsPath(role) === credentialsPath(login.role));
+    if (login.kind === 'dynamic' || seen === undefined || (seen.periodMs ?? 0) >= longMs) return [];
+    const { path, user, periodMs } = seen;
+    const when = periodMs === undefined ? 'rotation_schedule' : `rotation_period ${periodMs / 1000}s`;
+    return [{ ...login, path, user, says: `${describeWorkload(login)}: ${path} has ${when}` }];
+  });
+  const [first] = soon;
+  if (first === undefined) return [];
+  return [
+    findings.warning(
+      'apps lose their database login by themselves: Vault sets a new password, and nothing restarts them',
+      listSome([...new Set(soon.map(({ says }) => says))]),
+      [
+        'For each: ',
+        { code: `bao write ${first.path} username=${shellWord(first.user)} rotation_period=8760h` },
+        '. For a new one, ',
+        { code: `/secret rotate ${formatObjectName(first.reader.name)}` },
+        ' restarts the app, too. Or ',
+        ...byReloader(first),
+      ],
+    ),
+  ];
+}
+
+/** Threat: a database username that runs code in the shell of the person who pastes the command. */
+function shellWord(text: string): string {
+  return /^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
+}
+
+export function checkRenewed(forgotten: readonly Forgotten[]): readonly Finding[] {
+  const ending = forgotten.filter(
+    ({ kind, through, reader }) =>
+      kind === 'dynamic' && through.isGenerator && refreshMs(reader) !== undefined,
+  );
+  const [first] = ending;
+  if (first === undefined) return [];
+  return [
+    findings.warning(
+      'apps lose their database login by themselves: their user ends, and nothing restarts them with the next one',
+      listSome([
+        ...new Set(ending.map((each) => `${describeWorkload(each)}: ${pathOf(each.role, each.kind)}`)),
+      ]),
+      ['For each, ', ...byReloader(first)],
+    ),
+  ];
+}
+
+function describeWorkload({ workload }: Forgotten): string {
+  return `${workload.kind} ${formatObjectName(workload)}`;
+}
+
+function byReloader(login: Forgotten) {
+  return [
+    'have Reloader restart it: ',
+    { code: 'reloader.stakater.com/auto: "true"' },
+    ` in the annotations of ${describeWorkload(login)}`,
+  ];
+}

@@ -1,0 +1,92 @@
+/** Checks for static roles that are set up in a way that disrupts their apps. */
+
+import pLimit from 'p-limit';
+import type { Call } from '../../../core/call.ts';
+import type { Text } from '../../../core/card.ts';
+import { formatObjectName } from '../../../core/names.ts';
+import type { Finding } from '../../../ports/doctor.ts';
+import { listSome } from '../../../ports/doctor.ts';
+import type { StaticRole, StaticRoleStatus } from '../../../ports/vault.ts';
+import { credentialsPath } from '../../../ports/vault.ts';
+import type { OperatedUser } from '../operated-users.ts';
+import type { DatabasesInspection } from './context.ts';
+import { findings, maxRoles, orIfUnseen } from './context.ts';
+import type { Login } from './logins.ts';
+import { describeLogins } from './logins.ts';
+
+/** A static role with its settings in Vault. */
+export interface SeenRole extends StaticRoleStatus {
+  readonly role: StaticRole;
+  readonly path: string;
+}
+
+export async function readRoles(
+  { staticRole }: DatabasesInspection,
+  logins: readonly Login[],
+  call: Call,
+): Promise<readonly SeenRole[]> {
+  const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
+  const roles = [...new Map(ofVault.map((role) => [credentialsPath(role), role])).values()];
+  const limit = pLimit(6);
+  const seen = await Promise.all(
+    roles.slice(0, maxRoles).map((role) =>
+      limit(async () => {
+        const status = await orIfUnseen(staticRole(role, call), undefined, call);
+        return status && { ...status, role, path: `${role.mount}/static-roles/${role.name}` };
+      }),
+    ),
+  );
+  return seen.filter((each) => each !== undefined);
+}
+
+/**
+ * Finds users whose password both Vault and an operator set. The operator doesn't notice Vault's new password. At its
+ * next reconcile it restores its own, and Vault keeps serving the invalid one. CloudNativePG reconciles when its
+ * Cluster changes or PostgreSQL starts; mariadb-operator every ten hours.
+ */
+export function checkTwoMasters(
+  roles: readonly SeenRole[],
+  users: readonly OperatedUser[],
+): readonly Finding[] {
+  return roles.flatMap(({ user, path }) => {
+    const same = users.filter((each) => each.user === user);
+    const [first] = same;
+    if (first === undefined) return [];
+    const where = same.map((each) => `${each.kind} ${formatObjectName(each)}`);
+    return [
+      findings.warning(
+        `Vault and ${first.operator} both set the password of ${user}: its app is locked out when ${first.operator} puts its own back`,
+        `${path}, ${listSome([...new Set(where)])}; whether on one server can’t be seen from here`,
+        separate(first, path),
+      ),
+    ];
+  });
+}
+
+function separate({ kind, namespace, name, user, isOwner }: OperatedUser, path: string): Text {
+  const object = `${kind} ${namespace}/${name}`;
+  if (isOwner) {
+    return [
+      `${user} owns the database of ${object}, whose password CloudNativePG always sets. Give the app another user, and that a role in Vault. Then: `,
+      { code: `bao delete ${path}` },
+    ];
+  }
+  const field = kind === 'MariaDB User' ? 'passwordSecretKeyRef' : 'passwordSecret';
+  const place = kind === 'Cluster' ? `${user} in spec.managed.roles` : 'its spec';
+  return [`In ${object}, take `, { code: field }, ` from ${place}: then only Vault sets it`];
+}
+
+export function checkTtl(logins: readonly Login[]): readonly Finding[] {
+  const taking = logins.filter(({ takesTtl }) => takesTtl);
+  if (taking.length === 0) return [];
+  return [
+    findings.warning(
+      'Secrets take the ttl of a database password: they change at every refresh, and Reloader restarts their apps each time',
+      describeLogins(taking),
+      [
+        'Take only the login, in the ExternalSecret’s spec.target: ',
+        { code: 'template: { data: { username: "{{ .username }}", password: "{{ .password }}" } }' },
+      ],
+    ),
+  ];
+}

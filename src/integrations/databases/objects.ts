@@ -1,0 +1,73 @@
+/** Reads the objects in which database operators declare users. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { listPages } from '../../clients/kubernetes/list.ts';
+import type { Call, Clock } from '../../core/call.ts';
+import { isKnownError } from '../../core/errors.ts';
+import { Namespace, ResourceName } from '../../core/names.ts';
+import type { DatabaseKind } from '../../ports/databases.ts';
+import type { ClusterCache } from '../cluster-cache.ts';
+import type { DatabaseOperator, DeclaredUser } from './operators.ts';
+import { cloudNativePg, mariadb, rabbitmq } from './operators.ts';
+
+export interface DatabasesContext {
+  readonly api: KubernetesApi;
+  readonly cache: Pick<ClusterCache, 'workloads'>;
+  readonly clock: Clock;
+  readonly pollMs: number;
+}
+
+export const operators: Readonly<Record<DatabaseKind, DatabaseOperator>> = {
+  ...cloudNativePg,
+  ...mariadb,
+  ...rabbitmq,
+};
+
+export function isOfPostgres(kind: DatabaseKind): kind is keyof typeof cloudNativePg {
+  return kind in cloudNativePg;
+}
+
+const Named = z.object({ metadata: z.object({ namespace: Namespace, name: ResourceName }) });
+
+/**
+ * Returns undefined if the cluster doesn't have the kind, or if the bot lacks permission to read it, which the doctor
+ * reports.
+ */
+export async function listObjects(
+  api: KubernetesApi,
+  where: { readonly kind: DatabaseKind; readonly namespace?: Namespace },
+  call: Call,
+) {
+  const doing = `looking for databases${where.namespace === undefined ? '' : ` in ${where.namespace}`}`;
+  const list = async (): Promise<readonly unknown[]> => {
+    const objects: unknown[] = [];
+    const fetch = (query: Readonly<Record<string, string>>) => api.get(where, doing, call, query);
+    for await (const { items } of listPages({ verb: 'list', where, doing }, fetch))
+      objects.push(...(items ?? []));
+    return objects;
+  };
+  const objects = await undefinedIfMissing(list()).catch((error: unknown) => {
+    if (isKnownError(error, 'kubernetes-denied')) return undefined;
+    throw error;
+  });
+  return objects?.flatMap((object) => {
+    const named = Named.safeParse(object).data;
+    return named === undefined ? [] : [{ name: named.metadata, object }];
+  });
+}
+
+/** Returns no users for an object that can't be parsed. Threat: overlong names, which would be stored in journals. */
+export function readUsers(kind: DatabaseKind, object: unknown): readonly DeclaredUser[] {
+  try {
+    return operators[kind]
+      .read(object)
+      .filter(({ user, secret }) => user.length <= maxUserLength && ResourceName.safeParse(secret).success);
+  } catch {
+    return [];
+  }
+}
+
+/** PostgreSQL's own limit is 63 bytes. */
+const maxUserLength = 128;

@@ -1,0 +1,75 @@
+/** Works out which Vault keys end up in which key of a Secret. */
+
+import { z } from 'zod';
+import type { Call } from '../../core/call.ts';
+import { formatObjectName, PropertyName } from '../../core/names.ts';
+import type { ValueChange } from '../../ports/databases.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
+import { extractedAs } from '../../ports/secret-sync.ts';
+import { propertiesInTemplate, SecretTemplate } from '../external-secrets/template.ts';
+import type { DatabasesContext } from './objects.ts';
+
+/** Describes the Secret that an ExternalSecret creates. */
+export interface Content {
+  /** The template for each key of the Secret. */
+  readonly data: Readonly<Record<string, string>>;
+  /** Whether the Secret also holds the values that were read, under their own keys. */
+  readonly isCopied: boolean;
+  readonly labels: Readonly<Record<string, string>>;
+}
+
+const Labels = z.record(z.string(), z.string()).catch({});
+
+const Templated = z.object({
+  metadata: z.object({ labels: Labels }),
+  spec: z.object({
+    target: z
+      .object({
+        template: SecretTemplate.extend({ metadata: z.object({ labels: Labels }).nullish() }).nullish(),
+      })
+      .nullish(),
+  }),
+});
+
+export async function readContent(
+  { api }: DatabasesContext,
+  reader: SyncedSecret,
+  call: Call,
+): Promise<Content> {
+  const { namespace, name } = reader;
+  const doing = `reading ExternalSecret ${formatObjectName(reader)}`;
+  const object = Templated.parse(await api.get({ kind: 'ExternalSecret', namespace, name }, doing, call));
+  const template = object.spec.target?.template ?? undefined;
+  // Without a template, External Secrets copies the ExternalSecret's own labels.
+  const data = template?.data ?? {};
+  return {
+    data,
+    isCopied: Object.keys(data).length === 0 || template?.mergePolicy === 'Merge',
+    labels: template === undefined ? object.metadata.labels : (template.metadata?.labels ?? {}),
+  };
+}
+
+/** Returns the changed Vault keys that one key of the Secret is built from. */
+export function propertiesIn(
+  { data, isCopied }: Content,
+  key: string,
+  { reads }: SyncedSecret,
+  { path, properties }: ValueChange,
+): readonly PropertyName[] {
+  // Threat: someone with write access to one namespace names a key `constructor`.
+  const text = Object.hasOwn(data, key) ? data[key] : undefined;
+  if (text === undefined && !isCopied) return [];
+  const used = text === undefined ? [key] : propertiesInTemplate({ data: { [key]: text }, templateFrom: [] });
+  const found = reads
+    .filter((read) => read.path === path && (read.how === 'data' ? isUsed(used, read.secretKey) : true))
+    .flatMap((read) => {
+      if (read.how === 'data') return read.property ?? [];
+      const names = properties ?? (used ?? []).flatMap((name) => PropertyName.safeParse(name).data ?? []);
+      return names.filter((name) => isUsed(used, extractedAs(read, name)[0]));
+    });
+  return [...new Set(found)].filter((name) => properties?.includes(name) ?? true);
+}
+
+function isUsed(used: readonly string[] | undefined, name: string | undefined): boolean {
+  return used === undefined || (name !== undefined && used.includes(name));
+}

@@ -1,0 +1,58 @@
+/** Finds the database passwords that take effect when a pod starts. */
+
+import type { Call } from '../../core/call.ts';
+import type { PasswordsSetAtStart, ValueChange } from '../../ports/databases.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
+import type { Workload } from '../../ports/workloads.ts';
+import type { DatabasesContext } from './objects.ts';
+import { propertiesIn, readContent } from './secret-content.ts';
+
+export async function findSetAtStart(
+  context: DatabasesContext,
+  change: ValueChange,
+  call: Call,
+): Promise<PasswordsSetAtStart> {
+  const found = await Promise.all(
+    change.readers.map((reader) => findSetByPods(context, reader, change, call)),
+  );
+  return {
+    ofApps: found.flatMap(({ ofApps }) => ofApps),
+    ofServers: found.flatMap(({ ofServers }) => ofServers),
+    byHand: found.flatMap(({ byHand }) => byHand),
+    ofSuperuser: found.flatMap(({ ofSuperuser }) => ofSuperuser),
+    takenOnce: found.flatMap(({ takenOnce }) => takenOnce),
+  };
+}
+
+async function findSetByPods(
+  context: DatabasesContext,
+  reader: SyncedSecret,
+  change: ValueChange,
+  call: Call,
+): Promise<PasswordsSetAtStart> {
+  const { workloads } = context.cache;
+  const using = workloads.using(reader.namespace, reader.targetSecret);
+  const setting = using.filter(({ setsPassword }) => setsPassword);
+  const own = using.flatMap((workload) =>
+    (workloads.summary(workload)?.ownPasswords ?? [])
+      .filter(({ secret }) => secret === reader.targetSecret)
+      .map((each) => ({ ...each, isByHand: workload.replicas > 0 && workload.restartedBy.who === 'no' })),
+  );
+  if (setting.length + own.length === 0)
+    return { ofApps: [], ofServers: [], byHand: [], ofSuperuser: [], takenOnce: [] };
+  const content = await readContent(context, reader, call);
+  const from = (key: string) => propertiesIn(content, key, reader, change);
+  const atStart = own.filter(({ taken }) => taken === 'start');
+  return {
+    ofApps: setting.some(startsAnew) ? from('INIT_POSTGRES_PASS') : [],
+    ofServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
+    byHand: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
+    ofSuperuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
+    takenOnce: own.filter(({ taken }) => taken === 'once').flatMap(({ key }) => from(key)),
+  };
+}
+
+/** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */
+function startsAnew({ kind, replicas, restartedBy }: Workload): boolean {
+  return kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'no';
+}

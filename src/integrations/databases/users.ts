@@ -1,0 +1,125 @@
+/** Finds the database users that a change in Vault affects. */
+
+import type { Call } from '../../core/call.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName, Namespace } from '../../core/names.ts';
+import type { DatabaseKind, DatabaseUser, ValueChange } from '../../ports/databases.ts';
+import { databaseKinds } from '../../ports/databases.ts';
+import type { SyncedSecret, UpdateBlocker } from '../../ports/secret-sync.ts';
+import type { DatabasesContext } from './objects.ts';
+import { isOfPostgres, listObjects, operators, readUsers } from './objects.ts';
+import type { DatabaseOperator, DeclaredUser } from './operators.ts';
+import type { Content } from './secret-content.ts';
+import { propertiesIn, readContent } from './secret-content.ts';
+
+/** An operator's object with the users that it declares. */
+interface Declaring extends ObjectName {
+  readonly kind: DatabaseKind;
+  readonly users: readonly DeclaredUser[];
+}
+
+/** How long to wait before looking again for a kind that the cluster lacks. */
+const missingMs = 60_000;
+
+export async function listDeclaring(
+  { api, clock }: DatabasesContext,
+  missing: Map<DatabaseKind, number>,
+  { kinds, namespace }: { readonly kinds: readonly DatabaseKind[]; readonly namespace: Namespace },
+  call: Call,
+): Promise<readonly Declaring[]> {
+  const now = clock.monotonic();
+  const wanted = kinds.filter((kind) => now - (missing.get(kind) ?? -missingMs) >= missingMs);
+  const found = await Promise.all(
+    wanted.map(async (kind) => {
+      const objects = await listObjects(api, { kind, namespace }, call);
+      if (objects === undefined) missing.set(kind, now);
+      return (objects ?? []).map(({ name, object }) => ({ kind, ...name, users: readUsers(kind, object) }));
+    }),
+  );
+  return found.flat();
+}
+
+export async function findUsers(
+  context: DatabasesContext,
+  missing: Map<DatabaseKind, number>,
+  change: ValueChange,
+  call: Call,
+): Promise<readonly DatabaseUser[]> {
+  const namespaces = [...new Set(change.readers.map(({ namespace }) => namespace))];
+  const declaring = await Promise.all(
+    namespaces.map((namespace) => listDeclaring(context, missing, { kinds: databaseKinds, namespace }, call)),
+  );
+  const all = declaring
+    .flat()
+    .flatMap(({ users, ...declaredBy }) => users.map((declared) => ({ declaredBy, declared })));
+  const fed = await Promise.all(
+    change.readers.map(async (reader) => {
+      const users = all.filter(
+        ({ declaredBy, declared }) =>
+          declaredBy.namespace === reader.namespace && declared.secret === reader.targetSecret,
+      );
+      if (users.length === 0) return [];
+      const content = await readContent(context, reader, call);
+      const from = (key: string | undefined) =>
+        key === undefined ? [] : propertiesIn(content, key, reader, change);
+      return users.flatMap(({ declaredBy, declared }) => {
+        const [password, username] = [from(declared.keys.password), from(declared.keys.username)];
+        if (password.length + username.length === 0) return [];
+        return { ...describeUser(declaredBy, declared, { reader, content }), password, username };
+      });
+    }),
+  );
+  // Users that block a rotation come first. Threat: someone declares so many users that the list hides one whom a
+  // rotation would lock out.
+  const rank = ({ final, username }: DatabaseUser): number =>
+    final !== undefined || username.length > 0 ? 0 : 1;
+  return fed
+    .flat()
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, maxUsers);
+}
+
+/** More users than ever share one password in practice. */
+const maxUsers = 20;
+
+interface Made {
+  readonly reader: SyncedSecret;
+  readonly content: Content;
+}
+
+function describeUser(
+  { kind, namespace, name }: Omit<Declaring, 'users'>,
+  declared: DeclaredUser,
+  made: Made,
+): Omit<DatabaseUser, 'password' | 'username'> {
+  const { operator, server } = operators[kind];
+  const reader = { namespace: made.reader.namespace, name: made.reader.name };
+  const { problem } = declared.progress;
+  const described = { kind, namespace, name, user: declared.user, operator, server, reader, problem };
+  const final = declared.final ?? whyNotTaken(operators[kind], declared, made);
+  return final === undefined
+    ? described
+    : { ...described, final: { ...final, isAdoptable: isOfPostgres(kind) } };
+}
+
+function whyNotTaken(
+  { operator, label }: DatabaseOperator,
+  { user, keys }: DeclaredUser,
+  { reader, content }: Made,
+): UpdateBlocker | undefined {
+  const where = `of ExternalSecret ${formatObjectName(reader)}`;
+  if (content.labels[label] === undefined) {
+    return {
+      why: `${operator} only notices Secrets with the label ${label}`,
+      fix: `add \`${label}: "true"\` to spec.target.template.metadata.labels ${where}`,
+    };
+  }
+  const { username } = keys;
+  if (username === undefined) return undefined;
+  const isCopied = reader.reads.some(({ how, secretKey }) => how !== 'data' || secretKey === username);
+  if (username in content.data || (content.isCopied && isCopied)) return undefined;
+  return {
+    why: `${operator} takes none from a Secret without a username`,
+    fix: `add \`${username}: ${user}\` to spec.target.template.data ${where}`,
+  };
+}

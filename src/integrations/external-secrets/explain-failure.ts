@@ -1,0 +1,143 @@
+/** Translates the error text of External Secrets into an explanation that is safe to show. */
+
+import type { Warning } from './events.ts';
+import type { SecretSummary } from './external-secret.ts';
+
+/** An External Secrets failure, in the bot's own words. */
+export interface Explanation {
+  readonly says: string;
+  /** What the user should do, as a sentence without a full stop. */
+  readonly fix?: string;
+  /** Set if the cause is Vault or the connection to it, rather than the path being read. */
+  readonly causedByVault?: true;
+  /** Set if the path or key is missing in Vault. */
+  readonly lacksValue?: true;
+  /** Set if the failure is temporary, so that External Secrets' own retries resolve it. */
+  readonly isTransient?: true;
+}
+
+const unknownFailure = {
+  says: 'External Secrets says something that is not known here',
+  fix: 'Read its Events: `kubectl get events -A --field-selector involvedObject.kind=ExternalSecret`',
+};
+
+export function explainOrUnknown(status: string, warning: Warning | undefined): Explanation {
+  return explainFailure(warning?.message ?? status) ?? explainFailure(status) ?? unknownFailure;
+}
+
+/*
+ * External Secrets has no error codes for a failed sync, only the text of an Event. That text is matched but never
+ * shown. Threat: a template or decoding error can quote the value that it failed on, and no value may ever reach
+ * Slack. For an unknown failure, users are told where to read the Events.
+ */
+const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
+  {
+    pattern: /Vault is sealed/i,
+    says: 'Vault is sealed',
+    causedByVault: true,
+    fix: 'Unseal it: `/vault unseal`',
+  },
+  {
+    pattern: /unable to log ?in|auth\/[\w/-]+\/login/i,
+    says: 'login to Vault refused',
+    causedByVault: true,
+    fix: "Check the role and the Kubernetes login that External Secrets' store names",
+  },
+  {
+    pattern: /permission denied/i,
+    says: 'permission denied',
+    fix: 'A Vault admin has to let External Secrets’ role read PATH',
+  },
+  {
+    pattern: /cannot find secret data for key/i,
+    says: 'a key that it reads is missing in Vault',
+    lacksValue: true,
+    fix: 'The button Status names it: write it in Vault, or correct its name in the ExternalSecret',
+  },
+  {
+    pattern: /Secret does not exist/i,
+    says: 'the secret does not exist',
+    lacksValue: true,
+    fix: 'Write it in Vault, or correct its path in the ExternalSecret',
+  },
+  {
+    pattern: /could not get (?:Cluster)?SecretStore/i,
+    says: 'its store does not exist',
+    fix: 'Bring the store back, or name another one in the ExternalSecret',
+  },
+  {
+    pattern: /SecretStore "[^"]*" is not ready/i,
+    says: 'its store is not ready',
+    causedByVault: true,
+    fix: 'Look why the store can’t reach or log in to Vault: `/vault doctor`',
+  },
+  {
+    pattern: /denied by spec\.condition/i,
+    says: 'its store may not be used from this namespace',
+    fix: "Allow this namespace in the store's conditions",
+  },
+  {
+    pattern: /target is immutable|secret is immutable/i,
+    says: 'its target Secret is immutable',
+    fix: 'Delete the Secret: External Secrets makes it again',
+  },
+  {
+    pattern: /owned by another ExternalSecret/i,
+    says: 'its target Secret belongs to another ExternalSecret',
+    fix: 'Give one of the two ExternalSecrets another target',
+  },
+  {
+    pattern: /apply template|execute template/i,
+    says: 'its template failed',
+    fix: 'Make spec.target.template fit the value',
+  },
+  {
+    pattern: /decoding strategy|illegal base64/i,
+    says: 'the value could not be decoded',
+    fix: 'Make its decodingStrategy fit the value',
+  },
+  {
+    pattern: /invalid secret keys/i,
+    says: 'a property has a name that a Secret can’t have',
+    fix: 'Rename it in Vault, or give it another secretKey',
+  },
+  {
+    pattern: /connection refused|no such host|i\/o timeout|deadline exceeded|connection reset|EOF\b/i,
+    says: 'Vault could not be reached',
+    causedByVault: true,
+    isTransient: true,
+    fix: 'Look whether Vault is up: `/vault status`',
+  },
+  {
+    pattern: /quota exceeded|Code: 429/i,
+    says: 'Vault refuses more requests for now',
+    fix: 'Raise its quota for kv/data: External Secrets reads more than that in an hour',
+  },
+  {
+    pattern: /Code: 5\d\d/,
+    says: 'Vault answered with an error',
+    causedByVault: true,
+    isTransient: true,
+    fix: 'Look at Vault: `/vault status`',
+  },
+  {
+    pattern: /object has been modified|Operation cannot be fulfilled/i,
+    says: 'somebody else changed the Secret at the same moment',
+    isTransient: true,
+  },
+];
+
+/** The explanation of a failure's text. Undefined if the failure isn't known. */
+export function explainFailure(text: string): Explanation | undefined {
+  const found = knownFailures.find(({ pattern }) => pattern.test(text));
+  if (found === undefined) return undefined;
+  const { pattern: _, ...explained } = found;
+  return explained;
+}
+
+/** Replaces `PATH` in the fix with the first key that the ExternalSecret reads, as written there. */
+export function withPath<T extends Explanation | undefined>(why: T, { references }: SecretSummary): T {
+  const keys = references.flatMap((each) => (each.how === 'find' ? [] : each.key));
+  const fix = why?.fix?.replace('PATH', keys[0] ?? 'it');
+  return why?.fix === undefined ? why : { ...why, fix };
+}

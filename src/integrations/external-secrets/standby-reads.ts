@@ -1,0 +1,71 @@
+/** Checks whether External Secrets may read outdated values from a Vault standby. */
+
+import { describeWhere } from '../../clients/kubernetes/resources.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
+import type { Replica } from '../../ports/vault.ts';
+import type { StoreSummary } from './stores.ts';
+import { whereOfStore } from './stores.ts';
+
+const findings = findingsFor('External Secrets');
+
+/** A store or generator through which External Secrets reads Vault. `what` names it: `ClusterSecretStore vault`. */
+export interface VaultClient {
+  readonly what: string;
+  readonly server: string;
+}
+
+export function vaultClientOf(store: StoreSummary): VaultClient {
+  return { what: describeWhere(whereOfStore(store)), server: store.vault?.server ?? '' };
+}
+
+/**
+ * Checks whether External Secrets may read from a standby node. Since OpenBao 2.5, standbys serve reads themselves,
+ * with some lag. A sync right after a write can then deliver the old value and still be Ready.
+ */
+export function checkStandbyReads(
+  clients: readonly VaultClient[],
+  replicas: readonly Replica[],
+): readonly Finding[] {
+  return clients.flatMap((client) => {
+    const { what, server } = client;
+    const pinned =
+      replicas.length > 1 ? replicas.find(({ address }) => sameHost(address, server)) : undefined;
+    if (pinned !== undefined) return [checkPinned(client, pinned)];
+    const answering = replicas.filter(({ version }) => version !== undefined && standbyServesReads(version));
+    if (replicas.length < 2 || answering.length === 0 || /active/.test(hostOf(server))) return [];
+    return [
+      findings.warning(
+        `${what} may be answered by a standby, which may be behind`,
+        `${server} is not known to be the active service; ${answering.map(({ name, version }) => `${name} ${version}`).join(', ')}`,
+        'Point its server at the service of the active replica (vault-active, openbao-active).',
+      ),
+    ];
+  });
+}
+
+function sameHost(one: string, other: string): boolean {
+  const host = hostOf(one);
+  return host !== '' && host === hostOf(other);
+}
+
+function hostOf(address: string): string {
+  return URL.canParse(address) ? new URL(address).host : '';
+}
+
+function checkPinned({ what }: VaultClient, { name, state, address }: Replica): Finding {
+  const fix = 'Point its server at the service, which follows the active replica.';
+  const evidence = `${address} is ${name}, ${state} now`;
+  return state === 'active'
+    ? findings.warning(`${what} points at a single replica`, evidence, fix)
+    : findings.error(`${what} points at a replica that is not active`, evidence, fix);
+}
+
+/**
+ * Only OpenBao is detected, whose versions start at 2.0. HashiCorp Vault is at 1.x, and only its Enterprise edition
+ * serves reads from standbys.
+ */
+function standbyServesReads(version: string): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  return major > 2 || (major === 2 && minor >= 5);
+}

@@ -1,0 +1,122 @@
+/** Checks that the stores can read the mount that the bot writes to. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { describeWhere } from '../../clients/kubernetes/resources.ts';
+import type { Call } from '../../core/call.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor, listSome } from '../../ports/doctor.ts';
+import type { Replica } from '../../ports/vault.ts';
+import { checkStandbyReads, vaultClientOf } from './standby-reads.ts';
+import type { StoreSummary, VaultIdentity } from './stores.ts';
+import { layoutInOwnVault, pointsAtMount, readStore, whereOfStore } from './stores.ts';
+
+const findings = findingsFor('External Secrets');
+
+export interface InspectedStore extends StoreSummary {
+  readonly auth?: { readonly mountPath: string; readonly role: string };
+}
+
+const List = z.object({ items: z.array(z.unknown()) });
+
+const Auth = z.object({
+  spec: z.object({
+    provider: z.object({
+      vault: z.object({
+        auth: z.object({ kubernetes: z.object({ mountPath: z.string(), role: z.string() }) }),
+      }),
+    }),
+  }),
+});
+
+/** Reads the stores from the API server, so that they are known even if the caches never fill. */
+export async function readStores(api: KubernetesApi, call: Call): Promise<readonly InspectedStore[]> {
+  const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
+  const found = await Promise.all(
+    kinds.map(async (kind) => {
+      const answer = await api.get({ kind }, `listing each ${kind}`, call, { limit: '500' });
+      return (List.safeParse(answer).data?.items ?? []).map((object) => {
+        const auth = Auth.safeParse(object).data?.spec.provider.vault.auth.kubernetes;
+        return { ...readStore(kind, object), auth };
+      });
+    }),
+  );
+  return found.flat();
+}
+
+export interface StoreExpectations {
+  readonly vault: VaultIdentity;
+  readonly role?: string;
+}
+
+const storeManifest = 'manifests/external-secrets/cluster-secret-store.yaml';
+
+/** Checks which Vault the stores use, and whether they are Ready. */
+export function checkStores(
+  stores: readonly InspectedStore[],
+  { vault, role }: StoreExpectations,
+  replicas: readonly Replica[],
+): readonly Finding[] {
+  const ours = stores.filter((store) => pointsAtMount(store, vault));
+  const others = stores.filter(
+    (store) => store.vault !== undefined && layoutInOwnVault(store, vault) === undefined,
+  );
+  const expected = `the bot writes to ${vault.addresses.join(' or ')}, mount ${vault.mount}`;
+  if (ours.length === 0) {
+    const fix = `Name the address that the stores use in vault.knownAs, or apply ${storeManifest} with yours.`;
+    return [
+      findings.error(
+        'no store reads the mount that the bot writes to',
+        `${listSome(stores.map(describeStore)) || 'there is no store'}; ${expected}`,
+        fix,
+      ),
+    ];
+  }
+  return [
+    ...ours.flatMap((store) => checkStore(store, role)),
+    ...checkStandbyReads(ours.map(vaultClientOf), replicas),
+    ...(others.length === 0
+      ? []
+      : [
+          findings.warning(
+            'stores read another Vault, so what they read is not seen',
+            `${listSome(others.map(describeStore))}; ${expected}`,
+            'Where it is the same Vault by another name: add that to vault.knownAs.',
+          ),
+        ]),
+  ];
+}
+
+function describeStore(store: InspectedStore): string {
+  const { vault, auth } = store;
+  if (vault === undefined) return `${describeWhere(whereOfStore(store))} of another provider`;
+  const login = auth === undefined ? '' : `, auth/${auth.mountPath}, role ${auth.role}`;
+  return `${describeWhere(whereOfStore(store))} at ${vault.server}, mount ${vault.path ?? 'in the keys'}${login}`;
+}
+
+function checkStore(store: InspectedStore, role: string | undefined): readonly Finding[] {
+  const { ready, vault, auth } = store;
+  const name = describeWhere(whereOfStore(store));
+  const fix = `Compare it with ${storeManifest}, and its role in Vault with manifests/vault/setup.sh.`;
+  return [
+    ready.status === 'True'
+      ? findings.ok(`${name} is Ready`, describeStore(store))
+      : findings.error(
+          `${name} is not Ready: External Secrets delivers nothing`,
+          `${ready.reason}: ${ready.message}; ${describeStore(store)}`,
+          fix,
+        ),
+    ...(vault?.version === 'v1'
+      ? [findings.error(`${name} reads the mount as KV v1`, describeStore(store), fix)]
+      : []),
+    ...(role !== undefined && auth?.role === role
+      ? [
+          findings.error(
+            `${name} logs in with the bot’s own role`,
+            `${describeStore(store)}: External Secrets has to read, and the bot must not`,
+            fix,
+          ),
+        ]
+      : []),
+  ];
+}

@@ -1,0 +1,111 @@
+/** Decides from an ExternalSecret's status how a forced sync has ended. */
+
+import type { Store, SyncOutcome, SyncTicket } from '../../ports/secret-sync.ts';
+import type { EventSummary, Warning } from './events.ts';
+import type { Explanation } from './explain-failure.ts';
+import { explainFailure, withPath } from './explain-failure.ts';
+import type { SecretSummary } from './external-secret.ts';
+import { noNewValueReason } from './sync-rules.ts';
+
+export type FailedSync = SyncOutcome & { readonly state: 'failed' };
+
+/** The object at one moment of the wait, with the newest warning about it. */
+export interface Observation extends EventSummary {
+  readonly secret: SecretSummary;
+}
+
+/** The outcome if the status didn't reflect the forced sync in time, and no new failure was observed. */
+export function lateSync(latest: SecretSummary | undefined, stores: readonly Store[]): SyncOutcome {
+  const { reason, message, status } = latest?.ready ?? { reason: '', message: '', status: 'Unknown' };
+  const store = latest === undefined ? undefined : storeProblem(latest, stores);
+  if (store !== undefined) return { state: 'late', reason, message: store };
+  const still = `External Secrets still fails: ${message}`;
+  return {
+    state: 'late',
+    reason,
+    message: status === 'False' ? still : 'External Secrets has not read it since',
+  };
+}
+
+function storeProblem({ store, name }: SecretSummary, stores: readonly Store[]): string | undefined {
+  const namespace = store.kind === 'SecretStore' ? name.namespace : undefined;
+  const found = stores.find(
+    (each) => each.kind === store.kind && each.name === store.name && each.namespace === namespace,
+  );
+  if (found === undefined || found.ready.status === 'True') return undefined;
+  const why = found.ready.reason === '' ? '' : ` (${found.ready.reason})`;
+  return `its store ${store.name} is not ready${why}: External Secrets does not read by it`;
+}
+
+/**
+ * Returns the outcome once the status reflects the forced sync, and undefined until then. Any status other than the
+ * one in the PATCH response is newer, because a reconcile of an older version fails with a conflict when it writes
+ * the status. A later change by someone else therefore does no harm. Even with Ready=True, the reason can say that
+ * nothing was written.
+ */
+export function evaluateStatus(
+  secret: SecretSummary,
+  ticket: SyncTicket,
+  unprovable: readonly string[],
+): SyncOutcome | undefined {
+  const status = secret.syncedResourceVersion ?? '';
+  const answered = status === ticket.expected || (status !== ticket.before && status !== '');
+  if (!answered || secret.ready.status !== 'True') return undefined;
+  const noNewValue = noNewValueReason(secret);
+  if (noNewValue !== undefined) return { state: 'unprovable', why: noNewValue };
+  if (secret.ready.reason !== 'SecretSynced') {
+    return {
+      state: 'unprovable',
+      why: `External Secrets calls it ${secret.ready.reason || 'nothing known'}`,
+    };
+  }
+  return unprovable.length > 0 ? { state: 'unprovable', why: unprovable.join('; ') } : { state: 'live' };
+}
+
+/**
+ * Returns the failure if it happened after the annotation, judged by its timestamp or by its absence from the first
+ * observation. Timestamps are in whole seconds, so a failure in the same second as the annotation counts. The caller
+ * gives External Secrets time to recover from it.
+ */
+export function newerFailure(
+  { secret, warning }: Observation,
+  first: Observation,
+  markedAt = Number.POSITIVE_INFINITY,
+): FailedSync | undefined {
+  if (secret.ready.status !== 'False') return undefined;
+  const isNewWarning =
+    warning !== undefined &&
+    (warning.at >= markedAt || (first.readable && isDifferent(warning, first.warning)));
+  const since = Date.parse(secret.ready.since ?? '');
+  const isNewStatus = since >= markedAt || first.secret.ready.status !== 'False';
+  return isNewWarning || isNewStatus ? failureOf(secret, warning) : undefined;
+}
+
+function isDifferent(warning: Warning, first: Warning | undefined): boolean {
+  return warning.at !== first?.at || warning.count !== first.count || warning.message !== first.message;
+}
+
+export function explainSync(secret: SecretSummary, warning: Warning | undefined): Explanation | undefined {
+  const { message } = secret.ready;
+  return withPath(explainFailure(warning?.message ?? message) ?? explainFailure(message), secret);
+}
+
+function failureOf(secret: SecretSummary, warning: Warning | undefined): FailedSync {
+  const { ready, name } = secret;
+  const why = explainSync(secret, warning);
+  if (why === undefined) {
+    const command = `kubectl describe externalsecret -n ${name.namespace} ${name.name}`;
+    return {
+      state: 'failed',
+      reason: ready.reason,
+      message: ready.message,
+      fix: `Read its Events: ${command}`,
+    };
+  }
+  return {
+    state: 'failed',
+    reason: ready.reason,
+    message: why.says,
+    fix: why.fix,
+  };
+}

@@ -1,0 +1,74 @@
+/** Doctor checks for the snapshot CronJob. */
+
+import type { Call } from '../../core/call.ts';
+import type { Text } from '../../core/card.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+import { resumeCommand } from '../../ports/cluster.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
+import { SnapshotGuard } from './job-guard.ts';
+import type { SnapshotContext } from './jobs.ts';
+import { findCronJob } from './jobs.ts';
+
+const findings = findingsFor('Kubernetes');
+
+/** Checks that snapshots are set up, and that the bot's permission to create Jobs is limited to snapshot Jobs. */
+export async function inspectSnapshots(
+  context: SnapshotContext,
+  fix: Text,
+  call: Call,
+): Promise<readonly Finding[]> {
+  try {
+    return await checkSnapshots(context, fix, call);
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [findings.fromError('unknown', error)];
+  }
+}
+
+async function checkSnapshots(context: SnapshotContext, fix: Text, call: Call): Promise<readonly Finding[]> {
+  const name = formatObjectName(context.cronJob);
+  const cronJob = await findCronJob(context, call);
+  if (cronJob === undefined) {
+    return [
+      findings.error(
+        'no snapshots are taken',
+        `there is no CronJob ${name}`,
+        'Set snapshots.enabled in the values of the chart, or name the one that there is in config.recovery.snapshots.',
+      ),
+    ];
+  }
+  return [
+    checkSuspended(context.cronJob, cronJob.spec.suspend ?? false),
+    await checkJobPolicy(context, fix, call),
+  ];
+}
+
+function checkSuspended(cronJob: ObjectName, isSuspended: boolean): Finding {
+  const name = formatObjectName(cronJob);
+  if (!isSuspended) return findings.ok('snapshots have a CronJob', name);
+  return findings.warning('no snapshots are taken by themselves', `the CronJob ${name} is suspended`, [
+    { code: resumeCommand('cronjob', cronJob) },
+  ]);
+}
+
+async function checkJobPolicy(context: SnapshotContext, fix: Text, call: Call): Promise<Finding> {
+  const { policy } = context;
+  // A new guard has no cached result from `/vault snapshot`.
+  const guard = await new SnapshotGuard(context).check(call);
+  if (guard.state === 'enforced') {
+    return findings.ok(
+      "the admission policy holds the bot to the snapshots' Job",
+      `${policy} refused a dry run of another`,
+    );
+  }
+  if (guard.state === 'unknown')
+    return findings.unknown("whether the admission policy holds for the snapshots' Job", guard.why, fix);
+  return findings.error(
+    'the admission policy does not hold for Jobs: the bot could run anything in that namespace',
+    `a dry run of what ${policy} forbids would have gone through: the policy, its binding or the action Deny is missing`,
+    fix,
+  );
+}

@@ -1,0 +1,92 @@
+/** Verifies that the admission policy for Jobs is enforced before the bot creates one. */
+
+import type { Call } from '../../core/call.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import type { PolicyStatus } from '../../ports/admission.ts';
+import type { SnapshotContext } from './jobs.ts';
+import { buildJob, findCronJob } from './jobs.ts';
+
+const enforcedCacheMs = 5 * 60_000;
+
+const probeMark = 'probe000';
+
+/**
+ * Checks that the policy that limits the bot to copies of the CronJob's Job is enforced, with a dry run of a
+ * different Job. Threat: without the policy, permission to create a Job is permission to run anything in that
+ * namespace, under any of its ServiceAccounts. So without the policy, no Job is created.
+ */
+export class SnapshotGuard {
+  readonly #context: SnapshotContext;
+  #enforcedUntil = Number.NEGATIVE_INFINITY;
+
+  constructor(context: SnapshotContext) {
+    this.#context = context;
+  }
+
+  /**
+   * Caches for five minutes that the policy is enforced. Anything else is checked again each time. Throws
+   * only if the call was aborted.
+   */
+  check(call: Call): Promise<PolicyStatus> {
+    return this.#cachedOrProbe(call).catch((error: unknown) => untestable(error, call));
+  }
+
+  async #cachedOrProbe(call: Call): Promise<PolicyStatus> {
+    const now = this.#context.clock.monotonic();
+    if (now < this.#enforcedUntil) return { state: 'enforced' };
+    const guard = await this.#probe(call);
+    if (guard.state === 'enforced') this.#enforcedUntil = now + enforcedCacheMs;
+    return guard;
+  }
+
+  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
+  async require(doing: string, call: Call): Promise<void> {
+    const guard = await this.#cachedOrProbe(call).catch((error: unknown) => {
+      if (isTransient(error)) throw error;
+      return untestable(error, call);
+    });
+    if (guard.state === 'enforced') return;
+    throw new ChatelaineError({
+      code: 'policy-not-enforced',
+      doing,
+      wrong: guard.why,
+      state: 'Nothing changed: no snapshot is asked for until the policy is in force.',
+      next: 'The chart installs it: `/vault doctor` shows the command.',
+    });
+  }
+
+  async #probe(call: Call): Promise<PolicyStatus> {
+    const { api, policy, cronJob: name } = this.#context;
+    const cronJob = await findCronJob(this.#context, call);
+    if (cronJob === undefined)
+      return { state: 'unknown', why: 'there is no CronJob to test the admission policy with' };
+    const allowed = buildJob(cronJob, name.namespace, probeMark);
+    // Differs from the CronJob's Job, and would do nothing even if it were created.
+    const forbidden = {
+      ...allowed,
+      spec: { ...allowed.spec, suspend: true, ttlSecondsAfterFinished: 3_607 },
+    };
+    const where = { kind: 'Job', namespace: name.namespace } as const;
+    try {
+      await api.tryJob(where, forbidden, 'testing the admission policy on Jobs', call);
+      return {
+        state: 'not-enforced',
+        why: `the admission policy ${policy} is not in force: a Job that it forbids would have been made`,
+      };
+    } catch (error) {
+      if (!isKnownError(error, 'kubernetes-refused-by-policy')) throw error;
+      const refusedBy = error.candidates?.[0];
+      if (refusedBy?.endsWith(`-${policy}`)) return { state: 'enforced' };
+      return {
+        state: 'unknown',
+        why: `another admission policy (${refusedBy ?? 'unnamed'}) refused the test first`,
+      };
+    }
+  }
+}
+
+function untestable(error: unknown, call: Call): PolicyStatus {
+  if (!isRecoverable(error, call)) throw error;
+  return { state: 'unknown', why: `the admission policy could not be tested: ${error.wrong}` };
+}

@@ -1,0 +1,125 @@
+/** Follows a workload's rollout until it ends. */
+
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
+import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import type { Call } from '../../core/call.ts';
+import { isTimeout } from '../../core/interruption.ts';
+import { formatObjectName } from '../../core/names.ts';
+import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/workloads.ts';
+import { isFluxKind } from '../../ports/workloads.ts';
+import type { DeliveryContext } from '../delivery-context.ts';
+import { evaluateFlux, lateFlux } from '../flux/secret-consumers.ts';
+import { evaluateRollout, lateRollout } from './rollout-outcome.ts';
+import type { WorkloadSummary } from './workload.ts';
+import { readWorkload } from './workload.ts';
+
+/** Records the baseline for the next rollout, no matter who starts it. */
+export async function watchRollout(
+  { api }: DeliveryContext,
+  workload: WorkloadName,
+  call: Call,
+): Promise<RolloutBaseline> {
+  const { kind, namespace, name } = workload;
+  const { uid, rollout, flux } = await fetchWorkload(api, workload, call);
+  const ticket = { workload: { kind, namespace, name }, uid };
+  return flux === undefined
+    ? { ...ticket, generation: rollout.generation + 1 }
+    : { ...ticket, generation: rollout.generation, values: flux.values };
+}
+
+export async function awaitRollout(
+  context: DeliveryContext,
+  ticket: RolloutBaseline,
+  call: Call,
+): Promise<RolloutOutcome> {
+  const { workload } = ticket;
+  const waiter = new ChangeWaiter(context.cache.changes, workload.kind, workload, context.clock);
+  try {
+    return await new RolloutWatch(context, ticket, call).run(waiter);
+  } finally {
+    waiter.close();
+  }
+}
+
+class RolloutWatch {
+  readonly #context: DeliveryContext;
+  readonly #ticket: RolloutBaseline;
+  readonly #call: Call;
+  #workload: WorkloadSummary | undefined;
+  #lastReadAt: number;
+
+  constructor(context: DeliveryContext, ticket: RolloutBaseline, call: Call) {
+    this.#context = context;
+    this.#ticket = ticket;
+    this.#call = call;
+    this.#lastReadAt = context.clock.monotonic();
+  }
+
+  async run(waiter: ChangeWaiter): Promise<RolloutOutcome> {
+    const { signal } = this.#call;
+    while (!signal.aborted) {
+      this.#updateFromCache();
+      const outcome = this.#evaluate() ?? (await this.#readIfDue());
+      if (outcome !== undefined) return outcome;
+      await waiter.next(
+        this.#lastReadAt + this.#context.fallbackPollMs - this.#context.clock.monotonic(),
+        signal,
+      );
+    }
+    if (!isTimeout(signal)) throw signal.reason;
+    return isFluxKind(this.#ticket.workload.kind)
+      ? lateFlux(this.#workload?.flux)
+      : lateRollout(this.#workload?.rollout, this.#ticket.generation);
+  }
+
+  /**
+   * Uses the cached object only if it is at least as new as the last read and the bot's annotation. A HelmRelease has
+   * no field that would show this, so it is always read from the API server.
+   */
+  #updateFromCache(): void {
+    const { workload, uid, mark } = this.#ticket;
+    if (workload.kind === 'HelmRelease') return;
+    const cached = this.#context.cache.workloads.summary(workload);
+    if (cached?.uid !== uid || (mark !== undefined && cached.mark !== mark)) return;
+    const known = this.#workload?.rollout.generation ?? 0;
+    if (cached.rollout.generation >= known) this.#workload = cached;
+  }
+
+  #evaluate(): RolloutOutcome | undefined {
+    const { workload, generation } = this.#ticket;
+    if (this.#workload === undefined) return undefined;
+    const { rollout, flux } = this.#workload;
+    return flux === undefined
+      ? evaluateRollout(workload.kind, rollout, generation)
+      : evaluateFlux(this.#ticket, flux);
+  }
+
+  /** Polls occasionally, in case the watch is broken. */
+  async #readIfDue(): Promise<RolloutOutcome | undefined> {
+    const { api, clock, fallbackPollMs } = this.#context;
+    if (clock.monotonic() - this.#lastReadAt < fallbackPollMs) return undefined;
+    const read = await fetchWorkload(api, this.#ticket.workload, this.#call).catch(ignoreUnreachable);
+    this.#lastReadAt = clock.monotonic();
+    if (read === undefined) return undefined;
+    if (read === 'gone' || read.uid !== this.#ticket.uid) return { state: 'gone' };
+    this.#workload = read;
+    return this.#evaluate();
+  }
+}
+
+async function fetchWorkload(
+  api: KubernetesApi,
+  workload: WorkloadName,
+  call: Call,
+): Promise<WorkloadSummary> {
+  const { kind, namespace, name } = workload;
+  const where = { kind, namespace, name };
+  const doing = `reading ${kind} ${formatObjectName(workload)}`;
+  const object = await api.get(where, doing, call);
+  try {
+    return readWorkload(kind, object);
+  } catch {
+    throw unexpectedAnswer({ verb: 'get', where, doing });
+  }
+}

@@ -1,0 +1,64 @@
+/** Decides from a workload's status how its rollout has ended. */
+
+import { plural } from '../../core/text.ts';
+import type { RolloutOutcome, WorkloadKind } from '../../ports/workloads.ts';
+import type { RolloutStatus } from './workload.ts';
+
+/** The outcome of a rollout that didn't finish in time. */
+export function lateRollout(rollout: RolloutStatus | undefined, minGeneration: number): RolloutOutcome {
+  if (rollout === undefined) return { state: 'late', ready: 0, wanted: 0, message: 'it was not seen' };
+  const { desired, ready, updated } = rollout;
+  if (rollout.generation < minGeneration) {
+    return { state: 'late', ready: 0, wanted: desired, message: 'no rollout has begun' };
+  }
+  if (rollout.observedGeneration < rollout.generation) {
+    return {
+      state: 'late',
+      ready: 0,
+      wanted: desired,
+      message: "the cluster's controller has not taken it up",
+    };
+  }
+  // Old pods may be ready too, so only the ready pods beyond their number are certainly new.
+  const readyOfNew = Math.max(0, Math.min(ready - oldPodCount(rollout), updated));
+  return { state: 'late', ready: readyOfNew, wanted: desired, message: describeProgress(rollout) };
+}
+
+function oldPodCount({ total, updated }: RolloutStatus): number {
+  return Math.max(0, total - updated);
+}
+
+function describeProgress(rollout: RolloutStatus): string {
+  const { desired, updated, available } = rollout;
+  const oldPods = oldPodCount(rollout);
+  return oldPods === 0
+    ? `${updated} of ${desired} pods replaced, ${available} available`
+    : `${updated} of ${desired} pods replaced, ${oldPods} old ${plural(oldPods, 'one still runs', 'ones still run')}`;
+}
+
+/**
+ * The outcome once the rollout has ended; undefined until then. Like `kubectl rollout status`, this looks
+ * only at the status.
+ */
+export function evaluateRollout(
+  kind: WorkloadKind,
+  rollout: RolloutStatus,
+  minGeneration: number,
+): RolloutOutcome | undefined {
+  const { generation, observedGeneration, desired } = rollout;
+  if (generation < minGeneration || observedGeneration < generation) return undefined;
+  const isStuck = rollout.conditions.some(
+    ({ type, reason }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
+  );
+  if (isStuck) {
+    return {
+      state: 'failed',
+      reason: 'ProgressDeadlineExceeded',
+      message: `its new pods were not ready in time: ${describeProgress(rollout)}`,
+    };
+  }
+  const isReplaced = rollout.updated >= desired && rollout.total <= rollout.updated;
+  const isSettled = kind !== 'StatefulSet' || !rollout.revisionsDiffer;
+  const isServing = rollout.ready >= desired && rollout.available >= desired;
+  return isReplaced && isSettled && isServing ? { state: 'ready', replicas: desired } : undefined;
+}

@@ -1,0 +1,42 @@
+/** Compares a server's clock with the local one. */
+
+import { describeDuration } from '../core/time.ts';
+import type { Finding, Findings } from './doctor.ts';
+
+/** A server's time, with our own time before the request and after the response, in milliseconds since 1970. */
+export interface ClockReading {
+  /** Precise only to the second, as servers send it. */
+  readonly server: number;
+  readonly before: number;
+  readonly after: number;
+}
+
+const warningSkewMs = 5_000;
+
+const errorSkewMs = 60_000;
+
+/**
+ * The smallest amount by which the server's clock is ahead of ours, in milliseconds. Negative if it is behind; 0 if
+ * the clocks may agree.
+ */
+export function clockSkew({ server: theirs, before, after }: ClockReading): number {
+  if (theirs > after) return theirs - after;
+  const latest = theirs + 999;
+  return latest < before ? latest - before : 0;
+}
+
+/**
+ * Reports clock skew. With a minute's difference, tokens and certificates are rejected. Smaller differences make the
+ * times in messages misleading.
+ */
+export function checkClock(findings: Findings, whose: string, reading: ClockReading): Finding {
+  const skew = clockSkew(reading);
+  const way = `${describeDuration(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'}`;
+  const evidence = `it says ${new Date(reading.server).toISOString()}, here it is ${new Date(reading.after).toISOString()}`;
+  const fix = 'Have both machines keep time by NTP: look at chronyc tracking or timedatectl on each.';
+  if (Math.abs(skew) > errorSkewMs)
+    return findings.error(`the clock of ${whose} is ${way} ours`, evidence, fix);
+  if (Math.abs(skew) > warningSkewMs)
+    return findings.warning(`the clock of ${whose} is ${way} ours`, evidence, fix);
+  return findings.ok(`the clock of ${whose} agrees with ours`, evidence);
+}

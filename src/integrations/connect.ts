@@ -22,6 +22,7 @@ import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 import type { Workloads } from '../ports/workloads.ts';
+import type { GuardOptions } from './admission/guard.ts';
 import { PolicyGuard } from './admission/guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
 import { createCertificatesInspector } from './cert-manager/doctor.ts';
@@ -31,21 +32,17 @@ import { createInventory } from './cluster-inventory.ts';
 import { createDatabases } from './databases/databases.ts';
 import type { DatabasesInspection } from './databases/doctor/context.ts';
 import { createDatabasesInspector } from './databases/doctor/doctor.ts';
-import type { DeliveryContext } from './delivery-context.ts';
 import { createClusterInspector } from './doctor.ts';
-import { awaitSync } from './external-secrets/await-sync.ts';
 import type { SecretsInspection } from './external-secrets/doctor.ts';
 import { createSecretsInspector } from './external-secrets/doctor.ts';
-import { forceSync } from './external-secrets/force-sync.ts';
-import { revalidateStore } from './external-secrets/revalidate-store.ts';
+import { createSecretSync } from './external-secrets/secret-sync.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
-import { listFailures } from './external-secrets/sync-failures.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
 import { createFluxInspector } from './flux/doctor.ts';
+import { findProbes } from './probes.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
-import { awaitRollout, watchRollout } from './workloads/await-rollout.ts';
-import { restart } from './workloads/restart.ts';
+import { createWorkloads } from './workloads/workloads.ts';
 
 export interface KubernetesOptions {
   readonly access: ClusterAccess;
@@ -128,9 +125,27 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   const send = createSend({ connection, clock, serverClock, log, random, userAgent });
   const api = createApi(send);
   const cache = new ClusterCache({ connection, send, clock, log, random }, options.vault, options.repository);
-  const guardOptions = { api, cache, clock, policy };
+  const guardOptions: GuardOptions = {
+    api,
+    clock,
+    policy,
+    probes: (kind, call) => findProbes(api, cache, kind, call),
+    isCacheReady: () => cache.health().ready,
+  };
   const guard = new PolicyGuard(guardOptions);
-  const context = { api, send, cache, guard, clock, ...defaultTiming, ...options.timing };
+  const context = { api, send, changes: cache.changes, guard, clock, ...defaultTiming, ...options.timing };
+  const secretSync = createSecretSync({
+    ...context,
+    index: cache.secrets,
+    requireSecrets: () => cache.requireSecrets(),
+    requireLogins: () => cache.requireLogins(),
+    sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
+  });
+  const workloads = createWorkloads({
+    ...context,
+    index: cache.workloads,
+    requireWorkloads: () => cache.requireWorkloads(),
+  });
   const inventory = createInventory(send, cache);
   const { namespace, vault, snapshots: cronJob } = options;
   const deployer = createFluxDeployer({ ...context, repository: options.repository });
@@ -146,9 +161,9 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
       namespaces: (call) => inventory.namespaces(call),
       policyStatus: (kind, call) => guard.check(kind, call),
     },
-    secretSync: createSecretSync(context),
-    workloads: createWorkloads(context),
-    databases: createDatabases(context),
+    secretSync,
+    workloads,
+    databases: createDatabases({ ...context, workloads: cache.workloads }),
     snapshots: snapshotContext && createSnapshots(snapshotContext),
     deployer,
     certificates,
@@ -160,6 +175,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
       createClusterInspector({
         ...guardOptions,
+        stores: () => cache.secrets.stores(),
         namespace,
         namespaces: (call) => inventory.namespaces(call),
         snapshots: snapshotContext,
@@ -170,7 +186,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
         vault,
         failures: async (call) => {
           await inventory.waitForCaches(call);
-          return listFailures(context, call);
+          return secretSync.failures(call);
         },
         awaitingValues,
         unsupportedReferences: () => cache.secrets.unsupportedReferences(),
@@ -184,8 +200,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
         dynamicRole: async (role, call) => dynamicRole?.(role, call),
         async workloadsUsing(inNamespace, secret, call) {
           await inventory.waitForCaches(call);
-          cache.requireWorkloads();
-          return cache.workloads.using(inNamespace, secret);
+          return workloads.workloadsUsing(inNamespace, secret);
         },
       }),
       createFluxInspector({ send, repository: options.repository, namespace }),
@@ -208,42 +223,4 @@ interface InspectionOptions extends Pick<SecretsInspection, 'role' | 'replicas'>
 function userAgentOf({ version, replica }: KubernetesOptions): string {
   const who = replica === undefined ? '' : ` replica/${headerSafe(replica)}`;
   return `chatelaine/${headerSafe(version)}${who}`;
-}
-
-function createSecretSync(context: DeliveryContext): SecretSync {
-  const { cache } = context;
-  const secrets = () => {
-    cache.requireSecrets();
-    return cache.secrets;
-  };
-  return {
-    externalSecrets: () => secrets().all(),
-    externalSecret: (name) => secrets().find(name),
-    secretOwners: (namespace) => secrets().ownersIn(namespace),
-    readersOf: (path) => secrets().readersOf(path),
-    readersOfRole(role) {
-      cache.requireLogins();
-      return cache.secrets.readersOfRole(role);
-    },
-    possibleReadersOf: (path, through) => secrets().possibleReadersOf(path, through),
-    sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
-    stores: () => secrets().stores(),
-    failures: (call) => listFailures(context, call),
-    forceSync: (target, mark, call) => forceSync(context, target, mark, call),
-    awaitSync: (ticket, call) => awaitSync(context, ticket, call),
-    revalidateStore: (store, mark, call) => revalidateStore(context, store, mark, call),
-  };
-}
-
-function createWorkloads(context: DeliveryContext): Workloads {
-  const { cache } = context;
-  return {
-    workloadsUsing(namespace, secret) {
-      cache.requireWorkloads();
-      return cache.workloads.using(namespace, secret);
-    },
-    restart: (workload, mark, call) => restart(context, workload, mark, call),
-    watchRollout: (workload, call) => watchRollout(context, workload, call),
-    awaitRollout: (ticket, call) => awaitRollout(context, ticket, call),
-  };
 }

@@ -5,6 +5,7 @@ import type { Call } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor } from '../ports/doctor.ts';
+import type { StoreName } from '../ports/secret-sync.ts';
 import { inspectExcessRights } from './account/excess-permissions.ts';
 import { checkAccount } from './account/identity.ts';
 import { inspectLeases } from './account/leases.ts';
@@ -12,6 +13,7 @@ import { inspectNeededRights } from './account/missing-permissions.ts';
 import { reinstall } from './account/reinstall.ts';
 import { inspectPolicy } from './admission/doctor.ts';
 import type { GuardOptions } from './admission/guard.ts';
+import { botPermissions } from './permissions.ts';
 import { inspectSnapshots } from './snapshots/doctor.ts';
 import type { SnapshotContext } from './snapshots/jobs.ts';
 
@@ -20,6 +22,8 @@ const findings = findingsFor('Kubernetes');
 export interface ClusterInspection extends GuardOptions {
   /** The bot's own namespace. */
   readonly namespace: string;
+  /** The stores that point at the bot's Vault mount. */
+  readonly stores: () => readonly StoreName[];
   /** The known namespaces. Undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
   /** Absent if the configuration names no CronJob for snapshots. */
@@ -62,9 +66,9 @@ async function inspectAccount(inspection: ClusterInspection, call: Call): Promis
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
   const namespaces = (await inspection.namespaces(call)) ?? [];
   const parts = await Promise.all([
-    inspectNeededRights(api, botNamespaces, call),
-    inspectExcessRights(api, botNamespaces, namespaces, call),
-    inspectPolicy(inspection, call),
+    inspectNeededRights(api, botPermissions, botNamespaces, call),
+    inspectExcessRights(api, botPermissions, { botNamespaces, namespaces }, call),
+    inspectPolicy(inspection, inspection.stores(), reinstall(namespace), call),
     snapshots === undefined ? [] : inspectSnapshots(snapshots, reinstall(namespace), call),
     inspectLeases(inspection, namespace, call),
   ]);

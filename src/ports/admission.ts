@@ -1,5 +1,7 @@
 /** The state of an admission policy that limits what the bot can change. */
 
+import type { Call } from '../core/call.ts';
+
 /** The state is `enforced` if the policy refused a dry run of a forbidden change. */
 export type PolicyStatus =
   | { readonly state: 'enforced' }
@@ -12,3 +14,9 @@ export type PolicyStatus =
       /** The cluster has no object of this kind to test the policy on. */
       readonly hasNone?: true;
     };
+
+/** Stops an integration from patching objects of these kinds while the admission policy isn't enforced. */
+export interface AdmissionGuard<Kind extends string> {
+  /** Throws policy-not-enforced unless the policy is enforced. A transient error during the test is rethrown. */
+  readonly require: (kind: Kind, doing: string, call: Call) => Promise<void>;
+}

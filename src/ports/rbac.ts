@@ -1,22 +1,11 @@
-/** The terms in which each integration declares its Kubernetes permissions. */
+/** The terms in which each integration declares its Kubernetes permissions for the RBAC audit. */
 
-/** The names of the bot's namespaces. `snapshots` is absent if no snapshot CronJob is configured. */
-export type BotNamespaces = { readonly own: string; readonly snapshots?: string };
-
-/** The namespaces in which the bot has additional permissions. */
-export type BotNamespace = 'own' | 'snapshots';
-
-export const anything = ['*'];
-
-export const writeVerbs = ['create', 'update', 'patch'];
-
-export interface Danger {
-  readonly group: string;
-  readonly resources: readonly string[];
-  readonly verbs: readonly string[];
+export interface DeclaredPermissions {
+  /** The permissions that the chart grants. A test compares the two lists. */
+  readonly needed: readonly NeededRight[];
+  /** Permissions that give access to a Secret or to more permissions. The audit reports any that isn't needed as an error. */
+  readonly dangerous: readonly DangerousPermission[];
 }
-
-export const readVerbs = ['get', 'list', 'watch'];
 
 /** A permission in RBAC terms. */
 export interface NeededRight {
@@ -24,11 +13,28 @@ export interface NeededRight {
   /** Includes the subresource: `certificates/status`. */
   readonly resource: string;
   readonly verbs: readonly string[];
-  /**
-   * Set if the permission is needed only in the bot's own namespace, or only in the snapshot CronJob's. Default:
-   * everywhere.
-   */
+  /** Set if the permission is needed in only one of the bot's namespaces. Default: everywhere. */
   readonly only?: BotNamespace;
-  /** Set if the bot works without the permission, but gives less complete answers or skips Flux or certificates. */
+  /** Set if the bot works without the permission, but gives less complete answers or skips an integration. */
   readonly optional?: true;
 }
+
+export interface DangerousPermission {
+  readonly group: string;
+  readonly resources: readonly string[];
+  readonly verbs: readonly string[];
+}
+
+/** The namespaces in which the bot has additional permissions. */
+export type BotNamespace = 'own' | 'snapshots';
+
+/** The names of the bot's namespaces. `snapshots` is absent if no snapshot CronJob is configured. */
+export type BotNamespaces = { readonly own: string; readonly snapshots?: string };
+
+export const anything: readonly string[] = ['*'];
+
+export const readVerbs: readonly string[] = ['get', 'list', 'watch'];
+
+export const writeVerbs: readonly string[] = ['create', 'update', 'patch'];
+
+export const deleteVerbs: readonly string[] = ['delete', 'deletecollection'];

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { findExcessRights } from '../../src/integrations/account/excess-permissions.ts';
-import { neededRights } from '../../src/integrations/permissions.ts';
+import { botPermissions } from '../../src/integrations/permissions.ts';
 import type { Area, Finding } from '../../src/ports/doctor.ts';
 import type { Replica } from '../../src/ports/vault.ts';
 import type { TestCluster } from './cluster.ts';
@@ -85,14 +85,14 @@ test('the rights that are checked are those of the manifests', () => {
       resources.map((resource) => ({ group: apiGroups[0], resource, verbs, in: metadata.namespace })),
     ),
   );
-  expect(
-    neededRights.map(({ group, resource, verbs, only }) => ({
-      group,
-      resource,
-      verbs,
-      in: only && { own: 'chatelaine', snapshots: 'vault-snapshots' }[only],
-    })),
-  ).toEqual(given);
+  const needed = botPermissions.needed.map(({ group, resource, verbs, only }) => ({
+    group,
+    resource,
+    verbs,
+    in: only && { own: 'chatelaine', snapshots: 'vault-snapshots' }[only],
+  }));
+  expect(needed).toHaveLength(given.length);
+  expect(needed).toEqual(expect.arrayContaining(given));
 });
 
 test('a healthy cluster has no problems, and the inspection changes nothing', async () => {
@@ -350,7 +350,7 @@ describe('the inspection of External Secrets reports', () => {
 
 describe('RBAC rules', () => {
   const rule = (group: string, resource: string, verb: string) =>
-    findExcessRights([{ apiGroups: [group], resources: [resource], verbs: [verb] }]);
+    findExcessRights(botPermissions, [{ apiGroups: [group], resources: [resource], verbs: [verb] }]);
 
   test.each([
     ['', 'secrets', 'watch'],
@@ -392,8 +392,8 @@ describe('RBAC rules', () => {
     const leases = [
       { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create', 'update'] },
     ];
-    expect(findExcessRights(leases, 'own')).toEqual([]);
-    expect(findExcessRights(leases)).toHaveLength(2);
+    expect(findExcessRights(botPermissions, leases, 'own')).toEqual([]);
+    expect(findExcessRights(botPermissions, leases)).toHaveLength(2);
     expect(rule('authorization.k8s.io', 'selfsubjectrulesreviews', 'create')).toEqual([]);
   });
 });

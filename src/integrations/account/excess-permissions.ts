@@ -8,8 +8,13 @@ import type { Call } from '../../core/call.ts';
 import { count } from '../../core/text.ts';
 import type { Finding, MakeProblem } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
-import type { BotNamespace, BotNamespaces, Danger } from '../../ports/rbac.ts';
-import { basicUserRights, dangers, neededRights } from '../permissions.ts';
+import type {
+  BotNamespace,
+  BotNamespaces,
+  DangerousPermission,
+  DeclaredPermissions,
+} from '../../ports/rbac.ts';
+import { basicUserRights } from './permissions.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -21,8 +26,11 @@ const maxNamespaces = 100;
  */
 export async function inspectExcessRights(
   api: KubernetesApi,
-  botNamespaces: BotNamespaces,
-  namespaces: readonly string[],
+  declared: DeclaredPermissions,
+  {
+    botNamespaces,
+    namespaces,
+  }: { readonly botNamespaces: BotNamespaces; readonly namespaces: readonly string[] },
   call: Call,
 ): Promise<readonly Finding[]> {
   const ours = Object.values(botNamespaces);
@@ -33,7 +41,11 @@ export async function inspectExcessRights(
   );
   const found = new Map<string, { readonly harmful: boolean; readonly namespaces: string[] }>();
   for (const { namespace, rules } of answers) {
-    for (const { right, harmful } of findExcessRights(rules, botNamespaceOf(namespace, botNamespaces))) {
+    for (const { right, harmful } of findExcessRights(
+      declared,
+      rules,
+      botNamespaceOf(namespace, botNamespaces),
+    )) {
       const known = found.get(right) ?? { harmful, namespaces: [] };
       if (!known.namespaces.includes(namespace)) known.namespaces.push(namespace);
       found.set(right, known);
@@ -75,6 +87,7 @@ export interface ExcessRight {
 
 /** All permissions in these rules that the bot doesn't need in this namespace. */
 export function findExcessRights(
+  declared: DeclaredPermissions,
   rules: readonly Rule[],
   botNamespace?: BotNamespace,
 ): readonly ExcessRight[] {
@@ -83,8 +96,10 @@ export function findExcessRights(
       resources.flatMap((resource) =>
         verbs.flatMap((verb) => {
           const right = { group, resource, verb };
-          if (isNeeded(right, botNamespace)) return [];
-          return [{ right: describe(right), harmful: dangers.some((danger) => overlaps(right, danger)) }];
+          if (isNeeded(declared, right, botNamespace)) return [];
+          return [
+            { right: describe(right), harmful: declared.dangerous.some((danger) => overlaps(right, danger)) },
+          ];
         }),
       ),
     ),
@@ -97,8 +112,12 @@ interface Right {
   readonly verb: string;
 }
 
-function isNeeded({ group, resource, verb }: Right, botNamespace: BotNamespace | undefined): boolean {
-  return [...neededRights, ...basicUserRights].some(
+function isNeeded(
+  { needed }: DeclaredPermissions,
+  { group, resource, verb }: Right,
+  botNamespace: BotNamespace | undefined,
+): boolean {
+  return [...needed, ...basicUserRights].some(
     (need) =>
       need.group === group &&
       need.resource === resource &&
@@ -111,7 +130,7 @@ function describe({ group, resource, verb }: Right): string {
   return `${verb} ${resource}${group === '' ? '' : `.${group}`}`;
 }
 
-function overlaps({ group, resource, verb }: Right, danger: Danger): boolean {
+function overlaps({ group, resource, verb }: Right, danger: DangerousPermission): boolean {
   const matches = (given: string, listed: readonly string[]): boolean =>
     given === '*' || listed.includes('*') || listed.includes(given);
   return matches(group, [danger.group]) && matches(resource, danger.resources) && matches(verb, danger.verbs);

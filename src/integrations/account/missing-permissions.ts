@@ -7,8 +7,7 @@ import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
 import type { Call } from '../../core/call.ts';
 import type { Finding, MakeProblem } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
-import type { BotNamespaces, NeededRight } from '../../ports/rbac.ts';
-import { neededRights } from '../permissions.ts';
+import type { BotNamespaces, DeclaredPermissions, NeededRight } from '../../ports/rbac.ts';
 import { reinstall } from './reinstall.ts';
 
 const findings = findingsFor('Kubernetes');
@@ -16,11 +15,14 @@ const findings = findingsFor('Kubernetes');
 /** Checks that the account has the permissions that the chart grants. */
 export async function inspectNeededRights(
   api: KubernetesApi,
+  declared: DeclaredPermissions,
   botNamespaces: BotNamespaces,
   call: Call,
 ): Promise<readonly Finding[]> {
   const limit = pLimit(maxConcurrentRequests);
-  const needed = neededRights.filter(({ only }) => only === undefined || botNamespaces[only] !== undefined);
+  const needed = declared.needed.filter(
+    ({ only }) => only === undefined || botNamespaces[only] !== undefined,
+  );
   const checked = await Promise.all(
     needed.flatMap((right) =>
       right.verbs.map((verb) =>

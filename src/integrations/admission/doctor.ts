@@ -5,9 +5,8 @@ import type { Text } from '../../core/card.ts';
 import type { GuardedKind } from '../../ports/cluster.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
-import { reinstall } from '../account/reinstall.ts';
-import type { ClusterInspection } from '../doctor.ts';
-import type { ProtectedKind } from './guard.ts';
+import type { StoreName } from '../../ports/secret-sync.ts';
+import type { GuardOptions, ProtectedKind } from './guard.ts';
 import { PolicyGuard } from './guard.ts';
 
 const findings = findingsFor('Kubernetes');
@@ -26,10 +25,13 @@ const optionalKinds: readonly ProtectedKind[] = ['Kustomization', 'GitRepository
  * Checks whether the admission policy is enforced for each kind. It uses a new guard, so that no cached result is
  * reused.
  */
-export async function inspectPolicy(options: ClusterInspection, call: Call): Promise<readonly Finding[]> {
-  const fix = reinstall(options.namespace);
+export async function inspectPolicy(
+  options: GuardOptions,
+  stores: readonly StoreName[],
+  fix: Text,
+  call: Call,
+): Promise<readonly Finding[]> {
   const guard = new PolicyGuard(options);
-  const stores = options.cache.secrets.stores();
   const used = storeKinds.filter((kind) => stores.some((store) => store.kind === kind));
   const results = await Promise.all(
     [...requiredKinds, ...used, ...optionalKinds].map(async (kind) => ({

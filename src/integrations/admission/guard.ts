@@ -1,21 +1,18 @@
 /** Verifies that the admission policy is enforced before the bot patches anything. */
 
-import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { listOf } from '../../clients/kubernetes/fields.ts';
-import type { Where } from '../../clients/kubernetes/resources.ts';
+import type { Probe } from '../../clients/kubernetes/probes.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
-import type { PolicyStatus } from '../../ports/admission.ts';
+import type { AdmissionGuard, PolicyStatus } from '../../ports/admission.ts';
 import type { GuardedKind } from '../../ports/cluster.ts';
-import type { ClusterCache } from '../cluster-cache.ts';
-import { whereOfStore } from '../external-secrets/stores.ts';
 
 export interface GuardOptions {
   readonly api: KubernetesApi;
-  readonly cache: ClusterCache;
+  readonly probes: (kind: ProtectedKind, call: Call) => Promise<readonly Probe[]>;
+  /** Whether the caches are filled. Until then, finding no probe doesn't mean that there is no object of the kind. */
+  readonly isCacheReady: () => boolean;
   readonly clock: Clock;
   /** The ValidatingAdmissionPolicy that has to refuse the dry run, without its release name prefix. */
   readonly policy: string;
@@ -32,14 +29,12 @@ const enforcedCacheMs = 5 * 60_000;
  */
 const otherCacheMs = 1_000;
 
-const maxProbes = 3;
-
 /**
  * Checks that the admission policy is enforced for a kind, with a dry run of a change that the policy must refuse.
  * Threat: without the policy, permission to patch a workload, an ExternalSecret or a store is enough to obtain any
  * Secret. So without the policy, nothing is patched.
  */
-export class PolicyGuard {
+export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
   readonly #options: GuardOptions;
   readonly #cache = new Map<ProtectedKind, { readonly guard: PolicyStatus; readonly until: number }>();
 
@@ -77,7 +72,7 @@ export class PolicyGuard {
   }
 
   async #probe(kind: ProtectedKind, call: Call): Promise<ProbeResult> {
-    const probes = await this.#probes(kind, call).catch((error: unknown) => {
+    const probes = await this.#options.probes(kind, call).catch((error: unknown) => {
       if (isRecoverable(error, call)) return error;
       throw error;
     });
@@ -92,7 +87,7 @@ export class PolicyGuard {
         if (error.code !== 'kubernetes-missing') return this.#evaluate(kind, error);
       }
     }
-    const guard = this.#options.cache.health().ready
+    const guard = this.#options.isCacheReady()
       ? ({ why: `there is no ${kind} to test the admission policy on`, hasNone: true } as const)
       : { why: `it is not known yet which ${kind} the admission policy can be tested on` };
     return { guard: { state: 'unknown', ...guard }, cacheable: false };
@@ -112,33 +107,6 @@ export class PolicyGuard {
       ? { guard: { ...guard, isTransient: true }, cacheable: false, transient: fault }
       : { guard, cacheable: true };
   }
-
-  /** Changes that would do no harm even if they were applied: a refresh interval, a pod's grace period. */
-  async #probes(kind: ProtectedKind, call: Call): Promise<readonly Probe[]> {
-    const { api, cache } = this.#options;
-    const { secrets, workloads } = cache;
-    if (kind === 'Kustomization' || kind === 'GitRepository' || kind === 'Certificate') {
-      return listProbes(api, kind, maxProbes, call);
-    }
-    if (kind === 'ExternalSecret') {
-      return secrets.sample(maxProbes).map(({ name, refreshInterval }) => ({
-        where: { kind, namespace: name.namespace, name: name.name },
-        body: { spec: { refreshInterval: refreshInterval === '1h0m1s' ? '1h0m2s' : '1h0m1s' } },
-      }));
-    }
-    if (kind === 'SecretStore' || kind === 'ClusterSecretStore') {
-      return secrets
-        .stores()
-        .filter((store) => store.kind === kind)
-        .slice(0, maxProbes)
-        .map((store) => ({ where: whereOfStore(store), body: { spec: { refreshInterval: 3_607 } } }));
-    }
-    // The probe changes the pod spec, because that is where an attacker would add a Secret.
-    const body = { spec: { template: { spec: { terminationGracePeriodSeconds: 3_607 } } } };
-    return workloads
-      .sample(kind, maxProbes)
-      .map(({ namespace, name }) => ({ where: { kind, namespace, name }, body }));
-  }
 }
 
 interface ProbeResult {
@@ -146,39 +114,4 @@ interface ProbeResult {
   readonly cacheable: boolean;
   /** The transient error that prevented the test. */
   readonly transient?: ChatelaineError;
-}
-
-export interface Probe {
-  readonly where: Where;
-  readonly body: unknown;
-}
-
-/** Harmless even if they were applied: controllers overwrite the time, or wait a little longer. */
-const harmlessChanges = {
-  Kustomization: { spec: { retryInterval: '1h0m1s' } },
-  GitRepository: { spec: { timeout: '1m1s' } },
-  Certificate: { status: { renewalTime: '9999-12-31T23:59:59Z' } },
-} as const;
-
-const Names = z.object({
-  items: listOf(z.object({ metadata: z.object({ namespace: z.string(), name: z.string() }) })),
-});
-
-/**
- * A few objects to test the admission policy on, for kinds that are not cached. Empty if the cluster has no
- * such object, or doesn't know the kind.
- */
-export async function listProbes(
-  api: KubernetesApi,
-  kind: keyof typeof harmlessChanges,
-  max: number,
-  call: Call,
-): Promise<readonly Probe[]> {
-  const doing = `looking for a ${kind} to test the admission policy on`;
-  const answer = await undefinedIfMissing(api.get({ kind }, doing, call, { limit: String(max) }));
-  const { items } = Names.safeParse(answer).data ?? { items: [] };
-  return items.map(({ metadata: { namespace, name } }) => ({
-    where: { kind, namespace, name, ...(kind === 'Certificate' ? { subresource: 'status' as const } : {}) },
-    body: harmlessChanges[kind],
-  }));
 }

@@ -8,14 +8,14 @@ import { isKnownError, isTransient } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { pollUntilDeadline } from '../../core/poll.ts';
+import type { AdmissionGuard } from '../../ports/admission.ts';
 import type { Certificate, RenewalOutcome, RenewalTicket } from '../../ports/certificates.ts';
-import type { PolicyGuard } from '../admission/guard.ts';
 import { fetchCertificate, parseCertificate } from './objects.ts';
 
 export interface CertificatesContext {
   readonly api: KubernetesApi;
   readonly send: Send;
-  readonly guard: PolicyGuard;
+  readonly guard: AdmissionGuard<'Certificate'>;
   readonly clock: Clock;
   readonly pollMs: number;
 }

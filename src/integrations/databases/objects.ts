@@ -8,13 +8,13 @@ import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import type { DatabaseKind } from '../../ports/databases.ts';
-import type { ClusterCache } from '../cluster-cache.ts';
+import { WorkloadIndex } from '../workloads/workload-index.ts';
 import type { DatabaseOperator, DeclaredUser } from './operators.ts';
 import { cloudNativePg, mariadb, rabbitmq } from './operators.ts';
 
 export interface DatabasesContext {
   readonly api: KubernetesApi;
-  readonly cache: Pick<ClusterCache, 'workloads'>;
+  readonly workloads: Pick<WorkloadIndex, 'using' | 'summary'>;
   readonly clock: Clock;
   readonly pollMs: number;
 }

@@ -30,7 +30,7 @@ async function findSetByPods(
   change: ValueChange,
   call: Call,
 ): Promise<PasswordsSetAtStart> {
-  const { workloads } = context.cache;
+  const { workloads } = context;
   const using = workloads.using(reader.namespace, reader.targetSecret);
   const setting = using.filter(({ setsPassword }) => setsPassword);
   const own = using.flatMap((workload) =>

@@ -6,19 +6,15 @@ import type { Call } from '../../core/call.ts';
 import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { SyncOutcome, SyncTicket } from '../../ports/secret-sync.ts';
-import type { DeliveryContext } from '../delivery-context.ts';
+import type { SyncContext } from './context.ts';
 import { newestWarning } from './events.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { parseSecret } from './external-secret.ts';
 import type { FailedSync, Observation } from './sync-outcome.ts';
 import { evaluateStatus, explainSync, lateSync, newerFailure } from './sync-outcome.ts';
 
-export async function awaitSync(
-  context: DeliveryContext,
-  ticket: SyncTicket,
-  call: Call,
-): Promise<SyncOutcome> {
-  const waiter = new ChangeWaiter(context.cache.changes, 'ExternalSecret', ticket.name, context.clock);
+export async function awaitSync(context: SyncContext, ticket: SyncTicket, call: Call): Promise<SyncOutcome> {
+  const waiter = new ChangeWaiter(context.changes, 'ExternalSecret', ticket.name, context.clock);
   try {
     return await new SyncWatch(context, ticket, call).run(waiter);
   } finally {
@@ -27,7 +23,7 @@ export async function awaitSync(
 }
 
 class SyncWatch {
-  readonly #context: DeliveryContext;
+  readonly #context: SyncContext;
   readonly #ticket: SyncTicket;
   readonly #call: Call;
   #latest: SecretSummary | undefined;
@@ -36,7 +32,7 @@ class SyncWatch {
   #failure: FailedSync | undefined;
   #failingSince = 0;
 
-  constructor(context: DeliveryContext, ticket: SyncTicket, call: Call) {
+  constructor(context: SyncContext, ticket: SyncTicket, call: Call) {
     this.#context = context;
     this.#ticket = ticket;
     this.#call = call;
@@ -50,7 +46,7 @@ class SyncWatch {
       await waiter.next(this.#msUntilRead(), this.#call.signal);
     }
     if (!isTimeout(this.#call.signal)) throw this.#call.signal.reason;
-    return this.#failure ?? lateSync(this.#latest, this.#context.cache.secrets.stores());
+    return this.#failure ?? lateSync(this.#latest, this.#context.index.stores());
   }
 
   /**
@@ -58,7 +54,7 @@ class SyncWatch {
    * recent enough.
    */
   #checkCache(): SyncOutcome | undefined {
-    const secret = this.#context.cache.secrets.summary(this.#ticket.name);
+    const secret = this.#context.index.summary(this.#ticket.name);
     if (secret === undefined || secret.uid !== this.#ticket.uid || secret.mark !== this.#ticket.mark)
       return undefined;
     return this.#evaluate(secret);
@@ -68,7 +64,7 @@ class SyncWatch {
     this.#latest = secret;
     // External Secrets no longer syncs an object that is being deleted; it only removes its finalizer.
     if (secret.deleting) return { state: 'gone' };
-    const unprovable = this.#context.cache.secrets.view(secret)?.secret.unprovable ?? [];
+    const unprovable = this.#context.index.view(secret)?.secret.unprovable ?? [];
     return evaluateStatus(secret, this.#ticket, unprovable);
   }
 

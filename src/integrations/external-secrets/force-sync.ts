@@ -8,7 +8,7 @@ import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { GeneratedValue, SyncTarget, SyncTicket } from '../../ports/secret-sync.ts';
 import { describeGenerated } from '../../ports/secret-sync.ts';
-import type { DeliveryContext } from '../delivery-context.ts';
+import type { SyncContext } from './context.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { parseSecret } from './external-secret.ts';
 import { syncedResourceVersion } from './synced-version.ts';
@@ -18,7 +18,7 @@ import { syncedResourceVersion } from './synced-version.ts';
  * that is added in the meantime can't slip through.
  */
 export async function forceSync(
-  { api, cache, guard }: DeliveryContext,
+  { api, index, guard }: SyncContext,
   { regenerates = [], ...name }: SyncTarget,
   mark: string,
   call: Call,
@@ -26,7 +26,7 @@ export async function forceSync(
   const doing = `asking External Secrets to sync ${formatObjectName(name)}`;
   await guard.require('ExternalSecret', doing, call);
   const lostBySync = (secret: SecretSummary): readonly GeneratedValue[] =>
-    cache.secrets
+    index
       .generatedValues(secret)
       .filter((each) => each.by !== 'dynamic-role' && !regenerates.includes(each.name));
   const check = (object: unknown): void => {
@@ -35,7 +35,7 @@ export async function forceSync(
     const lost = lostBySync(secret);
     if (lost.length > 0) throw syncWouldRegenerate(doing, lost);
   };
-  const cached = cache.secrets.summary(name);
+  const cached = index.summary(name);
   const known = cached !== undefined && lostBySync(cached).length === 0 ? cached : undefined;
   const change = { where: whereOf(name), what: 'sync', mark, doing, check } as const;
   const { metadata, status } = await annotateOnce(api, change, known, call);

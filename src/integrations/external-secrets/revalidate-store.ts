@@ -4,11 +4,11 @@ import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
 import { describeWhere } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
-import type { DeliveryContext } from '../delivery-context.ts';
+import type { SyncContext } from './context.ts';
 import { whereOfStore } from './stores.ts';
 
 export async function revalidateStore(
-  { api, guard }: DeliveryContext,
+  { api, guard }: SyncContext,
   store: StoreName,
   mark: string,
   call: Call,

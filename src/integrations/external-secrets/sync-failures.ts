@@ -1,27 +1,20 @@
 /** Lists the failing ExternalSecrets, each with its reason. */
 
-import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import type { Call } from '../../core/call.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
-import type { ClusterCache } from '../cluster-cache.ts';
+import type { SyncContext } from './context.ts';
 import type { Warning } from './events.ts';
 import { fetchWarnings } from './events.ts';
 import { explainOrUnknown, withPath } from './explain-failure.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { noNewValueReason } from './sync-rules.ts';
 
-export interface FailuresContext {
-  readonly api: KubernetesApi;
-  readonly cache: ClusterCache;
-}
-
 /** The status only says that a sync failed. The Events say why. */
 export async function listFailures(
-  { api, cache }: FailuresContext,
+  { api, index }: Pick<SyncContext, 'api' | 'index'>,
   call: Call,
 ): Promise<readonly SyncFailure[]> {
-  cache.requireSecrets();
-  const failing = cache.secrets.failing();
+  const failing = index.failing();
   const hasFailedStatus = failing.some(({ ready }) => ready.status === 'False');
   const warnings = hasFailedStatus ? await fetchWarnings(api, call) : new Map<string, Warning>();
   return failing.map((secret) => failureOf(secret, warnings.get(secret.uid)));

@@ -9,15 +9,15 @@ import { isRecoverable } from '../../core/interruption.ts';
 import type { CommitId, ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { pollUntilDeadline } from '../../core/poll.ts';
+import type { AdmissionGuard } from '../../ports/admission.ts';
 import type { ApplyOutcome, CommitToApply } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import type { PolicyGuard } from '../admission/guard.ts';
 import type { Kustomization } from './objects.ts';
 import { readGitSource, readKustomization } from './objects.ts';
 
 export interface ApplyWatchOptions {
   readonly api: KubernetesApi;
-  readonly guard: PolicyGuard;
+  readonly guard: AdmissionGuard<'GitRepository' | 'Kustomization'>;
   readonly clock: Clock;
   /** How long Flux may retry before a failure is reported. */
   readonly failureGraceMs: number;

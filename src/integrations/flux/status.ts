@@ -1,6 +1,6 @@
 /** Lists the cluster's Flux Kustomizations with their sources. */
 
-import { listIfInstalled } from '../../clients/kubernetes/api.ts';
+import { listIfInstalled } from '../../clients/kubernetes/list.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
 import { formatObjectName } from '../../core/names.ts';

@@ -8,15 +8,15 @@ import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/workloads.ts';
 import { isFluxKind } from '../../ports/workloads.ts';
-import type { DeliveryContext } from '../delivery-context.ts';
 import { evaluateFlux, lateFlux } from '../flux/secret-consumers.ts';
+import type { RolloutContext } from './context.ts';
 import { evaluateRollout, lateRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
 import { readWorkload } from './workload.ts';
 
 /** Records the baseline for the next rollout, no matter who starts it. */
 export async function watchRollout(
-  { api }: DeliveryContext,
+  { api }: RolloutContext,
   workload: WorkloadName,
   call: Call,
 ): Promise<RolloutBaseline> {
@@ -29,12 +29,12 @@ export async function watchRollout(
 }
 
 export async function awaitRollout(
-  context: DeliveryContext,
+  context: RolloutContext,
   ticket: RolloutBaseline,
   call: Call,
 ): Promise<RolloutOutcome> {
   const { workload } = ticket;
-  const waiter = new ChangeWaiter(context.cache.changes, workload.kind, workload, context.clock);
+  const waiter = new ChangeWaiter(context.changes, workload.kind, workload, context.clock);
   try {
     return await new RolloutWatch(context, ticket, call).run(waiter);
   } finally {
@@ -43,13 +43,13 @@ export async function awaitRollout(
 }
 
 class RolloutWatch {
-  readonly #context: DeliveryContext;
+  readonly #context: RolloutContext;
   readonly #ticket: RolloutBaseline;
   readonly #call: Call;
   #workload: WorkloadSummary | undefined;
   #lastReadAt: number;
 
-  constructor(context: DeliveryContext, ticket: RolloutBaseline, call: Call) {
+  constructor(context: RolloutContext, ticket: RolloutBaseline, call: Call) {
     this.#context = context;
     this.#ticket = ticket;
     this.#call = call;
@@ -80,7 +80,7 @@ class RolloutWatch {
   #updateFromCache(): void {
     const { workload, uid, mark } = this.#ticket;
     if (workload.kind === 'HelmRelease') return;
-    const cached = this.#context.cache.workloads.summary(workload);
+    const cached = this.#context.index.summary(workload);
     if (cached?.uid !== uid || (mark !== undefined && cached.mark !== mark)) return;
     const known = this.#workload?.rollout.generation ?? 0;
     if (cached.rollout.generation >= known) this.#workload = cached;

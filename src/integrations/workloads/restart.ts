@@ -5,10 +5,10 @@ import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, WorkloadName } from '../../ports/workloads.ts';
-import type { DeliveryContext } from '../delivery-context.ts';
+import type { RolloutContext } from './context.ts';
 
 export async function restart(
-  { api, cache, guard }: DeliveryContext,
+  { api, index, guard }: RolloutContext,
   workload: WorkloadName,
   mark: string,
   call: Call,
@@ -19,7 +19,7 @@ export async function restart(
   await guard.require(kind, doing, call);
   const what = kind === 'Kustomization' ? 'reconcile' : 'restart';
   const change = { where: { kind, namespace, name }, what, mark, doing } as const;
-  const { metadata } = await annotateOnce(api, change, cache.workloads.summary(workload), call);
+  const { metadata } = await annotateOnce(api, change, index.summary(workload), call);
   return {
     workload: { kind, namespace, name },
     uid: metadata.uid,

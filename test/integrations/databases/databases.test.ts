@@ -166,7 +166,7 @@ function startWorld({ objects = {}, labels = {}, data = {}, workloads = [], long
   };
   const databases = createDatabases({
     api: api as KubernetesApi,
-    cache: { workloads: index },
+    workloads: index,
     clock: hastyClock(50),
     pollMs: 500,
   });

@@ -1,0 +1,12 @@
+/** A harmless change with which the admission policy is tested on Certificates. */
+
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Probe } from '../../clients/kubernetes/probes.ts';
+import { listProbes } from '../../clients/kubernetes/probes.ts';
+import type { Call } from '../../core/call.ts';
+
+/** If the change were applied, cert-manager would overwrite the time again. */
+export function certificateProbes(api: KubernetesApi, call: Call): Promise<readonly Probe[]> {
+  const body = { status: { renewalTime: '9999-12-31T23:59:59Z' } };
+  return listProbes(api, { kind: 'Certificate', subresource: 'status' }, body, call);
+}

@@ -1,0 +1,40 @@
+/** Implements the SecretSync port with External Secrets. */
+
+import type { SecretSync } from '../../ports/secret-sync.ts';
+import { awaitSync } from './await-sync.ts';
+import type { SyncContext } from './context.ts';
+import { forceSync } from './force-sync.ts';
+import { revalidateStore } from './revalidate-store.ts';
+import { SecretIndex } from './secret-index.ts';
+import { listFailures } from './sync-failures.ts';
+
+export interface SecretSyncOptions extends SyncContext, Pick<SecretSync, 'sourceNamespaces'> {
+  /** Throws cache-not-ready until the index has every ExternalSecret and store. */
+  readonly requireSecrets: () => void;
+  /** Like `requireSecrets`, but also requires the generators, through which database passwords are read. */
+  readonly requireLogins: () => void;
+}
+
+export function createSecretSync(options: SecretSyncOptions): SecretSync {
+  const completeIndex = (): SecretIndex => {
+    options.requireSecrets();
+    return options.index;
+  };
+  return {
+    externalSecrets: () => completeIndex().all(),
+    externalSecret: (name) => completeIndex().find(name),
+    secretOwners: (namespace) => completeIndex().ownersIn(namespace),
+    readersOf: (path) => completeIndex().readersOf(path),
+    readersOfRole(role) {
+      options.requireLogins();
+      return options.index.readersOfRole(role);
+    },
+    possibleReadersOf: (path, through) => completeIndex().possibleReadersOf(path, through),
+    sourceNamespaces: (secret) => options.sourceNamespaces(secret),
+    stores: () => completeIndex().stores(),
+    failures: async (call) => listFailures({ api: options.api, index: completeIndex() }, call),
+    forceSync: (target, mark, call) => forceSync(options, target, mark, call),
+    awaitSync: (ticket, call) => awaitSync(options, ticket, call),
+    revalidateStore: (store, mark, call) => revalidateStore(options, store, mark, call),
+  };
+}

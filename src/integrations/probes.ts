@@ -1,0 +1,34 @@
+/** Asks the integration that owns a kind for the probes that test the admission policy on it. */
+
+import type { KubernetesApi } from '../clients/kubernetes/api.ts';
+import type { Probe } from '../clients/kubernetes/probes.ts';
+import type { Call } from '../core/call.ts';
+import type { ProtectedKind } from './admission/guard.ts';
+import { certificateProbes } from './cert-manager/probes.ts';
+import { ClusterCache } from './cluster-cache.ts';
+import { externalSecretsProbes } from './external-secrets/probes.ts';
+import { fluxProbes } from './flux/probes.ts';
+import { workloadProbes } from './workloads/probes.ts';
+
+export async function findProbes(
+  api: KubernetesApi,
+  cache: ClusterCache,
+  kind: ProtectedKind,
+  call: Call,
+): Promise<readonly Probe[]> {
+  switch (kind) {
+    case 'ExternalSecret':
+    case 'SecretStore':
+    case 'ClusterSecretStore':
+      return externalSecretsProbes(cache.secrets, kind);
+    case 'Deployment':
+    case 'StatefulSet':
+    case 'DaemonSet':
+      return workloadProbes(cache.workloads, kind);
+    case 'Kustomization':
+    case 'GitRepository':
+      return fluxProbes(api, kind, call);
+    case 'Certificate':
+      return certificateProbes(api, call);
+  }
+}

@@ -1,0 +1,33 @@
+/** The Kubernetes permissions that concern workloads. */
+
+import type { DeclaredPermissions } from '../../ports/rbac.ts';
+import { anything, deleteVerbs, readVerbs, writeVerbs } from '../../ports/rbac.ts';
+
+export const workloadPermissions: DeclaredPermissions = {
+  needed: [
+    { group: 'apps', resource: 'deployments', verbs: [...readVerbs, 'patch'] },
+    { group: 'apps', resource: 'statefulsets', verbs: [...readVerbs, 'patch'] },
+    { group: 'apps', resource: 'daemonsets', verbs: [...readVerbs, 'patch'] },
+    { group: 'batch', resource: 'cronjobs', verbs: readVerbs, optional: true },
+    { group: '', resource: 'serviceaccounts', verbs: readVerbs, optional: true },
+  ],
+  dangerous: [
+    // Threat: creating a pod that mounts a Secret.
+    { group: '', resources: ['pods', 'replicationcontrollers', 'podtemplates'], verbs: writeVerbs },
+    { group: 'apps', resources: anything, verbs: [...writeVerbs, ...deleteVerbs] },
+    { group: 'batch', resources: anything, verbs: writeVerbs },
+    // Threat: entering a running pod that has a Secret.
+    {
+      group: '',
+      resources: [
+        'pods/exec',
+        'pods/attach',
+        'pods/ephemeralcontainers',
+        'pods/portforward',
+        'pods/proxy',
+        'nodes/proxy',
+      ],
+      verbs: anything,
+    },
+  ],
+};

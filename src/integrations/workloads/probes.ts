@@ -1,0 +1,14 @@
+/** Harmless changes with which the admission policy is tested on workloads. */
+
+import type { Probe } from '../../clients/kubernetes/probes.ts';
+import { maxProbes } from '../../clients/kubernetes/probes.ts';
+import type { WorkloadKind } from '../../ports/workloads.ts';
+import { WorkloadIndex } from './workload-index.ts';
+
+/** Each probe changes the grace period in the pod spec, because the pod spec is where an attacker would add a Secret. */
+export function workloadProbes(index: WorkloadIndex, kind: WorkloadKind): readonly Probe[] {
+  const body = { spec: { template: { spec: { terminationGracePeriodSeconds: 3_607 } } } };
+  return index
+    .sample(kind, maxProbes)
+    .map(({ namespace, name }) => ({ where: { kind, namespace, name }, body }));
+}

@@ -1,0 +1,23 @@
+/** Implements the Workloads port. */
+
+import type { Workloads } from '../../ports/workloads.ts';
+import { awaitRollout, watchRollout } from './await-rollout.ts';
+import type { RolloutContext } from './context.ts';
+import { restart } from './restart.ts';
+
+export interface WorkloadsOptions extends RolloutContext {
+  /** Throws cache-not-ready until the index has every workload. */
+  readonly requireWorkloads: () => void;
+}
+
+export function createWorkloads(options: WorkloadsOptions): Workloads {
+  return {
+    workloadsUsing(namespace, secret) {
+      options.requireWorkloads();
+      return options.index.using(namespace, secret);
+    },
+    restart: (workload, mark, call) => restart(options, workload, mark, call),
+    watchRollout: (workload, call) => watchRollout(options, workload, call),
+    awaitRollout: (baseline, call) => awaitRollout(options, baseline, call),
+  };
+}

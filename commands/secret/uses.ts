@@ -4,7 +4,7 @@ import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
-import { nameWorkloads, partitionByAction } from '../../src/delivery/cards.ts';
+import { nameDeployers, nameWorkloads, partitionByAction } from '../../src/delivery/cards.ts';
 import type { DatabaseSide, DatabaseUserProgress } from '../../src/delivery/databases.ts';
 import { findDatabaseSide } from '../../src/delivery/databases.ts';
 import type { DeliveryPlan } from '../../src/delivery/plan.ts';
@@ -17,6 +17,7 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
+import { reconcilerOf } from '../../src/ports/workloads.ts';
 import { planDeliveryTo, planRoleDelivery } from '../../src/rotation/static-role.ts';
 
 /** Previews a rotation. */
@@ -124,7 +125,9 @@ function cardOf(
       restarted.length === 0
         ? 'A rotation would restart nothing.'
         : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,
-      ...(reconciled.length === 0 ? [] : [`Flux would reconcile ${nameWorkloads(reconciled)}.`]),
+      ...(reconciled.length === 0
+        ? []
+        : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
       ...databaseUsers.map(databaseLine),
       ...atStart,
       ...secret.dynamicRoles.map((role) => `Vault makes it a user of its own at ${newUserPath(role)}.`),
@@ -190,8 +193,12 @@ function startLines({ atStart }: DatabaseSide): readonly string[] {
 }
 
 function consumerLine(consumer: ConsumerProgress): string {
+  const reconciler = reconcilerOf(consumer.kind);
   const then = {
-    bot: consumer.kind === 'Kustomization' ? 'Flux would be asked to reconcile it' : 'would be restarted',
+    bot:
+      reconciler?.updates === 'on-request'
+        ? `${reconciler.deployer} would be asked to reconcile it`
+        : 'would be restarted',
     reloader: 'would be restarted by Reloader',
     flux: 'Flux would reconcile it by itself',
     nobody: consumer.why ?? 'would not be restarted',

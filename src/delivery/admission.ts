@@ -4,6 +4,7 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
+import { reconcilerOf } from '../ports/workloads.ts';
 import type { PlanContext } from './context.ts';
 
 /** Whether the admission policy is in force for ExternalSecrets, and for the kinds of these workloads. */
@@ -21,7 +22,7 @@ export async function fetchPolicyStatuses(
 }
 
 export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKind {
-  return kind !== 'CronJob' && kind !== 'HelmRelease';
+  return kind !== 'CronJob' && reconcilerOf(kind)?.updates !== 'on-change';
 }
 
 /** Why nothing may be changed. A transient problem doesn't count: it is checked again before the change. */

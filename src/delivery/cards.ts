@@ -4,7 +4,7 @@ import type { Action, Field, Step, StepState, Text } from '../core/card.ts';
 import { capitalise } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { isFluxKind } from '../ports/workloads.ts';
+import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { DatabaseUserProgress } from './databases.ts';
 import { isUnfinished } from './databases.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
@@ -96,20 +96,23 @@ const consumerStates: Record<ConsumerProgress['state'], StepState> = {
 export function consumerSteps(consumers: readonly ConsumerProgress[]): readonly Step[] {
   return consumers.map((consumer) => ({
     state: consumerStates[consumer.state],
-    text: isFluxKind(consumer.kind) ? fluxText(consumer) : consumerText(consumer),
+    text: reconcileText(consumer) ?? consumerText(consumer),
     tookMs: consumer.tookMs,
   }));
 }
 
-function fluxText({ why = '', ...consumer }: ConsumerProgress): string {
+/** Returns undefined for workloads that run pods. */
+function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | undefined {
+  const deployer = reconcilerOf(consumer.kind)?.deployer;
+  if (deployer === undefined) return undefined;
   const name = formatWorkload(consumer);
   switch (consumer.state) {
     case 'waiting':
-      return `have Flux reconcile ${name}`;
+      return `have ${deployer} reconcile ${name}`;
     case 'working':
-      return `${name} waiting for Flux`;
+      return `${name} waiting for ${deployer}`;
     case 'ready':
-      return `Flux reconciled ${name} with the new value`;
+      return `${deployer} reconciled ${name} with the new value`;
     default:
       return `${name}: ${why}`;
   }
@@ -136,13 +139,14 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
 export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'>): string {
   const done = consumers.filter(({ by, state }) => by !== 'nobody' && state === 'ready');
   const { restarted, reconciled } = partitionByAction(done);
-  const flux = reconciled.length === 0 ? '' : ` Flux reconciled ${nameWorkloads(reconciled)}.`;
-  if (restarted.length === 0) return flux;
+  const byDeployer =
+    reconciled.length === 0 ? '' : ` ${nameDeployers(reconciled)} reconciled ${nameWorkloads(reconciled)}.`;
+  if (restarted.length === 0) return byDeployer;
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
   const isSame = names === nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
   return isSame && !names.includes(' ')
-    ? ` It was restarted.${flux}`
-    : ` ${names} ${plural(restarted.length, 'was', 'were')} restarted.${flux}`;
+    ? ` It was restarted.${byDeployer}`
+    : ` ${names} ${plural(restarted.length, 'was', 'were')} restarted.${byDeployer}`;
 }
 
 type Consumers = readonly ConsumerProgress[];
@@ -153,16 +157,21 @@ export function partitionByAction(consumers: Consumers): {
   readonly reconciled: Consumers;
 } {
   return {
-    restarted: consumers.filter(({ kind }) => !isFluxKind(kind)),
-    reconciled: consumers.filter(({ kind }) => isFluxKind(kind)),
+    restarted: consumers.filter(({ kind }) => !isReconciled(kind)),
+    reconciled: consumers.filter(({ kind }) => isReconciled(kind)),
   };
+}
+
+/** Names the deployers that reconcile these consumers: `Flux`. */
+export function nameDeployers(consumers: Consumers): string {
+  return [...new Set(consumers.flatMap(({ kind }) => reconcilerOf(kind)?.deployer ?? []))].join(' and ');
 }
 
 /** `Deployment media/sonarr and Deployment media/radarr`, `5 workloads`, `40 Kustomizations`. */
 export function nameWorkloads(consumers: Consumers): string {
   const [kind, another] = new Set(consumers.map((each) => each.kind));
-  const isFlux = kind !== undefined && another === undefined && isFluxKind(kind);
-  return nameOrCount(consumers.map(formatWorkload), isFlux ? kind : 'workload');
+  const isOneReconciledKind = kind !== undefined && another === undefined && isReconciled(kind);
+  return nameOrCount(consumers.map(formatWorkload), isOneReconciledKind ? kind : 'workload');
 }
 
 /** Who is concerned by a new value, for whoever is about to enter it. */
@@ -209,8 +218,10 @@ export function findProblem(
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
   );
   if (old.length > 0) {
-    const isFlux = partitionByAction(old).restarted.length === 0;
-    const has = isFlux ? plural(old.length, 'has', 'have') : `${plural(old.length, 'runs', 'run')} with`;
+    const areAllReconciled = partitionByAction(old).restarted.length === 0;
+    const has = areAllReconciled
+      ? plural(old.length, 'has', 'have')
+      : `${plural(old.length, 'runs', 'run')} with`;
     const title = `${nameWorkloads(old)} still ${has} the old ${value}`;
     return { title, why: reasons(old, formatWorkload, 'workload') };
   }
@@ -270,7 +281,6 @@ export function nextLines(state: DeliveryState, target: string, isFrozen = false
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some((each) => each.state === 'failed' || each.state === 'late');
   const isLeft = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
-  const release = reconciled.find((each) => each.kind === 'HelmRelease' && isLeft(each));
   const unnoticed = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
   return [
     ...(unnoticed === undefined
@@ -295,20 +305,23 @@ export function nextLines(state: DeliveryState, target: string, isFrozen = false
       : []),
     ...(notReady ? ['Look at its pods and their events: they may still run with the old value.'] : []),
     ...(restarted.some(isLeft) ? ['It takes the new value when it is restarted.'] : []),
-    ...(release === undefined ? [] : [upgradeLine(release)]),
+    ...reconciled.filter(isLeft).flatMap(manualUpdateLines).slice(0, 1),
   ];
 }
 
-/** The bot may only read HelmReleases. */
-function upgradeLine({ namespace, name }: ConsumerProgress): Text {
+/** Explains how to update an object that the bot can only read. Empty for other kinds. */
+function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
+  const reconciler = reconcilerOf(consumer.kind);
+  if (reconciler?.manualUpdate === undefined) return [];
+  const { command, watchLabel } = reconciler.manualUpdate;
   return [
-    'To have it now: ',
-    {
-      code: `kubectl annotate helmrelease ${name} -n ${namespace} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"`,
-    },
-    '. For the next time, add ',
-    { code: 'reconcile.fluxcd.io/watch: Enabled' },
-    ' to spec.target.template.metadata.labels of the ExternalSecret: then Flux upgrades it at once.',
+    [
+      'To have it now: ',
+      { code: command(consumer) },
+      '. For the next time, add ',
+      { code: watchLabel },
+      ` to spec.target.template.metadata.labels of the ExternalSecret: then ${reconciler.deployer} upgrades it at once.`,
+    ],
   ];
 }
 

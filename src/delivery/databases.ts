@@ -11,6 +11,8 @@ import type { DatabaseUser, PasswordsSetAtStart, ValueChange } from '../ports/da
 import { databaseKinds } from '../ports/databases.ts';
 import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
+import type { WorkloadKind } from '../ports/workloads.ts';
+import { reconcilerOf } from '../ports/workloads.ts';
 
 /** What databases have to do with these properties. */
 export interface DatabaseSide extends Carriers {
@@ -204,10 +206,11 @@ export function assertAllFollow(
   });
 }
 
-function nextFor(target: string, kind: string | undefined): Wording {
+function nextFor(target: string, kind: WorkloadKind | undefined): Wording {
   if (kind === undefined) return 'Change that first, then ask again.';
-  return kind === 'HelmRelease'
-    ? 'In Git, add `reconcile.fluxcd.io/watch: Enabled` to spec.target.template.metadata.labels of its ExternalSecret: then Flux upgrades it at once.'
+  const reconciler = reconcilerOf(kind);
+  return reconciler?.manualUpdate !== undefined
+    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels of its ExternalSecret: then ${reconciler.deployer} upgrades it at once.`
     : say`Ask somebody who may restart it. Or ask again with \`--no-restart\`, restart it yourself, and at once the others: ${suggest(`/secret sync ${target} --restart`)}.`;
 }
 

@@ -6,7 +6,7 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { Workload } from '../ports/workloads.ts';
-import { isFluxKind } from '../ports/workloads.ts';
+import { isReconciled } from '../ports/workloads.ts';
 import { isGuarded, policyProblem } from './admission.ts';
 import { skippedLabel } from './restart.ts';
 import type { ConsumerProgress } from './state.ts';
@@ -70,7 +70,7 @@ function reasonNotToRestart(
 
 /** Environment variables and subPath mounts never change in a running pod, nor does what Flux has applied. */
 function needsRestart({ kind, uses }: Workload): boolean {
-  return isFluxKind(kind) || uses.includes('env') || uses.includes('subPath');
+  return isReconciled(kind) || uses.includes('env') || uses.includes('subPath');
 }
 
 function describeUse({ uses }: Workload): string {
@@ -88,5 +88,7 @@ export function keepsPreviousValue(
   { isOtherLogin = false }: Pick<RestartRules, 'isOtherLogin'> = {},
 ): boolean {
   const { kind, replicas } = workload;
-  return isFluxKind(kind) || (kind !== 'CronJob' && replicas > 0 && (isOtherLogin || needsRestart(workload)));
+  return (
+    isReconciled(kind) || (kind !== 'CronJob' && replicas > 0 && (isOtherLogin || needsRestart(workload)))
+  );
 }

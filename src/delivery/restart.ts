@@ -8,7 +8,7 @@ import { count } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { RolloutOutcome, WorkloadName } from '../ports/workloads.ts';
-import { isFluxKind } from '../ports/workloads.ts';
+import { isReconciled } from '../ports/workloads.ts';
 import { awaitDatabases, canLogIn, isUnfinished } from './databases.ts';
 import { workloadNameOf } from './prepare.ts';
 import type { DeliveryState } from './state.ts';
@@ -66,7 +66,7 @@ function skipIfForbidden(
 
 /** What is said of a workload that nothing is done with. */
 export function skippedLabel({ kind }: Pick<WorkloadName, 'kind'>): string {
-  return isFluxKind(kind) ? 'not reconciled' : 'not restarted';
+  return isReconciled(kind) ? 'not reconciled' : 'not restarted';
 }
 
 /** Whoever may write a new version may restart the workloads that wouldn't see it otherwise. */

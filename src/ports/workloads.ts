@@ -38,10 +38,47 @@ export const workloadKinds = [
 
 export type WorkloadKind = (typeof workloadKinds)[number];
 
-export type FluxKind = 'Kustomization' | 'HelmRelease';
+/** The kinds that run no pods. A deployer substitutes a Secret's values into the objects that it applies for them. */
+export type ReconciledKind = 'Kustomization' | 'HelmRelease';
 
-export function isFluxKind(kind: WorkloadKind): kind is FluxKind {
-  return kind === 'Kustomization' || kind === 'HelmRelease';
+/** How a deployer picks up a changed Secret for one kind of object. */
+export interface Reconciler {
+  /** The deployer's name, for messages. */
+  readonly deployer: string;
+  /**
+   * 'on-request': the bot can ask for a reconciliation, and an unnecessary one is harmless.
+   * 'on-change': the bot has read-only access, and the deployer upgrades the object only if its values have changed.
+   */
+  readonly updates: 'on-request' | 'on-change';
+  /** What people can do when the bot can't request an update. */
+  readonly manualUpdate?: {
+    /** The command that updates the object now. */
+    readonly command: (object: ObjectName) => string;
+    /** The Secret label that makes the deployer update the object as soon as the Secret changes. */
+    readonly watchLabel: string;
+  };
+}
+
+const reconcilers: Readonly<Record<ReconciledKind, Reconciler>> = {
+  Kustomization: { deployer: 'Flux', updates: 'on-request' },
+  HelmRelease: {
+    deployer: 'Flux',
+    updates: 'on-change',
+    manualUpdate: {
+      command: ({ namespace, name }) =>
+        `kubectl annotate helmrelease ${name} -n ${namespace} --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)"`,
+      watchLabel: 'reconcile.fluxcd.io/watch: Enabled',
+    },
+  },
+};
+
+export function isReconciled(kind: WorkloadKind): kind is ReconciledKind {
+  return Object.hasOwn(reconcilers, kind);
+}
+
+/** Returns undefined for kinds that run pods. */
+export function reconcilerOf(kind: WorkloadKind): Reconciler | undefined {
+  return isReconciled(kind) ? reconcilers[kind] : undefined;
 }
 
 export interface Workload extends WorkloadName {

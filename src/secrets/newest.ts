@@ -8,7 +8,7 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { isFluxKind } from '../ports/workloads.ts';
+import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { isTurnProven } from './active-login.ts';
 import { readProvenVersion, readSeenSecrets, readVersionRecords } from './metadata.ts';
@@ -96,7 +96,7 @@ function hasVersion(consumer: Consumer, newest: Newest): 'yes' | 'no' | 'unknown
   // Only the restart for it is known to have come after the Secret changed.
   if (mark !== undefined && firstMark(workload) === mark) return 'yes';
   if (isOurs && isRestartedByHand(consumer)) return 'unknown';
-  const isLeftToUs = workload.restartedBy.who !== 'reloader' && !isFluxKind(workload.kind);
+  const isLeftToUs = workload.restartedBy.who !== 'reloader' && !isReconciled(workload.kind);
   return isOurs && isLeftToUs ? 'no' : startedWith(consumer, newest);
 }
 
@@ -116,7 +116,7 @@ export function firstMark({ restartMark }: Consumer['workload']): string | undef
 
 /** Such as Dragonfly: whoever restarts it leaves no mark. */
 export function isRestartedByHand({ workload }: Consumer): boolean {
-  return workload.restartedBy.who === 'no' && !isFluxKind(workload.kind) && keepsPreviousValue(workload);
+  return workload.restartedBy.who === 'no' && !isReconciled(workload.kind) && keepsPreviousValue(workload);
 }
 
 function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
@@ -137,7 +137,11 @@ function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'n
  * restart may have come before the value was in the Secret.
  */
 function startsForIt({ kind, restartedBy }: Consumer['workload'], { isOurs, isInSecret }: Newest): boolean {
-  return restartedBy.who === 'reloader' || isInSecret === true || (kind === 'HelmRelease' && isOurs);
+  return (
+    restartedBy.who === 'reloader' ||
+    isInSecret === true ||
+    (reconcilerOf(kind)?.updates === 'on-change' && isOurs)
+  );
 }
 
 /** Whether a workload's pods lack the newest version: certainly (`no`) or possibly (`unknown`). */

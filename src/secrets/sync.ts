@@ -19,6 +19,7 @@ import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
+import { reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { readActiveLogin, recordProvenLogin } from './active-login.ts';
 import { databaseUserKey } from './metadata.ts';
@@ -54,9 +55,10 @@ export async function planSync(
     [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
   const isMeant = (each: Consumer): boolean => {
     if (getsNewValues(each) || versionFor(each, 'no') !== undefined) return true;
-    // Flux may reconcile once too often, and upgrades no release where nothing has changed.
-    if (each.workload.kind === 'Kustomization' && versionFor(each, 'unknown') !== undefined) return true;
-    return mode === 'all' && each.workload.kind !== 'HelmRelease' && !isRestartedByHand(each);
+    const updates = reconcilerOf(each.workload.kind)?.updates;
+    // An extra reconciliation is harmless, but a release is only upgraded if its values have changed.
+    if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
+    return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
   };
   const consumers = all.filter(isMeant);
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);

@@ -200,3 +200,28 @@ export const printsNothing: Rule = ({ path, code }) => {
   const may = ['src/main.ts', 'playground/main.ts'].includes(path);
   return !may && /\bconsole\s*\.\s*\w+/.test(code) ? [`${path} uses console`] : [];
 };
+
+/** The parts that may know Flux's kinds. The manifest planner's three files recognise them in a repository. */
+const knowsFlux = [
+  'src/integrations',
+  'src/clients/kubernetes',
+  'src/ports/workloads.ts',
+  'src/ports/cluster.ts',
+  'src/init',
+  'src/proposals/manifests/kustomization.ts',
+  'src/proposals/manifests/other-clusters.ts',
+  'src/proposals/manifests/place.ts',
+  'playground',
+];
+
+/** Everything else asks the Deployer port or `reconcilerOf`, so that it works with any deployer. */
+export const leavesFluxToItsIntegration: Rule = ({ path, code, imports }) => {
+  if (knowsFlux.some((place) => isIn(path, place))) return [];
+  const kinds = code.match(/['"`](?:Kustomization|HelmRelease|GitRepository|OCIRepository) ?['"`]/g) ?? [];
+  return [
+    ...imports
+      .filter((each) => isIn(each, 'src/integrations/flux'))
+      .map((each) => `${path} may not import ${each}`),
+    ...kinds.map((kind) => `${path} checks for the Flux kind ${kind}`),
+  ];
+};

@@ -5,6 +5,7 @@ import { readSources, sourceOf } from './read-source.ts';
 import {
   circles,
   importsPackagesInTheirPlace,
+  leavesFluxToItsIntegration,
   namesExportedTwice,
   opensValues,
   pointsOneWay,
@@ -26,6 +27,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'stand-ins hold no SecretValue': standInsHoldNoSecretValue,
   'the environment is read where the program begins': readsNoEnvironment,
   'nothing is printed past the log': printsNothing,
+  'features know Flux only through the ports': leavesFluxToItsIntegration,
 };
 
 describe('the structure', () => {
@@ -87,6 +89,13 @@ describe('the rules find what they are for', () => {
     ],
     ['the environment', readsNoEnvironment, 'src/clients/x.ts', "const token = process.env['VAULT_TOKEN'];"],
     ['console', printsNothing, 'src/clients/x.ts', 'console.error(error);'],
+    ['a check for a Flux kind', leavesFluxToItsIntegration, 'src/delivery/x.ts', "kind === 'HelmRelease';"],
+    [
+      'an import of a Flux type',
+      leavesFluxToItsIntegration,
+      'src/app.ts',
+      "import type { A } from './integrations/flux/objects.ts';",
+    ],
   ])('%s', (_what, rule, path, text) => {
     expect(rule(sourceOf(path, text))).toHaveLength(1);
   });

@@ -27,7 +27,7 @@ import type {
 } from '../../src/ports/secret-sync.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import type {
-  FluxKind,
+  ReconciledKind,
   RolloutBaseline,
   RolloutOutcome,
   Workload,
@@ -91,7 +91,7 @@ export function workload(name: string, more: Partial<Workload> = {}): Workload {
 
 /** An object of Flux that fills values of a Secret into what it applies, as the bot sees it. */
 export function fluxUser(
-  kind: FluxKind,
+  kind: ReconciledKind,
   name: string,
   restartedBy: Workload['restartedBy'] = { who: kind === 'Kustomization' ? 'bot' : 'flux' },
 ): Workload {

@@ -6,7 +6,7 @@ import { bounded, boundedText, Conditions, listOf } from '../../clients/kubernet
 import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import type { FluxKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
+import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
 import { explained } from './objects.ts';
 
 /*
@@ -88,7 +88,7 @@ const Manifest = z.object({
 type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything else. */
-export function readFluxUser(kind: FluxKind, object: unknown): FluxUser {
+export function readFluxUser(kind: ReconciledKind, object: unknown): FluxUser {
   const manifest = Manifest.parse(object);
   const { annotations, ...identity } = manifest.metadata;
   const mark = bounded(annotations?.[ownAnnotations.reconcile] ?? '') || undefined;
@@ -112,7 +112,7 @@ function valuesFrom({ spec }: Manifest): FluxUser['secrets'] {
 const noStatus: NonNullable<Manifest['status']> = { conditions: [], history: [] };
 
 function progressOf(
-  kind: FluxKind,
+  kind: ReconciledKind,
   { metadata, spec, status }: Manifest,
   mark: string | undefined,
 ): FluxProgress {

@@ -7,7 +7,7 @@ import type { Call } from '../../core/call.ts';
 import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/workloads.ts';
-import { isFluxKind } from '../../ports/workloads.ts';
+import { isReconciled } from '../../ports/workloads.ts';
 import { evaluateFlux, lateFlux } from '../flux/secret-consumers.ts';
 import type { RolloutContext } from './context.ts';
 import { evaluateRollout, lateRollout } from './rollout-outcome.ts';
@@ -68,7 +68,7 @@ class RolloutWatch {
       );
     }
     if (!isTimeout(signal)) throw signal.reason;
-    return isFluxKind(this.#ticket.workload.kind)
+    return isReconciled(this.#ticket.workload.kind)
       ? lateFlux(this.#workload?.flux)
       : lateRollout(this.#workload?.rollout, this.#ticket.generation);
   }

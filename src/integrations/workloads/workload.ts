@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
 import { bounded, boundedText, intern, listOf } from '../../clients/kubernetes/fields.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
-import type { FluxKind, SecretUse, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
-import { isFluxKind } from '../../ports/workloads.ts';
+import type { ReconciledKind, SecretUse, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
+import { isReconciled } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { readFluxUser, resumeFirst } from '../flux/secret-consumers.ts';
 import type { OwnPassword } from './database-images.ts';
@@ -118,7 +118,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but a workload. */
 export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSummary {
-  return isFluxKind(kind) ? summariseFluxUser(kind, object) : summarisePods(kind, object);
+  return isReconciled(kind) ? summariseFluxUser(kind, object) : summarisePods(kind, object);
 }
 
 function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
@@ -158,7 +158,7 @@ function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSu
   return kind === 'StatefulSet' || kind === 'DaemonSet' ? { createdAt: metadata.creationTimestamp } : {};
 }
 
-function summariseFluxUser(kind: FluxKind, object: unknown): WorkloadSummary {
+function summariseFluxUser(kind: ReconciledKind, object: unknown): WorkloadSummary {
   const { namespace, name, uid, resourceVersion, generation, secrets, mark, progress } = readFluxUser(
     kind,
     object,

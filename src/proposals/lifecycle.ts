@@ -4,7 +4,7 @@ import type { Call } from '../core/call.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { EditWatch } from './edit.ts';
 import type { ProposalMessages } from './messages.ts';
-import { phaseOf } from './phase.ts';
+import { phaseOfProposal } from './phase.ts';
 import { endClosedProposal } from './phase-closed.ts';
 import { verifyMerge } from './phase-merged.ts';
 import { OpenProposals } from './phase-open.ts';
@@ -62,7 +62,7 @@ export class ProposalLifecycle {
     pull: Proposal | undefined,
     call: Call,
   ): Promise<StoredProposal | undefined> {
-    const phase = phaseOf(stored.record, pull);
+    const phase = phaseOfProposal(stored.record, pull);
     switch (phase.name) {
       case 'awaiting-pull-request':
         return this.#edits.checkBranch(stored, call);

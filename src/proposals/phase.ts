@@ -28,7 +28,7 @@ export interface UnverifiedMerge {
  * Threat: a record is forged or replayed. So only the Git host decides whether a pull request is merged, and a
  * verification counts only for the exact commit that the host reports.
  */
-export function phaseOf(
+export function phaseOfProposal(
   record: Pick<ProposalRecord, 'merged' | 'progress'>,
   pull: Proposal | undefined,
 ): ProposalPhase {

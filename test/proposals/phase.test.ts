@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { CommitId } from '../../src/core/names.ts';
 import type { Proposal } from '../../src/ports/git-host.ts';
-import { phaseOf } from '../../src/proposals/phase.ts';
+import { phaseOfProposal } from '../../src/proposals/phase.ts';
 import type { ProposalProgress } from '../../src/proposals/proposal.ts';
 
 const head = CommitId.parse('a'.repeat(40));
@@ -21,22 +21,22 @@ test.each([
   ['held', held, pull('merged', { mergeCommit })],
   ['verified', verified, pull('merged', { mergeCommit })],
 ])('derives the phase %s', (name, record, reported) => {
-  expect(phaseOf(record, reported).name).toBe(name);
+  expect(phaseOfProposal(record, reported).name).toBe(name);
 });
 
 test('a record that claims a verified merge does not override the Git host', () => {
-  expect(phaseOf(verified, pull('open')).name).toBe('open');
-  expect(phaseOf(verified, pull('closed')).name).toBe('closed');
+  expect(phaseOfProposal(verified, pull('open')).name).toBe('open');
+  expect(phaseOfProposal(verified, pull('closed')).name).toBe('closed');
 });
 
 test('a verification counts only for the commit that the Git host reports', () => {
   const other = CommitId.parse('c'.repeat(40));
-  expect(phaseOf(verified, pull('merged', { mergeCommit: other }))).toMatchObject({
+  expect(phaseOfProposal(verified, pull('merged', { mergeCommit: other }))).toMatchObject({
     name: 'held',
     commit: other,
   });
 });
 
 test('uses the head commit if the Git host reports no merge commit', () => {
-  expect(phaseOf(unmerged, pull('merged'))).toMatchObject({ name: 'merged', commit: head });
+  expect(phaseOfProposal(unmerged, pull('merged'))).toMatchObject({ name: 'merged', commit: head });
 });

@@ -149,7 +149,7 @@ interface Left extends ObjectName {
 interface Delivery {
   readonly readers: readonly (Left & { readonly state: string })[];
   readonly consumers: readonly (Left & {
-    readonly kind: string;
+    readonly kind: WorkloadKind;
     readonly outdated?: boolean | undefined;
   })[];
 }

@@ -1,3 +1,5 @@
+/** Runs one operation from its journal, on the bot pod that holds the journal. */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
@@ -39,15 +41,15 @@ export interface RunOptions extends Ports {
   readonly onEnd?: (ended: EndedOperation) => void;
 }
 
-/** The last card of an operation, and whether it could be shown. */
+/** The final card of an operation, and whether it could be shown. */
 export interface OperationResult extends FinalState {
   readonly card: Card;
   readonly shown: boolean;
 }
 
 /**
- * Runs the remaining steps, releases the locks, shows the last card, and closes the journal.
- * Throws only lease-lost or stopping, if another replica is to continue.
+ * Runs the remaining steps, releases the locks, shows the final card, and closes the journal. Throws only lease-lost
+ * or stopping, in which case another pod resumes the operation.
  */
 export async function runOperation(
   options: RunOptions,
@@ -88,13 +90,13 @@ class OperationRun {
   /** Checked before each step, and by the ports before each change. */
   readonly #gate: Gate;
   readonly #ports: Ports;
-  /** The saved state, with progress that needs no saving. */
+  /** The saved state, plus progress that is only shown. */
   #state: State;
   #isDrawScheduled = false;
   #heldLocks: JournalEntry['locks'];
-  /** This operation reuses the message of an ended one; that message must be reopened once. */
+  /** True if this operation reuses the message of a finished one, until that message has been reopened. */
   #reopens: boolean;
-  /** Work doesn't wait for Slack; only what needs the message waits for this. Never rejects. */
+  /** Resolves when the first card was posted. Steps don't wait for it, unless they need the message. Never rejects. */
   #firstCard: Promise<void> = Promise.resolve();
 
   constructor(options: RunOptions, operation: Operation, journal: Journal, shutdownCall: Call) {
@@ -102,7 +104,7 @@ class OperationRun {
     this.#operation = operation;
     this.#id = journal.id;
     this.#journal = journal;
-    // Whoever starts or takes over an operation acquires them first.
+    // The locks were acquired when the operation was started or taken over.
     this.#heldLocks = journal.entry.locks;
     const { actor, requestId, startedAt, state, messageRef } = journal.entry;
     this.#reopens = messageRef !== undefined;
@@ -122,7 +124,7 @@ class OperationRun {
     this.#ports = this.#gate.guard(options);
   }
 
-  /** An error ends the operation; a lost lease or a shutdown ends only this replica's run of it. */
+  /** An error ends the operation. A lost lease or a shutdown only ends this pod's run of it. */
   async runSteps(): Promise<void> {
     this.#gate.prefetch();
     this.#firstCard = this.#showFirst();
@@ -157,7 +159,10 @@ class OperationRun {
     return keepUnknownFields(this.#operation.state, this.#journal.entry.state, this.#state);
   }
 
-  /** A replica that has just started doesn't know yet who reads a path, and a right may depend on it. */
+  /**
+   * Waits for the cache if needed: a pod that has just started doesn't know yet which ExternalSecrets read a path,
+   * and the permission may depend on that.
+   */
   async #checkRight(): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + cacheTimeoutMs;
@@ -172,12 +177,12 @@ class OperationRun {
     });
   }
 
-  /** Safe to repeat: a card is edited in place, and a lock released once. */
+  /** Safe to repeat, because the card is edited in place and each lock is released only once. */
   async finish(): Promise<OperationResult> {
     const card = this.#card();
     let shown = true;
     if (this.#journal.entry.phase !== 'closed') {
-      // Both at once: a lock counts as free as soon as its operation has ended.
+      // These can run in parallel, because a lock counts as free as soon as its operation has ended.
       const releasing = this.#release(this.#call);
       const showing = this.#showLast(card, this.#call);
       const [isReleased, isShown] = await Promise.all([releasing, showing]);
@@ -190,7 +195,7 @@ class OperationRun {
     return { card, shown, state: this.#state, fault: this.#journal.entry.fault };
   }
 
-  /** Somebody removed the journal, so no replica can continue: this one reports the state of things. */
+  /** Ends an operation whose journal was deleted. No other pod can resume it, so this pod reports how far it got. */
   async endWithoutJournal(error: unknown): Promise<OperationResult> {
     const doing = `working on ${this.#operation.kind} ${this.#id}`;
     const { wrong } = isKnownError(error) ? error : internalError(doing);
@@ -209,13 +214,16 @@ class OperationRun {
     return { card, shown, state: this.#state, fault: endedBy ?? this.#journal.entry.fault };
   }
 
-  /** Another replica continues, and doesn't know of a card that was shown here. */
+  /** Called when another pod resumes the operation without knowing about the card that this pod posted. */
   async removeUnsavedCard(): Promise<void> {
     await this.#firstCard;
     await removeUnsavedCard(this.#cardOptions(), this.#journal, this.#shutdownCall);
   }
 
-  /** Returns whether all locks are gone. A leftover lock is harmless: that of an ended operation is free. */
+  /**
+   * Returns whether all locks were released. A leftover lock is harmless, because the lock of an ended operation
+   * counts as free.
+   */
   async #release(call: Call): Promise<boolean> {
     try {
       await releaseLocks(this.#options, this.#id, this.#journal.entry, call);
@@ -238,7 +246,10 @@ class OperationRun {
     );
   }
 
-  /** The last card of the operation before it would replace ours, if Slack took that one later. */
+  /**
+   * Waits until the previous operation in this message has shown its final card, which could otherwise arrive later
+   * and replace ours.
+   */
   async #awaitEarlierCard(call: Call): Promise<void> {
     const { records, clock } = this.#options;
     const { continues } = this.#journal.entry;
@@ -248,7 +259,7 @@ class OperationRun {
     await waitUntil({ clock, call }, { intervalMs: 1_000 }, async () => !(await isOpen()));
   }
 
-  /** Safe to repeat: a reply is found again by its name. */
+  /** Safe to repeat, because an existing reply is found by its name. */
   async #replyAtEnd(card: Card): Promise<void> {
     const { actor, requestId } = this.#journal.entry;
     const replies = this.#operation.repliesAtEnd?.(this.#state, { card, actor, requestId }) ?? [];
@@ -269,12 +280,12 @@ class OperationRun {
 
   #showFirst(): Promise<void> {
     if (this.#journal.entry.messageRef !== undefined) {
-      // This operation reuses the message of an ended one.
+      // This operation reuses the message of a finished one.
       if (this.#journal.entry.takenOver === 0) this.#showProgress();
       return Promise.resolve();
     }
     const showing = showFirstCard(this.#cardOptions(), this.#journal, this.#card(), this.#call);
-    // Shows what has happened meanwhile.
+    // Show any progress made while the card was being posted.
     return showing.then(() => this.#showProgress());
   }
 
@@ -317,7 +328,10 @@ class OperationRun {
     };
   }
 
-  /** Saved first: a replica that takes over acquires them, and whichever ends the work releases them. */
+  /**
+   * Saves the locks before acquiring them, so that a pod that takes over acquires them too and releases them at the
+   * end.
+   */
   async #lock(locks: Parameters<StepContext<State>['lock']>[0]): Promise<void> {
     const sorted = [...locks].toSorted((a, b) => a.key.localeCompare(b.key));
     if (isDeepStrictEqual(sorted, this.#heldLocks)) return;
@@ -333,7 +347,10 @@ class OperationRun {
     }
   }
 
-  /** Batches the changes of one event-loop turn: a card for each of a thousand readers takes seconds. */
+  /**
+   * Batches the changes of one event-loop turn, because building a card for each of a thousand ExternalSecrets takes
+   * seconds.
+   */
   #showProgress(): void {
     if (this.#isDrawScheduled) return;
     this.#isDrawScheduled = true;
@@ -352,7 +369,7 @@ class OperationRun {
     await this.#options.surface.update(messageRef, this.#card(), change, this.#call);
   }
 
-  /** Edits wait in a queue, and the message is no longer ours once another replica may have taken over. */
+  /** Edits wait in a queue. This drops them once another pod may have taken over the message. */
   #onlyWhileHeld(): Fence {
     return {
       isStillWanted: () => this.#journal.isHeld || this.#journal.removed,
@@ -361,8 +378,8 @@ class OperationRun {
   }
 
   /**
-   * Threat: a replica that is paused while it sends an edit, and wakes up when another has ended the
-   * operation. Its card would say "working" forever. If the other is still at work, it edits the card again
+   * Threat: a pod is paused while it sends an edit, and wakes up after another pod has ended the operation. The card
+   * would then say "working" forever. If the other pod is still running the operation, it will edit the card again
    * itself.
    */
   async #restoreLastCard(): Promise<void> {
@@ -378,7 +395,7 @@ class OperationRun {
     await this.#options.surface.update(messageRef, card, { final: true }, this.#shutdownCall);
   }
 
-  /** If `endedBy` is given, shows the operation as ended by it, regardless of the journal. */
+  /** If `endedBy` is given, the card shows the operation as ended by that error, regardless of the journal. */
   #card(endedBy?: JournalEntry['fault']): Card {
     return this.#cardOf(this.#journal.entry, this.#state, endedBy);
   }
@@ -430,12 +447,12 @@ class OperationRun {
   }
 }
 
-/** After an hour nobody expects their request to start any more. */
+/** After an hour, users no longer expect their request to start. */
 const maxPendingMs = 60 * 60_000;
 
 /**
- * Throws asked-too-long-ago if it has been pending for an hour. Compares the wall clocks of two machines,
- * which differ by less than that.
+ * Throws asked-too-long-ago if the operation has been pending for an hour. This compares the wall clocks of two
+ * machines, which are assumed to differ by much less.
  */
 export function assertNotExpired(
   operation: Operation,
@@ -455,12 +472,12 @@ export function assertNotExpired(
 }
 
 export interface CardOptions {
-  /** The operation's id, by which its message is found again. */
+  /** The operation's id, which is used to find its message again. */
   readonly id: string;
   readonly surface: OperationSurface;
   readonly clock: Clock;
   readonly log: Log;
-  /** For log lines. */
+  /** Added to log lines. */
   readonly fields: LogFields;
 }
 
@@ -469,22 +486,21 @@ const removeTimeoutMs = 60_000;
 const removePauseMs = 1_000;
 
 /**
- * Removes a card that this replica posted but could not save before it lost the journal, if the replica that
- * took over posted another: this one would claim forever that work is in progress. Keeps the card if the
- * journal names it, or no longer exists: the operation may have ended in that very card. Retries for a minute
- * while the other replica has shown none, and while the API server or the surface can't be reached. Never
- * throws.
+ * Removes a card that this pod posted but couldn't save before it lost the journal, if the pod that took over posted
+ * another one. Otherwise the card would show work in progress forever. The card is kept if the journal refers to it
+ * or no longer exists, because it may be the operation's final card. Retries for a minute while the other pod has
+ * posted no card, and while the API server or the surface is unreachable. Never throws.
  */
 export async function removeUnsavedCard(options: CardOptions, journal: Journal, call: Call): Promise<void> {
   if (journal.entry.messageRef === undefined || call.signal.aborted) return;
   await within(call, removeTimeoutMs, 'removing a card', async (limited) => {
     const context = { clock: options.clock, call: limited };
     await waitUntil(context, { intervalMs: removePauseMs }, () => tryToRemove(options, journal, limited));
-    // Rejects at shutdown, or when the time is up. Each failure was logged.
+    // The wait rejects at shutdown or on timeout. Each failure was already logged.
   }).catch(() => undefined);
 }
 
-/** Returns false if it is worth another try. */
+/** Returns false if the attempt should be repeated. */
 async function tryToRemove(
   { surface, log, fields }: CardOptions,
   journal: Journal,
@@ -507,10 +523,10 @@ async function tryToRemove(
 const lastCardBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
 
 /**
- * Shows how an operation ended, by editing its card if it has one. Retries while the surface is down, as long
- * as the call lasts. If the surface refuses the edit, it shows a new card, and if it refuses that too, none:
- * an operation whose message was deleted has ended all the same. Returns whether it was shown. Throws the
- * call's abort reason.
+ * Shows the final card of an operation, by editing its message if it has one. Retries while the surface is down, for
+ * as long as the call lasts. If the surface refuses the edit, this posts a new message. If it refuses that too, this
+ * gives up, because an operation must end even if its message was deleted. Returns whether the card was shown. Throws
+ * the call's abort reason.
  */
 export async function showLastCard(
   { surface, clock, log, fields, id, fence }: CardOptions & { readonly fence: Fence },
@@ -519,7 +535,7 @@ export async function showLastCard(
   call: Call,
 ): Promise<boolean> {
   let { messageRef } = entry;
-  // A message that refused the edit must not be found again.
+  // If the edit is refused, the new post must not find the old message by its name.
   const name = messageRef === undefined ? continues : undefined;
   for (let retry = 0; ; retry += 1) {
     try {
@@ -537,12 +553,12 @@ export async function showLastCard(
   }
 }
 
-/** The operation starts without a card if the surface takes longer. */
+/** The operation runs without a card if posting it takes longer than this. */
 const firstCardTimeoutMs = 10_000;
 
 /**
- * Shows an operation's card, and saves its message. If the surface is down, the operation runs without one;
- * only the last card waits for it. Never throws.
+ * Posts an operation's first card, and saves the message reference. If the surface is down, the operation runs
+ * without a card; only the final card waits for the surface. Never throws.
  */
 export async function showFirstCard(
   { surface, log, fields, id }: CardOptions,
@@ -555,7 +571,7 @@ export async function showFirstCard(
     const messageRef = await within(call, firstCardTimeoutMs, 'showing the card', (limited) =>
       surface.show(replyTo, card, limited, continues),
     );
-    // Noted before it is saved, so that a replica that loses the journal first can remove the card.
+    // Kept in memory first, so that this pod can remove the card if it loses the journal before the save.
     journal.updateUnsaved({ messageRef });
     await journal.save({}, call);
   } catch (error) {

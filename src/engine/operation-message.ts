@@ -13,7 +13,7 @@ import type { CardChange, OperationSurface } from '../ports/surface.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-entry.ts';
 
-export type Fence = Pick<CardChange, 'isStillWanted' | 'onOutdated'>;
+export type EditFence = Pick<CardChange, 'isStillWanted' | 'onOutdated'>;
 
 export interface CardOptions {
   /** The operation's id, which is used to find its message again. */
@@ -73,7 +73,7 @@ const lastCardBackoff: Backoff = { initialMs: 1_000, maxMs: 60_000 };
  * the call's abort reason.
  */
 export async function showLastCard(
-  { surface, clock, log, fields, id, fence }: CardOptions & { readonly fence: Fence },
+  { surface, clock, log, fields, id, fence }: CardOptions & { readonly fence: EditFence },
   { replyTo, continues = id, ...entry }: Pick<JournalEntry, 'replyTo' | 'messageRef' | 'continues'>,
   card: Card,
   call: Call,

@@ -26,7 +26,7 @@ import type {
   StepContext,
 } from './operation.ts';
 import { openGate } from './operation.ts';
-import type { CardOptions, Fence } from './operation-message.ts';
+import type { CardOptions, EditFence } from './operation-message.ts';
 import { removeUnsavedCard, showFirstCard, showLastCard } from './operation-message.ts';
 import type { RecordStore } from './records.ts';
 import { keepUnknownFields, parseStored } from './unknown-fields.ts';
@@ -128,7 +128,7 @@ class OperationRun {
     this.#firstCard = this.#showFirst();
     let fault: JournalEntry['fault'];
     try {
-      await this.#checkRight();
+      await this.#checkPermission();
       for (const [index, step] of this.#operation.steps.entries()) {
         if (index < this.#journal.entry.step) continue;
         await this.#gate.pass(this.#call);
@@ -138,7 +138,7 @@ class OperationRun {
         this.#journal.updateUnsaved({ step: index + 1, state: this.#stateToSave() });
       }
     } catch (error) {
-      fault = this.#toFaultOrRethrow(error);
+      fault = this.#toStoredErrorOrRethrow(error);
     }
     const tookMs = Math.round(this.#options.clock.monotonic() - this.#startedAt);
     await this.#journal.save(
@@ -161,7 +161,7 @@ class OperationRun {
    * Waits for the cache if needed: a pod that has just started doesn't know yet which ExternalSecrets read a path,
    * and the permission may depend on that.
    */
-  async #checkRight(): Promise<void> {
+  async #checkPermission(): Promise<void> {
     const { clock } = this.#options;
     const deadline = clock.monotonic() + cacheTimeoutMs;
     await waitUntil({ clock, call: this.#call }, { intervalMs: cachePauseMs }, () => {
@@ -368,7 +368,7 @@ class OperationRun {
   }
 
   /** Edits wait in a queue. This drops them once another pod may have taken over the message. */
-  #onlyWhileHeld(): Fence {
+  #onlyWhileHeld(): EditFence {
     return {
       isStillWanted: () => this.#journal.isHeld || this.#journal.removed,
       onOutdated: () => void this.#restoreLastCard().catch(() => undefined),
@@ -419,7 +419,7 @@ class OperationRun {
     this.#options.onEnd?.({ kind, outcome, code, tookMs, provenMs });
   }
 
-  #toFaultOrRethrow(error: unknown): JournalEntry['fault'] {
+  #toStoredErrorOrRethrow(error: unknown): JournalEntry['fault'] {
     const signal = this.#call.signal;
     if (signal.aborted) throw signal.reason as Error;
     if (isKnownError(error, 'lease-lost')) throw error;

@@ -34,7 +34,7 @@ import type { GitHost } from './ports/git-host.ts';
 import type { OperationSurface, StoredRequest } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
 import { applyOperation } from './proposals/apply.ts';
-import { approvalOfFirstValues } from './proposals/approval.ts';
+import { approvalOfFirstValues } from './proposals/first-values.ts';
 import type { ProposalServices } from './proposals/proposal.ts';
 import { requestCheck } from './proposals/proposal.ts';
 import { approvedValues, proposeOperation, takeNewValues } from './proposals/propose.ts';

@@ -2,7 +2,8 @@ import { z } from 'zod';
 import { PropertyName } from '../../src/core/names.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
 import { PostgresUser } from '../../src/proposals/database-login.ts';
-import { planAdoption, planUsersInTurn } from '../../src/proposals/plan-adoption.ts';
+import { planAdoption } from '../../src/proposals/plan-adoption.ts';
+import { planUsersInTurn } from '../../src/proposals/plan-dual-login.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 
 /** Proposes what a database's password lacks to be rotated on both sides at once. */

@@ -3,9 +3,9 @@ import type { Card } from '../../src/core/card.ts';
 import { formatObjectName, PropertyName, VaultPath } from '../../src/core/names.ts';
 import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
 import { categories } from '../../src/proposals/manifests/manifests.ts';
+import { planRemoval, type Removal } from '../../src/proposals/plan-removal.ts';
 import { proposalSubject } from '../../src/proposals/proposal.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
-import { planRemoval, type Removal } from '../../src/proposals/removal.ts';
 
 /** Removes a secret from Git by a pull request, and after the merge deletes from Vault what only it used. */
 export const remove = defineCommand({

@@ -19,7 +19,7 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { findSecretOrCertificate, singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath } from '../../src/ports/vault.ts';
-import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
+import { approvalOfFirstValues } from '../../src/proposals/first-values.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
 import type { SwitchRequest } from '../../src/rotation/dual-login.ts';
 import { planSwitch } from '../../src/rotation/dual-login.ts';

@@ -11,7 +11,7 @@ import {
   secretTarget,
 } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
-import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
+import { approvalOfFirstValues } from '../../src/proposals/first-values.ts';
 import { approvedValues } from '../../src/proposals/propose.ts';
 import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
 import { commandByHand, planSet } from '../../src/secrets/set.ts';

@@ -3,9 +3,10 @@ import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
-import { findApprovers, firstApproval } from '../proposals/approval.ts';
+import { firstApproval } from '../proposals/approval.ts';
+import { findApprovers } from '../proposals/approvers.ts';
 import type { ProposalProgress, ProposalRecord, ProposalServices } from '../proposals/proposal.ts';
-import { plannedWrite } from '../proposals/values.ts';
+import { plannedWrite } from '../proposals/write-values.ts';
 import { propertyNames } from '../secrets/sources.ts';
 import type { OldProposal } from './old-formats.ts';
 

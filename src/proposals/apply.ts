@@ -16,15 +16,9 @@ import type { Applier, ApplyOutcome } from '../ports/deployer.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { generatedSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { isWriteFinished, recordProven } from '../secrets/write.ts';
-import { approvalOfFirstValues } from './approval.ts';
-import {
-  agree,
-  changedSubject,
-  describeProposed,
-  describeStep,
-  proposalCard,
-  setValuesAction,
-} from './card.ts';
+import { agree, changedSubject, describeProposed, describeStep, proposalCard } from './cards.ts';
+import { approvalOfFirstValues } from './first-values.ts';
+import { setValuesAction } from './merge-cards.ts';
 import { valueMissing } from './plan-addition.ts';
 import type {
   ProposalContext,
@@ -41,8 +35,8 @@ import {
   requireProposalServices,
   touchedByProposal,
 } from './proposal.ts';
-import { softDelete } from './removal.ts';
-import { recordApproved, writeApproved } from './values.ts';
+import { softDelete } from './soft-delete.ts';
+import { recordApproved, writeApproved } from './write-values.ts';
 
 export interface ApplyOptions {
   readonly random: Random;

@@ -1,13 +1,10 @@
 import type { Call } from '../core/call.ts';
-import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import type { Actor, CommitId, PropertyName, RepoPath, VaultPath } from '../core/names.ts';
+import type { Actor, CommitId, RepoPath } from '../core/names.ts';
 import { isSameLogin } from '../core/names.ts';
-import { rejectedError } from '../engine/rejected-record.ts';
 import type { GitHost, LoginsByPerson, NewStatus, Proposal, Review } from '../ports/git-host.ts';
 import { approvalContext } from '../ports/git-host.ts';
-import type { ProposalProgress, ProposalServices, StepProgress } from './proposal.ts';
-import { mayConcernPath } from './rejected-proposals.ts';
+import type { ProposalServices, StepProgress } from './proposal.ts';
 
 /** What is said of a proposal that nobody has reviewed yet. */
 export const notReviewed = 'waits for the approval of somebody other than who asked';
@@ -17,41 +14,6 @@ export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>):
   return approval === 'anybody'
     ? { state: 'skipped', words: 'the merge is the approval' }
     : { state: 'working', words: notReviewed };
-}
-
-/** A card mentions at most so many people. */
-const maxMentioned = 3;
-
-/**
- * Who can approve what this person asks for: up to three Slack user ids, or the name of a group that has no others. Undefined
- * where nobody has to, or where they are more and no group has them.
- */
-export function findApprovers(
-  { approval, people, groups = {} }: Pick<ProposalServices, 'approval' | 'people' | 'groups'>,
-  requester: Pick<Actor, 'id'>,
-): ProposalProgress['approvers'] {
-  if (approval === 'anybody') return undefined;
-  const isOwn = (login: string): boolean =>
-    (people.get(requester.id) ?? []).some((each) => isSameLogin(each, login));
-  const approvers = [...people]
-    .filter(([id, logins]) => id !== requester.id && !logins.every(isOwn))
-    .map(([id]) => id);
-  if (approvers.length <= maxMentioned) return approvers;
-  const matching = Object.entries(groups).filter(([, members]) => {
-    const others = members.filter((id) => id !== requester.id);
-    return others.length > 0 && others.every((id) => approvers.includes(id));
-  });
-  return matching.toSorted(([, a], [, b]) => b.length - a.length)[0]?.[0].slice(0, maxGroupName);
-}
-
-const maxGroupName = 100;
-
-/** The accounts on the Git host of the people whom a card names as approvers. */
-export function findReviewers(
-  { people }: Pick<ProposalServices, 'people'>,
-  { approvers }: Pick<ProposalProgress, 'approvers'>,
-): readonly string[] {
-  return Array.isArray(approvers) ? approvers.flatMap((id) => people.get(id)?.slice(0, 1) ?? []) : [];
 }
 
 export interface Approval {
@@ -230,41 +192,4 @@ function pendingReason(
   return peopleNeeded === 1
     ? notReviewed
     : 'waits for the approval of two people: it was asked for from a terminal';
-}
-
-/**
- * Throws not-permitted if the first values of these properties wait for an approval. Threat: who asked merges the proposal
- * alone, and has another command write the value as soon as Flux has applied it.
- *
- * Throws record-rejected if a proposal that can't be read may be about this path, even if no approval is required: an
- * entered value could not be compared with what that proposal made public.
- */
-export function approvalOfFirstValues(
-  gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
-): (path: VaultPath, names: readonly PropertyName[], call: Call) => Promise<void> {
-  return async (path, names, call) => {
-    if (gitops === undefined) return;
-    const { readable, rejected } = await gitops.proposals.scan(call);
-    const unknown = rejected.find((each) => mayConcernPath(each, path));
-    if (unknown !== undefined)
-      throw rejectedError(unknown, `checking whether the first value of ${names.join(', ')} was approved`);
-    if (gitops.approval === 'anybody') return;
-    const waiting = readable.find(
-      ({ record: { merged, progress, path: proposed } }) =>
-        merged === undefined &&
-        proposed === path &&
-        names.some((name: string) => progress.properties.includes(name)),
-    );
-    if (waiting !== undefined) throw notApprovedYet(waiting.record.progress);
-  };
-}
-
-function notApprovedYet({ properties, proposal, target }: ProposalProgress): ChatelaineError {
-  return new ChatelaineError({
-    code: 'not-permitted',
-    doing: 'looking who has approved it',
-    wrong: `the first value of ${properties.join(', ')} has to wait until somebody else approves pull request #${proposal?.number ?? 0}`,
-    state: 'Nothing changed.',
-    next: `Then it is written automatically: ${proposal?.url ?? target}`,
-  });
 }

@@ -7,11 +7,12 @@ import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { Database } from '../ports/databases.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
+import { assertNameIsFree, assertSecretIsFree } from './collisions.ts';
 import { propertyTemplate } from './manifests/build-external-secret.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import type { ProposalContext } from './proposal.ts';
 import { requireProposalServices } from './proposal.ts';
-import { assertNameIsFree, assertSecretIsFree, withPlanned } from './repository.ts';
+import { withPlanned } from './repository.ts';
 
 /* How a password in Vault becomes that of a database's user: its operator takes it from a Secret. */
 

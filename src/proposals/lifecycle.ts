@@ -2,10 +2,10 @@
 
 import type { Call } from '../core/call.ts';
 import type { Proposal } from '../ports/git-host.ts';
-import { EditWatch } from './edit.ts';
 import type { ProposalMessages } from './messages.ts';
 import { phaseOfProposal } from './phase.ts';
 import { endClosedProposal } from './phase-closed.ts';
+import { EditWatch } from './phase-editing.ts';
 import { verifyMerge } from './phase-merged.ts';
 import { OpenProposals } from './phase-open.ts';
 import { VerifiedProposals } from './phase-verified.ts';

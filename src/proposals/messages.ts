@@ -4,8 +4,8 @@ import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { replyFor } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { waitingCard } from './card.ts';
 import type { ProposalRecord, StoredProposal } from './proposal.ts';
+import { waitingCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { idAfterMerge } from './watch-options.ts';
 

@@ -1,10 +1,10 @@
 /** Ends a proposal whose pull request was closed without a merge. */
 
 import type { Call } from '../core/call.ts';
-import { closedCard, frozenProposalCard } from './card.ts';
 import type { ProposalMessages } from './messages.ts';
 import type { ProposalProgress, ProposalServices, StoredProposal } from './proposal.ts';
 import { deleteOwnBranch, discardRebase } from './rebase.ts';
+import { closedCard, frozenProposalCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking } from './watch-options.ts';
 

@@ -8,8 +8,8 @@ import { isSameLogin, RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { firstApproval, readApproval } from './approval.ts';
-import type { MergeProblem } from './card.ts';
-import { abandonedMergeCard, heldMergeCard, heldMergeNotice, unapprovedMerge } from './card.ts';
+import type { MergeProblem } from './merge-cards.ts';
+import { abandonedMergeCard, heldMergeCard, heldMergeNotice, unapprovedMerge } from './merge-cards.ts';
 import type { ProposalMessages } from './messages.ts';
 import type { UnverifiedMerge } from './phase.ts';
 import type {

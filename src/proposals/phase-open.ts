@@ -6,11 +6,11 @@ import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { firstApproval, readApproval, showApproval } from './approval.ts';
-import { expiredCard, waitingCard } from './card.ts';
-import type { EditWatch } from './edit.ts';
 import type { ProposalMessages } from './messages.ts';
+import type { EditWatch } from './phase-editing.ts';
 import type { ProposalRecord, StepProgress, StoredProposal } from './proposal.ts';
 import { rebase } from './rebase.ts';
+import { expiredCard, waitingCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking, isDueToExpire } from './watch-options.ts';
 

@@ -9,14 +9,14 @@ import {
   awaitingDeployerCard,
   awaitingValuesCard,
   awaitingVaultCard,
-  frozenProposalCard,
   valuesNeededCard,
-} from './card.ts';
+} from './merge-cards.ts';
 import type { ProposalMessages } from './messages.ts';
 import type { ApplyState, ProposalRecord, StoredProposal } from './proposal.ts';
-import { missingValues } from './values.ts';
+import { frozenProposalCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking, idAfterMerge, isDueToExpire, proposalCheckTimeoutMs } from './watch-options.ts';
+import { missingValues } from './write-values.ts';
 
 /** How long to wait for the deployer to list an object that it has applied. */
 const inventoryTimeoutMs = 10_000;

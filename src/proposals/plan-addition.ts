@@ -2,11 +2,10 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName, VaultPath } from '../core/names.ts';
-import { BranchName, formatObjectName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import { plural } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import { assertNoneHidesNested } from '../secrets/nested-keys.ts';
 import { assertCanAdd } from '../secrets/plan-write.ts';
@@ -16,16 +15,16 @@ import { describeValueSources, propertyNames, userProvidedNames } from '../secre
 import { existingKeys, existingProperties } from '../secrets/write.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
 import { sourcesThatArrive } from './decoded-values.ts';
-import type { Plan, ProposalFacts } from './manifests/manifests.ts';
+import type { Plan } from './manifests/manifests.ts';
 import type { NewSecretRequest } from './plan-new.ts';
 import { isStoredInVault, parseTarget } from './plan-new.ts';
-import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
-import { proposedObject, requireProposalServices } from './proposal.ts';
+import type { Facts } from './planned-state.ts';
+import { proposalText, stateForChange } from './planned-state.ts';
+import type { ProposalContext, ProposeState } from './proposal.ts';
+import { requireProposalServices } from './proposal.ts';
 import { approvedValues } from './propose.ts';
 import { readBase } from './repository.ts';
-import { plannedWrite } from './values.ts';
-
-type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
+import { plannedWrite } from './write-values.ts';
 
 /**
  * Plans new properties for an existing secret. Nothing is written before the merge, whoever reads the path: an
@@ -203,58 +202,6 @@ function wholePathNotes(readers: readonly ObjectName[], where: string): readonly
   return [
     `${readers.map(formatObjectName).join(', ')} takes all of ${where} (extract, find): what is added reaches it as well, once it is written after the merge.`,
   ];
-}
-
-/** edit: a person changes an encrypted file with `sops`, and describes it in their own words. */
-type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 'edit' };
-
-/** The state of a proposal that changes an existing secret; without a path and a text, and with nothing to write. */
-export function stateForChange(
-  { requestId }: Pick<RequestContext, 'requestId'>,
-  {
-    facts,
-    commit,
-    progress,
-  }: {
-    readonly facts: ChangeFacts;
-    readonly commit: ProposeState['base'];
-    readonly progress: Partial<ProposalProgress>;
-  },
-): ProposeState {
-  const { change, target, category, plan, properties = [], reason } = facts;
-  return {
-    progress: {
-      target: formatObjectName(target),
-      category,
-      change,
-      properties: properties.map(({ property }) => property),
-      kind: plan.object.kind,
-      file: plan.object.path,
-      secret: plan.object.secret,
-      notes: plan.notes.map((note) => note.slice(0, 500)).slice(0, 10),
-      reason,
-      ...progress,
-    },
-    object: proposedObject(plan),
-    sources: [],
-    base: commit,
-    branch: BranchName.parse(
-      `${ownBranchPrefix}${change}-${target.namespace}-${target.name}-${requestId}`.slice(0, 180),
-    ),
-    files: plan.files.map((file) => ({ ...file })),
-  };
-}
-
-/** The texts of the pull request and its commit. */
-export function proposalText(
-  { actor, requestId }: Pick<RequestContext, 'actor' | 'requestId'>,
-  { manifests, generatedBy }: ProposalServices,
-  facts: Facts,
-): NonNullable<ProposeState['text']> {
-  const requestedBy = { name: actor.name, id: actor.id };
-  return {
-    ...manifests.describe({ ...facts, requestedBy, requestId, operation: requestId, generatedBy }),
-  };
 }
 
 /** The existing ExternalSecret that a request adds to; undefined if it asks for a new secret. */

@@ -1,19 +1,16 @@
-import { isKnownError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
-import { formatObjectName, RoleName, VaultPath } from '../core/names.ts';
+import { formatObjectName, VaultPath } from '../core/names.ts';
 import { readersForDatabases } from '../delivery/databases.ts';
-import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
-import { activeLogin } from '../ports/secret-sync.ts';
-import type { StaticRole } from '../ports/vault.ts';
 import { existingProperties } from '../secrets/write.ts';
 import type { Login } from './database-login.ts';
 import { findCluster, loginRefused, planLogin } from './database-login.ts';
-import type { DualLoginRequest, DualLoginUser, ProposalFacts } from './manifests/manifests.ts';
-import { propertiesRead, proposalText, stateForChange } from './plan-addition.ts';
+import type { ProposalFacts } from './manifests/manifests.ts';
+import { propertiesRead } from './plan-addition.ts';
+import { proposalText, stateForChange } from './planned-state.ts';
 import type { ProposalContext, ProposeState } from './proposal.ts';
 import { requireProposalServices } from './proposal.ts';
 import { readBase } from './repository.ts';
@@ -77,75 +74,6 @@ export async function planAdoption(
     text: proposalText(context, gitops, facts),
     path,
   };
-}
-
-/**
- * Plans that an app has one of two database users at a time, in place of the one whose password Vault keeps. Changes nothing.
- * Throws if Vault doesn't have the two yet: a person makes them.
- */
-export async function planUsersInTurn(
-  context: ProposalContext,
-  { secret, reason }: Pick<AdoptionRequest, 'secret' | 'reason'>,
-): Promise<ProposeState> {
-  const gitops = requireProposalServices(context.gitops);
-  const { vault, permissions, actor } = context;
-  const { name, target: reader, paths } = secret;
-  const [role, another] = secret.staticRoles;
-  if (role === undefined || another !== undefined) {
-    throw loginRefused(name, {
-      wrong:
-        another === undefined
-          ? 'Vault’s database engine doesn’t keep its password'
-          : 'it reads two database passwords already',
-      next: 'See what two users in turn need: docs/databases.md.',
-    });
-  }
-  const target = { namespace: reader.namespace, name: reader.name };
-  const path = paths[0] ?? VaultPath.parse(formatObjectName(target));
-  permissions.require(actor, 'propose', { namespace: target.namespace, path });
-  assertEditKeepsValues(reader, `adding a second login to ${name}`);
-  const users = await findUsers(context, name, { role, path });
-  const { commit, snapshot } = await readBase(context, gitops, target);
-  const plan = await gitops.manifests.convertToDualLogin(snapshot, { target, path, role: role.name, users });
-  const facts = { change: 'overlap', target, category: 'application', plan, path, reason } as const;
-  return {
-    ...stateForChange(context, { facts, commit, progress: { where: `${vault.mount}/${path}` } }),
-    text: proposalText(context, gitops, facts),
-    path,
-  };
-}
-
-/** Throws manifest-refused with what a Vault administrator has to do before. */
-async function findUsers(
-  { vault, call }: Pick<ProposalContext, 'vault' | 'call'>,
-  target: string,
-  { role, path }: { readonly role: StaticRole; readonly path: VaultPath },
-): Promise<DualLoginRequest['users']> {
-  const missing: string[] = [];
-  const look = async <T>(what: string, asked: Promise<T>): Promise<T | undefined> => {
-    try {
-      return await asked;
-    } catch (error) {
-      if (!isKnownError(error, 'vault-missing')) throw error;
-      missing.push(what);
-      return undefined;
-    }
-  };
-  const find = async (key: string): Promise<DualLoginUser> => {
-    const name = RoleName.parse(`${role.name}-${key}`);
-    const found = await look(`the role ${name}`, vault.staticRole({ ...role, name }, call));
-    return { key, role: name, name: found?.user ?? '' };
-  };
-  const users = [await find('a'), await find('b')] as const;
-  const word = `\`${activeLogin}\` in the metadata of ${vault.mount}/${path}`;
-  const metadata = await look(word, vault.metadata(path, call));
-  if (metadata !== undefined && !users.some(({ key }) => key === metadata.custom[activeLogin]))
-    missing.push(word);
-  if (missing.length === 0) return users;
-  throw loginRefused(target, {
-    wrong: `Vault doesn’t have ${missing.join(', ')}`,
-    next: 'A Vault administrator makes the two users, and says whose turn it is: docs/databases.md has the commands. Then ask again.',
-  });
 }
 
 type FoundLogin = Pick<Login, 'database' | 'user' | 'isDeclared'> & { readonly reader: SyncedSecret };

@@ -15,22 +15,23 @@ import {
   userProvidedNames,
   ValueSource,
 } from '../secrets/sources.ts';
-import { destroyCommand } from './card.ts';
-import type { Login } from './database-login.ts';
-import { loginOfNew, planLogin } from './database-login.ts';
-import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
-import { categories, kindByCategory } from './manifests/manifests.ts';
-import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
-import { proposedObject, requireProposalServices } from './proposal.ts';
+import { destroyCommand } from './cards.ts';
 import {
   assertNameIsFree,
   assertNamespaceExists,
   assertNoFileHasIt,
   assertSecretIsFree,
-  readBase,
   takenOverNotes,
-} from './repository.ts';
-import { assertNothingLeaks, plannedWrite, withKeys } from './values.ts';
+} from './collisions.ts';
+import type { Login } from './database-login.ts';
+import { loginOfNew, planLogin } from './database-login.ts';
+import { assertNothingLeaks } from './leak-check.ts';
+import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
+import { categories, kindByCategory } from './manifests/manifests.ts';
+import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
+import { proposedObject, requireProposalServices } from './proposal.ts';
+import { readBase } from './repository.ts';
+import { plannedWrite, withKeys } from './write-values.ts';
 
 /**
  * Reads Git, Vault and the cluster, and plans a new secret's whole proposal. Changes nothing. Throws if it can't be

@@ -20,8 +20,12 @@ import {
   writingId,
   writtenOutcome,
 } from '../secrets/value-request.ts';
-import { findApprovers, findReviewers, firstApproval } from './approval.ts';
-import { approverLines, describeProposed, editCard, proposalCard, waitingCard } from './card.ts';
+import { firstApproval } from './approval.ts';
+import { findApprovers, findReviewers } from './approvers.ts';
+import { approverLines, describeProposed, proposalCard } from './cards.ts';
+import { editCard } from './edit-cards.ts';
+import type { PublicText } from './leak-check.ts';
+import { assertNotPublished } from './leak-check.ts';
 import type { PlanningContext } from './plan-new.ts';
 import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
 import type { ProposalContext, ProposalRecord, ProposalServices } from './proposal.ts';
@@ -34,8 +38,7 @@ import {
   touchedByProposal,
 } from './proposal.ts';
 import { assertNotProposed } from './repository.ts';
-import type { PublicText } from './values.ts';
-import { assertNotPublished } from './values.ts';
+import { waitingCard } from './waiting-cards.ts';
 
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
 

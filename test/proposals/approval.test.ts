@@ -1,18 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { BranchName, CommitId, RepoPath } from '../../src/core/names.ts';
-import {
-  approvalContext,
-  type Proposal,
-  type RepositoryInfo,
-  type Review,
-} from '../../src/ports/git-host.ts';
-import {
-  type Approval,
-  evaluateApproval,
-  findApprovers,
-  readApproval,
-} from '../../src/proposals/approval.ts';
+import type { Proposal, RepositoryInfo, Review } from '../../src/ports/git-host.ts';
+import { approvalContext } from '../../src/ports/git-host.ts';
+import type { Approval } from '../../src/proposals/approval.ts';
+import { evaluateApproval, readApproval } from '../../src/proposals/approval.ts';
+import { findApprovers } from '../../src/proposals/approvers.ts';
 
 const head = CommitId.parse('a'.repeat(40));
 const earlier = CommitId.parse('b'.repeat(40));

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { BranchName, CommitId, PropertyName } from '../../src/core/names.ts';
 import { encodingsOf } from '../../src/core/secret-value.ts';
+import { assertNothingLeaks } from '../../src/proposals/leak-check.ts';
 import { ProposeState } from '../../src/proposals/proposal.ts';
-import { assertNothingLeaks } from '../../src/proposals/values.ts';
 import { createRecipe, generate } from '../../src/secrets/generate.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 

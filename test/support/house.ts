@@ -18,7 +18,7 @@ import type { DoctorCheck } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
-import { approvalOfFirstValues } from '../../src/proposals/approval.ts';
+import { approvalOfFirstValues } from '../../src/proposals/first-values.ts';
 import type { ProposalServices } from '../../src/proposals/proposal.ts';
 import { approvedValues, takeNewValues } from '../../src/proposals/propose.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';

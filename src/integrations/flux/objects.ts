@@ -1,17 +1,12 @@
 import { join } from 'node:path/posix';
 import { z } from 'zod';
-import {
-  boundedText,
-  Conditions,
-  listOf,
-  omitNullish,
-  readyCondition,
-} from '../../clients/kubernetes/fields.ts';
+import { boundedText, Conditions, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
 import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
+import { explained } from './failures.ts';
 
 export interface Kustomization extends ObjectName {
   readonly uid: string;
@@ -252,57 +247,3 @@ function branchOf(ref: Readonly<Record<string, string>>): string | undefined {
   if ([commit, semver, tag].some((each) => each !== undefined && each !== '')) return undefined;
   return branch === undefined || branch === '' ? 'master' : branch;
 }
-
-/**
- * The Ready condition, with a failure described in our own words. Threat: Flux quotes what it failed on,
- * which has included the data of a Secret (kustomize-controller#419). Its text is matched here and goes no
- * further, neither to Slack nor into a Lease.
- */
-export function explained(
-  resource: 'kustomization' | 'gitrepository' | 'helmrelease',
-  { namespace, name }: ObjectName,
-  conditions: Conditions = [],
-): ReadyCondition {
-  const ready = readyCondition(conditions);
-  if (ready.status !== 'False') return { ...ready, message: '' };
-  // Helm's own words would be taken for those of the others.
-  const known =
-    resource === 'helmrelease' ? undefined : knownFailures.find(([pattern]) => pattern.test(ready.message));
-  const cause = known?.[1].replace('$1', known[0].exec(ready.message)?.[1] ?? '');
-  const object = failedObject.exec(ready.message)?.[1];
-  const message =
-    cause === undefined
-      ? `to see why: \`kubectl describe ${resource} -n ${namespace} ${name}\``
-      : `${object === undefined ? '' : `${object}: `}${cause}`;
-  return { ...ready, message };
-}
-
-/** `ExternalSecret/media/jellyfin dry-run failed`: only the names are kept. */
-const failedObject = /^([A-Z][A-Za-z]{1,62}(?:\/[a-z0-9][a-z0-9.-]{0,252}){1,2}) (?:dry-run|apply) failed/;
-
-/** The first match counts. `$1` is a Kubernetes name that the pattern captured. */
-const knownFailures: readonly (readonly [RegExp, string])[] = [
-  [/namespaces "([a-z0-9-]{1,63})" not found/, 'the namespace $1 does not exist'],
-  [/no matches for kind "([A-Za-z]{1,63})"/, 'the cluster does not know the kind $1'],
-  [/\bdependency '([a-z0-9.-]{1,253}\/[a-z0-9.-]{1,253})' /, 'it waits for the Kustomization $1'],
-  [/SOPS encrypted, configuring decryption/, 'a file is encrypted, and it has no decryption'],
-  [/decrypt/, 'a file could not be decrypted'],
-  [/field is immutable|immutable field/, 'a field that can not be changed was changed'],
-  [/denied the request|ValidatingAdmissionPolicy/, 'an admission policy refused it'],
-  [/is forbidden: /, 'Flux may not apply it'],
-  [/^health check failed|timeout waiting for: /i, 'what it applied did not become ready in time'],
-  [/kustomization path not found/, 'its folder is not in the repository'],
-  [/artifact not found/i, 'its source has fetched nothing yet'],
-  [/^post build failed/, 'a variable could not be filled in'],
-  [
-    /kustomize build failed|accumulating resources|failed to decode Kubernetes/,
-    'its files could not be built',
-  ],
-  [
-    /authentication required|authentication failed|unable to authenticate|invalid credentials/i,
-    'the Git host refused its credentials',
-  ],
-  [/could ?n[o']t find remote ref|reference not found/i, 'its branch does not exist'],
-  [/no such host|connection refused|i\/o timeout|deadline exceeded/, 'the Git host could not be reached'],
-  [/ is invalid: |unknown field|strict decoding/, 'it is not valid'],
-];

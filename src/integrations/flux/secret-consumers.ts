@@ -7,7 +7,7 @@ import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
-import { explained } from './objects.ts';
+import { explained } from './failures.ts';
 
 /*
  * Objects of Flux that fill values of a Secret into what they apply: a Kustomization by spec.postBuild.substituteFrom, a

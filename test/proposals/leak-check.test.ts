@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { PropertyName } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
-import { findLeaks } from '../../src/proposals/values.ts';
+import { findLeaks } from '../../src/proposals/leak-check.ts';
 import { alphabets, createRecipe, generate, valueKinds } from '../../src/secrets/generate.ts';
 
 const key = 'api-key' as PropertyName;

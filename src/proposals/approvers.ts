@@ -1,0 +1,40 @@
+/** Finds the people who can approve a proposal. */
+
+import type { Actor } from '../core/names.ts';
+import { isSameLogin } from '../core/names.ts';
+import type { ProposalProgress, ProposalServices } from './proposal.ts';
+
+/** A card mentions at most so many people. */
+const maxMentioned = 3;
+
+/**
+ * Who can approve what this person asks for: up to three Slack user ids, or the name of a group that has no others. Undefined
+ * where nobody has to, or where they are more and no group has them.
+ */
+export function findApprovers(
+  { approval, people, groups = {} }: Pick<ProposalServices, 'approval' | 'people' | 'groups'>,
+  requester: Pick<Actor, 'id'>,
+): ProposalProgress['approvers'] {
+  if (approval === 'anybody') return undefined;
+  const isOwn = (login: string): boolean =>
+    (people.get(requester.id) ?? []).some((each) => isSameLogin(each, login));
+  const approvers = [...people]
+    .filter(([id, logins]) => id !== requester.id && !logins.every(isOwn))
+    .map(([id]) => id);
+  if (approvers.length <= maxMentioned) return approvers;
+  const matching = Object.entries(groups).filter(([, members]) => {
+    const others = members.filter((id) => id !== requester.id);
+    return others.length > 0 && others.every((id) => approvers.includes(id));
+  });
+  return matching.toSorted(([, a], [, b]) => b.length - a.length)[0]?.[0].slice(0, maxGroupName);
+}
+
+const maxGroupName = 100;
+
+/** The accounts on the Git host of the people whom a card names as approvers. */
+export function findReviewers(
+  { people }: Pick<ProposalServices, 'people'>,
+  { approvers }: Pick<ProposalProgress, 'approvers'>,
+): readonly string[] {
+  return Array.isArray(approvers) ? approvers.flatMap((id) => people.get(id)?.slice(0, 1) ?? []) : [];
+}

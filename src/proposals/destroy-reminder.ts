@@ -1,0 +1,105 @@
+/** Reminds people to destroy a soft-deleted path when its grace period ends. */
+
+import type { Call, Clock } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import type { Log } from '../core/log.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
+import type { StoredRecord } from '../engine/records.ts';
+import type { Surface } from '../ports/surface.ts';
+import type { Vault } from '../ports/vault.ts';
+import { undeleteCommand } from '../ports/vault.ts';
+import { destroyCommand } from './cards.ts';
+import type { DeletedPaths } from './proposal.ts';
+import { DeletedPath } from './proposal.ts';
+
+export interface DeletedPathOptions {
+  readonly deletedPaths: DeletedPaths;
+  readonly vault: Pick<Vault, 'mount' | 'metadata'>;
+  readonly surface: Pick<Surface, 'show'>;
+  readonly role: () => Role;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly intervalMs: number;
+}
+
+/**
+ * Sends one reminder, where the removal was requested, when its grace period is over: a person destroys what is left,
+ * since the bot has no right to. Paths that were restored or destroyed meanwhile are dropped silently.
+ */
+export function remindDeletedPaths(options: DeletedPathOptions): Loop {
+  return everyWhileLeading(options, {
+    name: 'the reminders of removals',
+    everyMs: options.intervalMs,
+    timeoutMs: 60_000,
+    isLeader: () => options.role() === 'leader',
+    work: (call) => checkAll(options, call),
+  });
+}
+
+async function checkAll(options: DeletedPathOptions, call: Call): Promise<void> {
+  const { deletedPaths, clock } = options;
+  for (const stored of await deletedPaths.list(call)) {
+    if (Date.parse(stored.record.until) > clock.now()) continue;
+    // A path that can't be checked must not keep the others from being reported.
+    await remindOrForget(options, stored, call).catch((error: unknown) =>
+      logFault(options, error, call.signal),
+    );
+  }
+}
+
+async function remindOrForget(
+  { deletedPaths, surface, vault }: DeletedPathOptions,
+  stored: StoredRecord<DeletedPath>,
+  call: Call,
+): Promise<void> {
+  const { record } = stored;
+  if (await isStillDeleted(vault, record, call)) {
+    const card = reminderCard(record, `${vault.mount}/${record.path}`);
+    // Don't retry forever what Slack will never accept, such as a channel that is gone.
+    await surface.show(record.replyTo, card, call).catch((error: unknown) => {
+      if (!isKnownError(error, 'slack-refused')) throw error;
+    });
+  }
+  await deletedPaths.forget(stored, call);
+}
+
+async function isStillDeleted(
+  vault: DeletedPathOptions['vault'],
+  { path, version }: DeletedPath,
+  call: Call,
+): Promise<boolean> {
+  try {
+    const { currentVersion, versions } = await vault.metadata(path, call);
+    return currentVersion === version && versions.every(({ state }) => state !== 'live');
+  } catch (error) {
+    if (isKnownError(error, 'vault-missing')) return false;
+    throw error;
+  }
+}
+
+function reminderCard({ target, actor, at, requestId, version }: DeletedPath, where: string): Card {
+  return {
+    state: 'info',
+    askedBy: actor,
+    title: `${where} can be destroyed now`,
+    lines: [
+      [
+        `${target} was removed `,
+        { time: at },
+        ', and nobody has restored it. This deletes it for good: ',
+        { code: destroyCommand(where) },
+      ],
+      ['To restore it instead: ', { code: undeleteCommand(where, version) }],
+    ],
+    requestId,
+  };
+}
+
+function logFault({ log }: Pick<DeletedPathOptions, 'log'>, error: unknown, signal: AbortSignal): void {
+  if (signal.aborted) return;
+  if (!isKnownError(error)) throw error;
+  log.warn({ code: error.code, reason: describeUnknown(error) }, 'could not check removed secrets');
+}

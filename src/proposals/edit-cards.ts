@@ -1,0 +1,62 @@
+/** The cards of a proposal in which a person edits an encrypted file. */
+
+import type { Card } from '../core/card.ts';
+import { describeProposed, describeUndone, proposalCard } from './cards.ts';
+import type { ProposalProgress, ProposalRecord } from './proposal.ts';
+
+type EditDetails = Pick<ProposalRecord, 'branch' | 'edit' | 'progress'> & {
+  readonly object: { readonly path: string };
+};
+
+/** What is known about the branch, and until when it is waited for (ISO 8601). */
+export interface EditStatus {
+  readonly expires?: string;
+  /** The branch was pushed, and nobody has opened its pull request. */
+  readonly isPushed?: boolean;
+  /** What is wrong with what was pushed. */
+  readonly problem?: string;
+}
+
+/** Shown while a person changes an encrypted file, until they open the pull request. */
+export function editCard(record: EditDetails, { expires, isPushed = false, problem }: EditStatus = {}): Card {
+  const { progress, edit } = record;
+  const card = proposalCard(progress, {
+    state: problem === undefined ? 'waiting' : 'warning',
+    title: `${describeProposed(progress)}: ${isPushed ? 'open the pull request' : 'edit it with sops'}`,
+    lines: [
+      ...(problem === undefined ? [] : [problem]),
+      'Only somebody who can decrypt the file can change it:',
+      ...editCommands(record).map((code) => [{ code }]),
+      [
+        'Then open the pull request.',
+        ...(expires === undefined ? [] : [' This expires ', { time: expires }, '.']),
+      ],
+    ],
+  });
+  const links = [
+    ...(card.links ?? []),
+    ...(edit === undefined ? [] : [{ label: 'Open the pull request', url: edit.url }]),
+  ];
+  return { ...card, links };
+}
+
+/**
+ * Built when the card is shown: whoever has a signing key could have forged stored commands. Names hold nothing that
+ * a shell interprets.
+ */
+function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
+  return [
+    `git fetch origin && git switch -c ${branch} origin/${edit?.base ?? 'main'}`,
+    `sops edit ${object.path}`,
+    `git commit -m '${describeProposed(progress)}' ${object.path} && git push -u origin ${branch}`,
+  ];
+}
+
+/** The final card if no pull request was opened in time. Warnings about exposed values are repeated. */
+export function notPushedCard(progress: ProposalProgress): Card {
+  return proposalCard(progress, {
+    state: progress.notes.length === 0 ? 'info' : 'warning',
+    title: describeUndone(progress),
+    lines: ['Nobody opened a pull request in time. Ask again if it is still wanted.'],
+  });
+}

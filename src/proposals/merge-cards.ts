@@ -1,0 +1,151 @@
+/** The cards of a merged proposal that is not being applied yet. */
+
+import type { Action, Card, Text } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
+import type { PropertyName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
+import type { ProposalProgress } from './proposal.ts';
+
+/** Why nothing follows a merge. */
+export interface MergeProblem {
+  /** `not approved` */
+  readonly what: string;
+  /** What people do about it. */
+  readonly next: Text;
+  /** Nothing that people do would let it go on. */
+  readonly isFinal?: boolean;
+}
+
+/** A merge that nobody else has approved; a comment is the only way left. `head`: the commit that was merged. */
+export function unapprovedMerge({ approvers }: ProposalProgress, head: string): MergeProblem {
+  return {
+    what: 'not approved',
+    next: [
+      ...namePeople(approvers),
+      ' can still approve it, by a comment on the pull request: ',
+      { code: `/approve ${head}` },
+    ],
+  };
+}
+
+/** Shown while nothing follows a merge. `until`: ISO 8601. */
+export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeProblem, until: string): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, but ${what}`,
+    lines: [next, [`${nothingInVault(progress)} until then. It expires `, { time: until }, '.']],
+  });
+}
+
+function nothingInVault({ change }: ProposalProgress): string {
+  return change === 'remove' ? 'Nothing is deleted from Vault' : 'Nothing is written to Vault';
+}
+
+/** The message that asks people to do something about it. */
+export function heldMergeNotice(progress: ProposalProgress, { what, next }: MergeProblem): Card {
+  return {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, but ${what}`,
+    lines: [next, 'It goes on by itself then.'],
+    links: pullRequestLinks(progress),
+  };
+}
+
+/** The final card if nobody did, or nobody can. */
+export function abandonedMergeCard(
+  progress: ProposalProgress,
+  { what, next, isFinal = false }: MergeProblem,
+): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, but ${what}${isFinal ? '' : ' in time'}`,
+    lines: [abandonedLine(progress, isFinal), ...(isFinal ? [next] : [])],
+  });
+}
+
+function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): Text {
+  if (change !== 'remove')
+    return `Nothing was written to Vault.${isFinal ? '' : ' Revert the merge, and ask again if it is still wanted.'}`;
+  if (where === undefined) return 'Nothing was deleted from Vault.';
+  return [
+    'Nothing was deleted from Vault. If nothing reads it any more, a person can remove it: ',
+    { code: destroyCommand(where) },
+  ];
+}
+
+/** Shown after the merge, while there is no ExternalSecret yet that a value could be entered for. */
+export function awaitingDeployerCard(progress: ProposalProgress, deployer: string): Card {
+  return proposalCard(progress, {
+    state: 'info',
+    title: `${describeProposed(progress)}: merged, waits for ${deployer}`,
+    lines: ['As soon as the cluster has it, you are asked for the value that only you have.'],
+  });
+}
+
+/** Shown after the merge, while Vault is sealed or away. */
+export function awaitingVaultCard(progress: ProposalProgress, problem: string): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: merged, waits for Vault`,
+    lines: [formatWords(`${sentence(problem)} It goes on by itself as soon as Vault answers.`)],
+  });
+}
+
+/** Shown after the merge, while values are missing that only a person has. `until`: ISO 8601. */
+export function awaitingValuesCard(
+  progress: ProposalProgress,
+  missing: readonly PropertyName[],
+  until: string,
+): Card {
+  const written = {
+    state: 'working' as const,
+    words: `waits for ${missing.join(', ')}, which a person has`.slice(0, 500),
+  };
+  return proposalCard(
+    { ...progress, written },
+    {
+      state: 'waiting',
+      title: `${nameOrCount(missing, 'value')} of ${progress.target} ${plural(missing.length, 'needs its value', 'need their values')}`,
+      lines: [
+        [
+          `Enter ${plural(missing.length, 'it', 'them')} with `,
+          { code: setValuesCommand(progress, missing) },
+          ' by ',
+          { time: until },
+          '. Until then, what apps have stays as it was.',
+        ],
+      ],
+      actions: [setValuesAction(progress, missing)],
+    },
+  );
+}
+
+/** `/secret set media/jellyfin smtp-password` */
+function setValuesCommand(progress: ProposalProgress, missing: readonly string[]): string {
+  return `/${setValuesAction(progress, missing).command}`;
+}
+
+export function setValuesAction({ target }: ProposalProgress, missing: readonly string[]): Action {
+  return {
+    label: plural(missing.length, 'Enter the value', 'Enter the values'),
+    command: `secret set ${target} ${missing.join(' ')}`,
+    style: 'primary',
+  };
+}
+
+/** The message that asks a person for the missing values. */
+export function valuesNeededCard(progress: ProposalProgress, missing: readonly PropertyName[]): Card {
+  return {
+    state: 'waiting',
+    title: `Now enter ${nameOrCount(missing, 'value')} of ${progress.target}`,
+    lines: [
+      [
+        `The pull request was merged. Never type ${plural(missing.length, 'the value', 'a value')} in Slack: `,
+        { code: setValuesCommand(progress, missing) },
+        ' shows where to enter it.',
+      ],
+    ],
+    actions: [setValuesAction(progress, missing)],
+  };
+}

@@ -1,0 +1,69 @@
+import { ChatelaineError } from '../core/errors.ts';
+import type { PropertyName } from '../core/names.ts';
+import type { PlannedObject, RepositorySnapshot } from './manifests/manifests.ts';
+import { parseTarget } from './plan-new.ts';
+import { stateForChange } from './planned-state.ts';
+import type { ProposalContext, ProposalServices, ProposeState } from './proposal.ts';
+import { requireGitHost, requireProposalServices } from './proposal.ts';
+import { readBase } from './repository.ts';
+
+export interface EditRequest {
+  /** `flux-system/github` */
+  readonly target: string;
+  /** What to add or change. */
+  readonly properties: readonly PropertyName[];
+  readonly reason?: string | undefined;
+}
+
+/**
+ * Plans a change of an encrypted file by the person who asks for it: SOPS computes a checksum over every value, so only
+ * someone who can decrypt them all can change the file. Returns undefined if the repository has no such file. Changes
+ * nothing.
+ */
+export async function planEdit(
+  context: ProposalContext,
+  { target: name, properties, reason }: EditRequest,
+): Promise<ProposeState | undefined> {
+  const gitops = requireProposalServices(context.gitops);
+  const host = requireGitHost(context);
+  const target = parseTarget(name);
+  context.permissions.require(context.actor, 'propose', { namespace: target.namespace });
+  const { commit, snapshot } = await readBase(context, gitops, target);
+  const object = await gitops.manifests.find(snapshot, { kind: 'Secret', target });
+  if (object === undefined) return undefined;
+  await assertEncrypted(gitops, snapshot, object);
+  const { sharedWith } = object;
+  const notes = sharedWith === undefined ? [] : [`${object.path}: ${sharedWith}, and each changes.`];
+  const plan = { files: [{ path: object.path, text: '' }], notes, object };
+  const facts = {
+    change: 'edit' as const,
+    target,
+    category: 'bootstrap' as const,
+    plan,
+    properties: properties.map((property) => ({ property })),
+    reason,
+  };
+  const state = stateForChange(context, { facts, commit, progress: {} });
+  const { url } = await host.info(context.call);
+  const { base } = host;
+  const compare = `${url}/compare/${base}...${state.branch}?expand=1`;
+  return { ...state, files: [], edit: { base, url: compare } };
+}
+
+/** A file that is only partly encrypted wasn't made with SOPS, or not only: leave it to its author. */
+async function assertEncrypted(
+  { manifests }: Pick<ProposalServices, 'manifests'>,
+  snapshot: RepositorySnapshot,
+  object: PlannedObject,
+): Promise<void> {
+  const text = (await snapshot.repository.readFile(object.path)) ?? '';
+  const problem = manifests.encryptionProblem(text, object);
+  if (problem === undefined) return;
+  throw new ChatelaineError({
+    code: 'manifest-refused',
+    doing: `looking at ${object.path}`,
+    wrong: `${object.path} isn’t fully encrypted: ${problem}`,
+    state: 'Nothing changed.',
+    next: 'Edit it in a pull request of your own.',
+  });
+}

@@ -1,0 +1,187 @@
+import { ChatelaineError } from '../core/errors.ts';
+import type { ObjectName, PropertyName } from '../core/names.ts';
+import { formatObjectName, VaultPath } from '../core/names.ts';
+import { assertEditKeepsValues } from '../delivery/regeneration.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { Workload } from '../ports/workloads.ts';
+import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
+import { kindByCategory } from './manifests/manifests.ts';
+import { mentions } from './manifests/references.ts';
+import { propertiesRead, vaultPathOf } from './plan-addition.ts';
+import { parseTarget } from './plan-new.ts';
+import { proposalText, stateForChange } from './planned-state.ts';
+import type { ProposalContext, ProposalServices, ProposeState } from './proposal.ts';
+import { requireProposalServices } from './proposal.ts';
+import { readBase } from './repository.ts';
+
+export interface RemovalRequest {
+  readonly target: string;
+  readonly category: Category;
+  /** If empty, the whole secret is removed. */
+  readonly properties: readonly PropertyName[];
+  /** Where the properties are, if the secret reads several paths. */
+  readonly path?: VaultPath;
+  readonly reason?: string;
+}
+
+export interface Removal {
+  readonly state: ProposeState;
+  /** Workloads that use the Secret now. */
+  readonly workloads: readonly Workload[];
+}
+
+/**
+ * Plans the removal of a secret, or of some of its properties, from Git. Changes nothing. Throws if it can't be
+ * removed.
+ */
+export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
+  const gitops = requireProposalServices(context.gitops);
+  const { actor, permissions, vault, cluster, secretSync, workloads } = context;
+  const target = parseTarget(request.target);
+  const ownPath = findOwnPath(context, gitops, { target, request });
+  permissions.require(actor, 'remove', {
+    namespace: target.namespace,
+    path: ownPath,
+  });
+  if (ownPath !== undefined && request.properties.length > 0)
+    assertEditKeepsValues(secretSync.externalSecret(target), `removing keys from ${request.target}`);
+  const base = await readBase(context, gitops, target);
+  const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
+  if (filePlan.files.length === 0)
+    throw refused(`nothing in Git would change. ${filePlan.notes.join(' ')}`.trim());
+  // If only some properties go, the others of the path are still in use.
+  const isWhole = request.properties.length === 0;
+  const path =
+    ownPath !== undefined && isWhole && (await isReadInGit(base.snapshot, filePlan, ownPath))
+      ? ownPath
+      : undefined;
+  const users = cluster.health().ready
+    ? workloads.workloadsUsing(target.namespace, filePlan.object.secret)
+    : [];
+  const plan = {
+    ...filePlan,
+    notes: [
+      ...filePlan.notes,
+      ...workloadNotes(users, filePlan),
+      ...vaultNotes(request, isWhole ? path : ownPath),
+    ],
+  };
+  const { category, reason } = request;
+  const facts = {
+    change: 'remove' as const,
+    target,
+    category,
+    plan,
+    properties: request.properties.map((property) => ({ property })),
+    path,
+    reason,
+  };
+  const progress = path === undefined ? {} : { where: `${vault.mount}/${path}` };
+  const state = {
+    ...stateForChange(context, { facts, commit: base.commit, progress }),
+    text: proposalText(context, gitops, facts),
+  };
+  return { state: { ...state, path }, workloads: users };
+}
+
+interface ParsedRequest {
+  readonly target: ObjectName;
+  readonly request: RemovalRequest;
+}
+
+/**
+ * The path that belongs to this secret alone, as far as the cluster shows; nothing is deleted of a path that it doesn't
+ * show.
+ */
+function findOwnPath(
+  { cluster, secretSync }: RequestContext,
+  gitops: ProposalServices,
+  { target, request }: ParsedRequest,
+): VaultPath | undefined {
+  if (kindByCategory[request.category] !== 'ExternalSecret' || !cluster.health().ready) return undefined;
+  const secret = secretSync.externalSecret(target);
+  if (secret === undefined) return undefined;
+  const configured = gitops.pathFor(target);
+  if (request.properties.length > 0)
+    return vaultPathOf(secret, configured, request.path ?? pathReadFor(secret, request.properties));
+  const paths = pathsOf(secret);
+  if (paths.length === 1) return paths[0];
+  return paths.includes(configured) ? configured : undefined;
+}
+
+/** The only path that the secret reads these properties from by name. */
+function pathReadFor({ reads }: SyncedSecret, properties: readonly PropertyName[]): VaultPath | undefined {
+  const paths = new Set(
+    reads.filter(({ property }) => properties.some((each) => each === property)).map(({ path }) => path),
+  );
+  const [path] = paths;
+  return paths.size === 1 ? path : undefined;
+}
+
+/**
+ * Whether Git has the secret read this path, or a variable stands for it. Threat: somebody who may change the ExternalSecret
+ * in the cluster alone points it at a path of others, and has its removal delete that.
+ */
+async function isReadInGit(
+  { repository }: RepositorySnapshot,
+  { object }: Plan,
+  path: VaultPath,
+): Promise<boolean> {
+  const text = (await repository.readFile(object.path)) ?? '';
+  return mentions(text, path) || text.includes('${');
+}
+
+async function planFiles(
+  context: ProposalContext,
+  snapshot: RepositorySnapshot,
+  { target, request, path }: ParsedRequest & { readonly path: VaultPath | undefined },
+): Promise<Plan> {
+  const { manifests } = requireProposalServices(context.gitops);
+  const { category, properties } = request;
+  if (properties.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
+  if (kindByCategory[category] !== 'ExternalSecret')
+    throw refused(
+      'only an ExternalSecret has properties to take out; a certificate or an encrypted file goes whole',
+    );
+  const secret = path === undefined ? undefined : context.secretSync.externalSecret(target);
+  if (path === undefined || secret === undefined)
+    throw refused(`the cluster has no ExternalSecret ${formatObjectName(target)}, or can’t be reached`);
+  return manifests.removeProperties(snapshot, {
+    target,
+    path,
+    properties: properties.map((property) => ({ property })),
+    existing: await propertiesRead(context, secret),
+  });
+}
+
+function refused(wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'manifest-refused',
+    doing: 'planning a removal',
+    wrong,
+    state: 'Nothing changed.',
+    next: '`/secret remove --help` shows what it can do. Otherwise edit it in a pull request of your own.',
+  });
+}
+
+function workloadNotes(workloads: readonly Workload[], { object }: Plan): readonly string[] {
+  if (workloads.length === 0) return [];
+  const names = workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
+  return [`${names} may not work any more without the Secret ${object.secret}.`];
+}
+
+function vaultNotes(
+  { properties, category }: RemovalRequest,
+  ownPath: VaultPath | undefined,
+): readonly string[] {
+  if (kindByCategory[category] !== 'ExternalSecret') return [];
+  if (properties.length > 0)
+    return [
+      `The value stays in Vault beside the others at ${ownPath ?? 'its path'}; whoever may write there takes it out.`,
+    ];
+  return ownPath === undefined
+    ? ['What it reads is not its own alone, or not known: all of it stays in Vault.']
+    : [];
+}

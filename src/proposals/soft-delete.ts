@@ -1,0 +1,105 @@
+/** Soft-deletes a removed secret's path in Vault after the merge. */
+
+import type { Call } from '../core/call.ts';
+import { retryWhileUnavailable } from '../core/call.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import { formatObjectName, VaultPath } from '../core/names.ts';
+import { dayMs } from '../core/time.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { ApplyState, ProposalServices, StepProgress } from './proposal.ts';
+import { requireGitHost } from './proposal.ts';
+import { snapshotAt } from './repository.ts';
+
+/** For searching the repository, and deleting in Vault. */
+const deleteTimeoutMs = 5 * 60_000;
+
+/**
+ * Deletes the versions of a removed secret's path, so that a person can still restore them. Only if nothing in the base
+ * branch or in the cluster refers to the path any more; otherwise all of it stays, and the result says why. Schedules a
+ * reminder for the end of the grace period. Safe to repeat.
+ */
+export async function softDelete(
+  context: StepContext<ApplyState>,
+  gitops: ProposalServices,
+  path: VaultPath,
+): Promise<StepProgress> {
+  const where = `${context.vault.mount}/${path}`;
+  const call = context.within(deleteTimeoutMs);
+  try {
+    const reason = reasonInCluster(context, path) ?? (await reasonInGit(context, gitops, path, call));
+    if (reason !== undefined) return keptProgress(where, reason);
+    const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
+      context.vault.metadata(path, call),
+    );
+    const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
+    const lateReason = await retryWhileUnavailable(context.clock, call, async () => {
+      // A reader can appear while the repository is searched or Vault is unavailable.
+      const inUse = reasonInCluster(context, path);
+      if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
+      return inUse;
+    });
+    if (lateReason !== undefined) return keptProgress(where, lateReason);
+    const until = await scheduleReminder(context, gitops, { path, version: currentVersion }, call);
+    const words = `Vault deleted ${where} (v${currentVersion}); a person can restore it until ${until}`;
+    return { state: 'done', words };
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    if (error.code === 'vault-missing') return { state: 'done', words: `nothing is left at ${where}` };
+    return { state: 'failed', words: `Vault did not delete ${where}: ${error.wrong}`.slice(0, 500) };
+  }
+}
+
+function keptProgress(where: string, reason: string): StepProgress {
+  return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
+}
+
+function reasonInCluster(
+  { cluster, secretSync }: StepContext<ApplyState>,
+  path: VaultPath,
+): string | undefined {
+  if (!cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
+  const readers = secretSync.possibleReadersOf(path);
+  return readers.length > 0 ? `${readers.map(formatObjectName).join(', ')} names it` : undefined;
+}
+
+async function reasonInGit(
+  context: StepContext<ApplyState>,
+  { manifests }: ProposalServices,
+  path: VaultPath,
+  call: Call,
+): Promise<string | undefined> {
+  const host = requireGitHost(context);
+  const { files, unreadable, isComplete } = await retryWhileUnavailable(context.clock, call, async () => {
+    const head = await host.head(host.base, call);
+    if (head === undefined) return { files: [], unreadable: [], isComplete: false };
+    return manifests.references(snapshotAt(host, context.deployer, head, call).repository, path);
+  });
+  if (files.length > 0) return `${files.join(', ')} of ${host.base} names it`;
+  if (unreadable.length > 0) return `${unreadable.join(', ')} of ${host.base} can’t be read, and may name it`;
+  return isComplete ? undefined : 'the repository can’t be looked through to its end, and may name it';
+}
+
+/** Returns when the grace period ends. */
+async function scheduleReminder(
+  context: StepContext<ApplyState>,
+  { deletedPaths, graceDays }: ProposalServices,
+  { path, version }: { readonly path: VaultPath; readonly version: number },
+  call: Call,
+): Promise<string> {
+  const { id, requestId, actor, replyTo, clock } = context;
+  const now = clock.now();
+  const until = new Date(now + graceDays * dayMs).toISOString();
+  const record = {
+    id,
+    requestId,
+    actor: { ...actor },
+    replyTo: { ...replyTo },
+    target: context.state.progress.target,
+    path,
+    version,
+    at: new Date(now).toISOString(),
+    until,
+  };
+  await retryWhileUnavailable(clock, call, () => deletedPaths.keep(record, call));
+  return until;
+}

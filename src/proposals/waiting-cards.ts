@@ -1,0 +1,119 @@
+/** The cards of a proposal that is waiting, or that was closed while it waited. */
+
+import type { Card, Text } from '../core/card.ts';
+import { capitalise, formatWords } from '../core/card.ts';
+import type { BlockingFreeze } from '../freeze/freeze.ts';
+import { thawCommand, unreadableRemedy } from '../freeze/freeze.ts';
+import { describeWritesFirst } from '../permissions/scope.ts';
+import { approverLines, describeProposed, describeUndone, proposalCard } from './cards.ts';
+import type { ProposalProgress } from './proposal.ts';
+
+/** What is known of an open pull request, besides its progress. */
+export interface OpenStatus {
+  /** When it is closed automatically (ISO 8601). */
+  readonly expires?: string;
+  readonly isExpiring?: boolean;
+  /** What is wrong with what was pushed. */
+  readonly problem?: string;
+  readonly conflicts?: boolean;
+}
+
+/** Shown while a proposal waits on the Git host. */
+export function waitingCard(progress: ProposalProgress, status: OpenStatus): Card {
+  const { expires, isExpiring = false, problem, conflicts = false } = status;
+  const expiry = expires === undefined ? [] : [' If nobody merges it, it is closed ', { time: expires }, '.'];
+  const { step, lines } = conflicts ? conflict : nextStep(progress);
+  const [first = '', ...rest] = lines;
+  return proposalCard(progress, {
+    state: problem !== undefined || conflicts || isExpiring ? 'warning' : 'waiting',
+    title: `${describeProposed(progress)}: ${step}`,
+    lines: [...(problem === undefined ? [] : [problem]), [...[first].flat(), ...expiry], ...rest],
+  });
+}
+
+/** What it waits for, and what people do about it. */
+interface NextStep {
+  /** `waits for approval` */
+  readonly step: string;
+  readonly lines: readonly Text[];
+}
+
+const conflict: NextStep = {
+  step: 'can’t be merged, it conflicts',
+  lines: ['Somebody else has changed the same lines. Resolve the conflict, or close it and ask again.'],
+};
+
+function nextStep(progress: ProposalProgress): NextStep {
+  const { approval, change } = progress;
+  if (approval?.state === 'done') {
+    const line = change === 'remove' ? 'Merge it to remove it.' : 'Merge it, and it goes live.';
+    return { step: `${approval.words}, can be merged`, lines: [line] };
+  }
+  const step = approval?.state === 'skipped' ? 'can be merged' : 'waits for approval';
+  return { step, lines: approverLines(progress) };
+}
+
+/**
+ * Shown when a proposal was merged or closed while writes are frozen: the next operation has not started. It names no
+ * duration, so that it stays the same from one check to the next.
+ */
+export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: ${progress.closed === true ? 'closed' : 'merged'}, waits for the thaw`,
+    lines: freezeLines(freeze),
+  });
+}
+
+/** What is frozen, since when, by whom and why, and what ends the freeze. */
+function freezeLines(freeze: BlockingFreeze): readonly Text[] {
+  if ('rejected' in freeze) {
+    return [
+      'The Lease that holds the freezes can’t be read, so everything counts as frozen.',
+      formatWords(unreadableRemedy(freeze.rejected)),
+    ];
+  }
+  const { scope } = freeze;
+  const why: Text = [
+    `${describeWritesFirst(scope)} have been frozen since `,
+    { time: freeze.since },
+    ' by ',
+    { person: freeze.by },
+    `: “${freeze.reason}”.`,
+  ];
+  return [why, ['It goes on by itself after ', { code: `/${thawCommand(scope)}` }, '.']];
+}
+
+/** The final card of a proposal that was closed. `expired`: since when (ISO 8601), if nobody merged it in time. */
+export function closedCard(progress: ProposalProgress, expired: string | undefined): Card {
+  const name = `pull request #${progress.proposal?.number ?? 0}`;
+  const why: Text =
+    expired === undefined
+      ? `${capitalise(name)} was closed without a merge.`
+      : [
+          `Nobody merged ${name} by `,
+          { time: expired },
+          ', so it was closed. Ask again if it is still wanted.',
+        ];
+  return proposalCard(progress, {
+    state: 'info',
+    title: describeUndone(progress),
+    lines: [why, ...closedLines(progress)],
+  });
+}
+
+function closedLines({ change, category }: ProposalProgress): readonly string[] {
+  if (change === 'edit') return ['Its branch is left to whoever pushed it.'];
+  return change === 'new' && category === 'bootstrap'
+    ? ['Its encrypted text stays in what the Git host keeps of the pull request.']
+    : [];
+}
+
+/** Shown when nobody merged a proposal in time and writes are frozen: it is not closed yet. */
+export function expiredCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
+  return proposalCard(progress, {
+    state: 'warning',
+    title: `${describeProposed(progress)}: expired, waits for the thaw`,
+    lines: ['Nobody merged it in time, so it will be closed.', ...freezeLines(freeze)],
+  });
+}

@@ -18,9 +18,10 @@ import { RecordStore } from './engine/records.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';
 import type { Leases } from './ports/leases.ts';
+import { deletedPathRecords } from './proposals/deleted-paths.ts';
 import { createManifests } from './proposals/manifests/plan.ts';
-import type { ProposalServices } from './proposals/proposal.ts';
-import { deletedPathRecords, proposalRecords } from './proposals/proposal.ts';
+import { proposalRecords } from './proposals/proposal.ts';
+import type { ProposalServices } from './proposals/services.ts';
 
 export interface StartOptions {
   readonly loaded: LoadedConfiguration;

@@ -6,7 +6,7 @@ import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispa
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/freeze.ts';
-import { scanProposals } from '../../src/proposals/proposal.ts';
+import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { parseDays } from '../../src/secrets/metadata.ts';
 
 export const activity = defineCommand({

@@ -23,7 +23,8 @@ import {
   parseScope,
 } from '../../src/permissions/scope.ts';
 import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
-import { scanProposals, touchedByProposal } from '../../src/proposals/proposal.ts';
+import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
+import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 
 /** Needs nothing but Kubernetes: it works while Vault is sealed. */
 export const freeze = defineCommand({

@@ -13,7 +13,7 @@ import { describeOutage } from '../../src/incidents/seal-wording.ts';
 import { pathsOf } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
-import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
+import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
 import { overdueName } from '../../src/rotation/inventory.ts';
 

@@ -7,13 +7,14 @@ import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { startApply } from '../../src/proposals/apply.ts';
+import { askForValues } from '../../src/proposals/bootstrap-values.ts';
 import type { Category } from '../../src/proposals/manifests/manifests.ts';
 import { categories } from '../../src/proposals/manifests/manifests.ts';
 import { planAddition, secretToExtend } from '../../src/proposals/plan-addition.ts';
 import { planEdit } from '../../src/proposals/plan-edit.ts';
 import type { NewSecretRequest } from '../../src/proposals/plan-new.ts';
 import { planNewSecret } from '../../src/proposals/plan-new.ts';
-import { askForValues, startProposal } from '../../src/proposals/propose.ts';
+import { startProposal } from '../../src/proposals/propose.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
 import type { ValueSourceKind } from '../../src/secrets/sources.ts';
 import {

@@ -11,8 +11,7 @@ import {
   secretTarget,
 } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
-import { approvalOfFirstValues } from '../../src/proposals/first-values.ts';
-import { approvedValues } from '../../src/proposals/propose.ts';
+import { approvalOfFirstValues, approvedValues } from '../../src/proposals/first-values.ts';
 import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
 import { commandByHand, planSet } from '../../src/secrets/set.ts';
 import type { ValueSubject } from '../../src/secrets/value-request.ts';

@@ -22,7 +22,7 @@ import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
-import { secretsAwaitingValues } from '../../src/proposals/proposal.ts';
+import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import { describeEnd, longestLife } from '../../src/rotation/dynamic-role.ts';
 import type { ActiveLogin } from '../../src/secrets/active-login.ts';
 import { readActiveLogin } from '../../src/secrets/active-login.ts';

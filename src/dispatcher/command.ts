@@ -11,7 +11,7 @@ import type { Freezes } from '../freeze/freeze.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
 import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
-import type { ProposalServices } from '../proposals/proposal.ts';
+import type { ProposalServices } from '../proposals/services.ts';
 import type { Recovery } from '../recovery/readiness.ts';
 import type { MetadataInventory } from '../rotation/inventory.ts';
 import type { ValueRequests } from '../secrets/value-request.ts';

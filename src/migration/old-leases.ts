@@ -6,7 +6,7 @@ import type { RecordStore } from '../engine/records.ts';
 import type { Freeze } from '../freeze/freeze.ts';
 import { freezeRecord } from '../freeze/freeze.ts';
 import type { Lease } from '../ports/leases.ts';
-import type { DeletedPath } from '../proposals/proposal.ts';
+import type { DeletedPath } from '../proposals/deleted-paths.ts';
 import type { Confirmation } from '../recovery/confirmations.ts';
 import { OldAttestation, OldFreezes, OldJournal, OldProposal, OldRetiredPath } from './old-formats.ts';
 

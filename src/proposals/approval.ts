@@ -4,7 +4,8 @@ import type { Actor, CommitId, RepoPath } from '../core/names.ts';
 import { isSameLogin } from '../core/names.ts';
 import type { GitHost, LoginsByPerson, NewStatus, Proposal, Review } from '../ports/git-host.ts';
 import { approvalContext } from '../ports/git-host.ts';
-import type { ProposalServices, StepProgress } from './proposal.ts';
+import type { StepProgress } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
 
 /** What is said of a proposal that nobody has reviewed yet. */
 export const notReviewed = 'waits for the approval of somebody other than who asked';

@@ -2,7 +2,8 @@
 
 import type { Actor } from '../core/names.ts';
 import { isSameLogin } from '../core/names.ts';
-import type { ProposalProgress, ProposalServices } from './proposal.ts';
+import type { ProposalProgress } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
 
 /** A card mentions at most so many people. */
 const maxMentioned = 3;

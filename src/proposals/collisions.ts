@@ -12,7 +12,7 @@ import type {
   RepositorySnapshot,
 } from './manifests/manifests.ts';
 import { appliedObject } from './manifests/manifests.ts';
-import type { ProposalContext, ProposalServices } from './proposal.ts';
+import type { ProposalContext, ProposalServices } from './services.ts';
 
 /*
  * What a new object would collide with in the cluster, whoever made that and wherever it is in Git. The repository alone

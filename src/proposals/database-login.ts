@@ -10,9 +10,9 @@ import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { assertNameIsFree, assertSecretIsFree } from './collisions.ts';
 import { propertyTemplate } from './manifests/build-external-secret.ts';
 import type { Plan, RepositorySnapshot } from './manifests/manifests.ts';
-import type { ProposalContext } from './proposal.ts';
-import { requireProposalServices } from './proposal.ts';
 import { withPlanned } from './repository.ts';
+import type { ProposalContext } from './services.ts';
+import { requireProposalServices } from './services.ts';
 
 /* How a password in Vault becomes that of a database's user: its operator takes it from a Secret. */
 

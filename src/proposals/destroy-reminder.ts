@@ -12,8 +12,8 @@ import type { Surface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
 import { undeleteCommand } from '../ports/vault.ts';
 import { destroyCommand } from './cards.ts';
-import type { DeletedPaths } from './proposal.ts';
-import { DeletedPath } from './proposal.ts';
+import type { DeletedPaths } from './deleted-paths.ts';
+import { DeletedPath } from './deleted-paths.ts';
 
 export interface DeletedPathOptions {
   readonly deletedPaths: DeletedPaths;

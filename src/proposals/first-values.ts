@@ -4,8 +4,14 @@ import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
-import type { ProposalProgress, ProposalServices } from './proposal.ts';
+import type { GitHost } from '../ports/git-host.ts';
+import type { ApprovedProperties } from '../secrets/set.ts';
+import { userProvidedNames } from '../secrets/sources.ts';
+import type { PublicText } from './leak-check.ts';
+import { assertNotPublished } from './leak-check.ts';
+import type { ProposalProgress, ProposalRecord } from './proposal.ts';
 import { mayConcernPath } from './rejected-proposals.ts';
+import type { ProposalServices } from './services.ts';
 
 /**
  * Throws not-permitted if the first values of these properties wait for an approval. Threat: who asked merges the proposal
@@ -42,4 +48,44 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
     state: 'Nothing changed.',
     next: `Then it is written automatically: ${proposal?.url ?? target}`,
   });
+}
+
+/**
+ * Secrets that were approved and merged, and still wait for values that only a person has. Throws what Leases throw: without
+ * an answer a value that was published before would be taken.
+ */
+export async function approvedValues(
+  { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },
+  call: Call,
+): Promise<readonly ApprovedProperties[]> {
+  const all = (await gitops?.proposals.list(call)) ?? [];
+  return all.flatMap(({ record }) => {
+    const { merged, path, sources, progress } = record;
+    if (merged === undefined || path === undefined || gitHost === undefined) return [];
+    return {
+      target: progress.target,
+      path,
+      names: userProvidedNames(sources),
+      assertNotPublished: async (values, entering) =>
+        assertNotPublished(values, progress, await readPublicTexts(gitHost, record, entering)),
+    };
+  });
+}
+
+/** What everybody can read who may read the repository. */
+async function readPublicTexts(
+  gitHost: GitHost,
+  { merged, files = [], progress }: ProposalRecord,
+  call: Call,
+): Promise<readonly PublicText[]> {
+  const { proposal, reason = '' } = progress;
+  const texts: PublicText[] = [{ name: 'reason', text: reason }];
+  if (proposal !== undefined) {
+    const { title, body } = await gitHost.proposal(proposal.number, call);
+    texts.push({ name: 'pull request', text: `${title}\n${body}` });
+  }
+  if (merged === undefined) return texts;
+  for (const path of files)
+    texts.push({ name: `file ${path}`, text: (await gitHost.readFile(path, merged, call)) ?? '' });
+  return texts;
 }

@@ -2,8 +2,9 @@
 
 import type { Call } from '../core/call.ts';
 import type { ProposalMessages } from './messages.ts';
-import type { ProposalProgress, ProposalServices, StoredProposal } from './proposal.ts';
+import type { ProposalProgress, StoredProposal } from './proposal.ts';
 import { deleteOwnBranch, discardRebase } from './rebase.ts';
+import type { ProposalServices } from './services.ts';
 import { closedCard, frozenProposalCard } from './waiting-cards.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { freezeBlocking } from './watch-options.ts';

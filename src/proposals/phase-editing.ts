@@ -10,7 +10,8 @@ import { approvalContext } from '../ports/git-host.ts';
 import { showApproval } from './approval.ts';
 import { editCard, notPushedCard } from './edit-cards.ts';
 import { ProposalMessages } from './messages.ts';
-import type { ProposalRecord, ProposalServices, StoredProposal } from './proposal.ts';
+import type { ProposalRecord, StoredProposal } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
 import { waitingCard } from './waiting-cards.ts';
 
 export interface EditWatchOptions {

@@ -12,14 +12,9 @@ import type { MergeProblem } from './merge-cards.ts';
 import { abandonedMergeCard, heldMergeCard, heldMergeNotice, unapprovedMerge } from './merge-cards.ts';
 import type { ProposalMessages } from './messages.ts';
 import type { UnverifiedMerge } from './phase.ts';
-import type {
-  ProposalProgress,
-  ProposalRecord,
-  ProposalServices,
-  StepProgress,
-  StoredProposal,
-} from './proposal.ts';
+import type { ProposalProgress, ProposalRecord, StepProgress, StoredProposal } from './proposal.ts';
 import { discardRebase } from './rebase.ts';
+import type { ProposalServices } from './services.ts';
 import type { ProposalWatchOptions } from './watch-options.ts';
 import { isDueToExpire } from './watch-options.ts';
 

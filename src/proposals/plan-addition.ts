@@ -15,15 +15,16 @@ import { describeValueSources, propertyNames, userProvidedNames } from '../secre
 import { existingKeys, existingProperties } from '../secrets/write.ts';
 import { loginOfNew, planLogin } from './database-login.ts';
 import { sourcesThatArrive } from './decoded-values.ts';
+import { approvedValues } from './first-values.ts';
 import type { Plan } from './manifests/manifests.ts';
 import type { NewSecretRequest } from './plan-new.ts';
 import { isStoredInVault, parseTarget } from './plan-new.ts';
 import type { Facts } from './planned-state.ts';
 import { proposalText, stateForChange } from './planned-state.ts';
-import type { ProposalContext, ProposeState } from './proposal.ts';
-import { requireProposalServices } from './proposal.ts';
-import { approvedValues } from './propose.ts';
+import type { ProposeState } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext } from './services.ts';
+import { requireProposalServices } from './services.ts';
 import { plannedWrite } from './write-values.ts';
 
 /**

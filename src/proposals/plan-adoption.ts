@@ -11,9 +11,10 @@ import { findCluster, loginRefused, planLogin } from './database-login.ts';
 import type { ProposalFacts } from './manifests/manifests.ts';
 import { propertiesRead } from './plan-addition.ts';
 import { proposalText, stateForChange } from './planned-state.ts';
-import type { ProposalContext, ProposeState } from './proposal.ts';
-import { requireProposalServices } from './proposal.ts';
+import type { ProposeState } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext } from './services.ts';
+import { requireProposalServices } from './services.ts';
 
 export interface AdoptionRequest {
   readonly secret: Secret;

@@ -9,9 +9,10 @@ import { loginRefused } from './database-login.ts';
 import type { DualLoginRequest, DualLoginUser } from './manifests/manifests.ts';
 import type { AdoptionRequest } from './plan-adoption.ts';
 import { proposalText, stateForChange } from './planned-state.ts';
-import type { ProposalContext, ProposeState } from './proposal.ts';
-import { requireProposalServices } from './proposal.ts';
+import type { ProposeState } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext } from './services.ts';
+import { requireProposalServices } from './services.ts';
 
 /**
  * Plans that an app has one of two database users at a time, in place of the one whose password Vault keeps. Changes nothing.

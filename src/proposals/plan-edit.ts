@@ -3,9 +3,10 @@ import type { PropertyName } from '../core/names.ts';
 import type { PlannedObject, RepositorySnapshot } from './manifests/manifests.ts';
 import { parseTarget } from './plan-new.ts';
 import { stateForChange } from './planned-state.ts';
-import type { ProposalContext, ProposalServices, ProposeState } from './proposal.ts';
-import { requireGitHost, requireProposalServices } from './proposal.ts';
+import type { ProposeState } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext, ProposalServices } from './services.ts';
+import { requireGitHost, requireProposalServices } from './services.ts';
 
 export interface EditRequest {
   /** `flux-system/github` */

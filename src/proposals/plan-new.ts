@@ -28,9 +28,11 @@ import { loginOfNew, planLogin } from './database-login.ts';
 import { assertNothingLeaks } from './leak-check.ts';
 import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { categories, kindByCategory } from './manifests/manifests.ts';
-import type { ProposalContext, ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
-import { proposedObject, requireProposalServices } from './proposal.ts';
+import type { ProposalProgress, ProposeState } from './proposal.ts';
+import { proposedObject } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext, ProposalServices } from './services.ts';
+import { requireProposalServices } from './services.ts';
 import { plannedWrite, withKeys } from './write-values.ts';
 
 /**

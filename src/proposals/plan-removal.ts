@@ -12,9 +12,10 @@ import { mentions } from './manifests/references.ts';
 import { propertiesRead, vaultPathOf } from './plan-addition.ts';
 import { parseTarget } from './plan-new.ts';
 import { proposalText, stateForChange } from './planned-state.ts';
-import type { ProposalContext, ProposalServices, ProposeState } from './proposal.ts';
-import { requireProposalServices } from './proposal.ts';
+import type { ProposeState } from './proposal.ts';
 import { readBase } from './repository.ts';
+import type { ProposalContext, ProposalServices } from './services.ts';
+import { requireProposalServices } from './services.ts';
 
 export interface RemovalRequest {
   readonly target: string;

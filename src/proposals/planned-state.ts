@@ -4,8 +4,9 @@ import { BranchName, formatObjectName } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { ProposalFacts } from './manifests/manifests.ts';
-import type { ProposalProgress, ProposalServices, ProposeState } from './proposal.ts';
+import type { ProposalProgress, ProposeState } from './proposal.ts';
 import { proposedObject } from './proposal.ts';
+import type { ProposalServices } from './services.ts';
 
 export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
 

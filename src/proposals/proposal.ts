@@ -1,8 +1,5 @@
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
-import { ChatelaineError, errorCodes } from '../core/errors.ts';
-import { isRecoverable } from '../core/interruption.ts';
-import type { ObjectName } from '../core/names.ts';
+import { errorCodes } from '../core/errors.ts';
 import {
   BranchName,
   CommitId,
@@ -14,15 +11,12 @@ import {
   VaultPath,
 } from '../core/names.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
-import type { Ports, RequestContext, StepContext } from '../engine/operation.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
-import type { RecordKind, RecordListing, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
-import type { Encrypter } from '../ports/encrypter.ts';
-import type { GitHost, LoginsByPerson } from '../ports/git-host.ts';
 import { ValueSource } from '../secrets/sources.ts';
 import { WriteProgress } from '../secrets/write.ts';
-import type { Manifests, Plan } from './manifests/manifests.ts';
+import type { Plan } from './manifests/manifests.ts';
 import { categories } from './manifests/manifests.ts';
 
 const StepProgress = z.strictObject({
@@ -236,177 +230,8 @@ export const ApplyState = z.strictObject({
 
 export type ApplyState = z.infer<typeof ApplyState>;
 
-/**
- * A path in Vault whose secret was removed: its versions are deleted, and can be restored until a person destroys them.
- * Parsed with this schema when it is read back. Threat: whoever has a signing key can forge one. All that comes of it
- * is a reminder, and Vault is asked about the path first.
- */
-export const DeletedPath = z.strictObject({
-  /** The operation that removed it. */
-  id: z.string().regex(/^[0-9a-z]{8,33}$/),
-  requestId: z.string().max(64),
-  actor: StoredActor,
-  replyTo: KeptPlace,
-  target: z.string().max(320),
-  path: VaultPath,
-  /** The newest version that was deleted. */
-  version: z.int(),
-  at: z.iso.datetime(),
-  /** When somebody is reminded to destroy it. */
-  until: z.iso.datetime(),
-});
-
-export type DeletedPath = z.infer<typeof DeletedPath>;
-
-export type DeletedPaths = Records<DeletedPath>;
-
-export const deletedPathKind: RecordKind<DeletedPath> = {
-  role: 'deleted-path',
-  schema: DeletedPath,
-  id: ({ id }) => id,
-  terminalMaySign: isFromTerminal,
-};
-
-export function deletedPathRecords(records: RecordStore): DeletedPaths {
-  return records.of(deletedPathKind);
-}
-
-/** What proposing changes in Git needs; absent if the configuration has no `git` section. */
-export interface ProposalServices {
-  readonly manifests: Manifests;
-  readonly encrypter: Encrypter;
-  readonly proposals: Proposals;
-  /** Paths of removed secrets, which can still be restored. */
-  readonly deletedPaths: DeletedPaths;
-  readonly people: LoginsByPerson;
-  /** Names for several people, by their Slack user ids. */
-  readonly groups?: Readonly<Record<string, readonly string[]>>;
-  /** Who has to approve a proposal before anything is written to Vault, or deleted there. */
-  readonly approval: 'second-person' | 'anybody';
-  /** Added to the bot's own. */
-  readonly labels: readonly string[];
-  /** Days until a proposal that nobody merged is closed. */
-  readonly expiryDays: number;
-  /** Days for which a removed secret can be restored, before a person is reminded to destroy it. */
-  readonly graceDays: number;
-  /** Where in the mount the values of a new secret go. */
-  pathFor(target: ObjectName): VaultPath;
-  /** `Chatelaine 0.1.0`. */
-  readonly generatedBy: string;
-}
-
-/** Every stored proposal; none if the configuration has no `git` section. Throws what Leases throw. */
-export async function scanProposals(
-  gitops: Pick<ProposalServices, 'proposals'> | undefined,
-  call: Call,
-): Promise<RecordListing<ProposalRecord>> {
-  return (await gitops?.proposals.scan(call)) ?? { readable: [], rejected: [] };
-}
-
-export interface ProposalContext extends RequestContext {
-  readonly gitops?: ProposalServices;
-}
-
-/** Throws config-invalid if the configuration names no Git host. */
-export function requireProposalServices(gitops: ProposalServices | undefined): ProposalServices {
-  if (gitops !== undefined) return gitops;
-  throw gitNotConfigured();
-}
-
-function gitNotConfigured(): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    doing: 'proposing a change in Git',
-    wrong: 'the configuration has no section git',
-    state: 'Nothing changed.',
-    next: 'Add the repository and a token for it to the configuration, then check them with `/vault doctor`.',
-  });
-}
-
-/** Throws config-invalid if the configuration names no Git host. */
-export function requireGitHost({ gitHost }: Pick<Ports, 'gitHost'>): GitHost {
-  if (gitHost !== undefined) return gitHost;
-  throw gitNotConfigured();
-}
-
-/**
- * ExternalSecrets that were merged, and wait for their first value: they can't be read yet, which is no failure. Empty if
- * proposals can't be read.
- */
-export async function secretsAwaitingValues(
-  gitops: Pick<ProposalServices, 'proposals'> | undefined,
-  call: Call,
-): Promise<ReadonlySet<string>> {
-  try {
-    const all = (await gitops?.proposals.list(call)) ?? [];
-    const waiting = all.filter(
-      ({ record: { progress, sources } }) => progress.merged !== undefined && sources.length > 0,
-    );
-    return new Set(waiting.map(({ record }) => record.progress.target));
-  } catch (error) {
-    if (!isRecoverable(error, call)) throw error;
-    return new Set();
-  }
-}
-
-/** Somebody else may change the record at the same time. */
-const maxAttempts = 3;
-
-/**
- * Asks the leading replica to check a waiting proposal soon, by a mark in its Lease. Safe to repeat; does nothing if no
- * proposal of this number is waiting. Throws what Leases throw.
- */
-export async function requestCheck(
-  proposals: Pick<Proposals, 'list' | 'change'>,
-  number: number,
-  clock: Pick<Clock, 'now'>,
-  call: Call,
-): Promise<void> {
-  for (let tries = 0; tries < maxAttempts; tries += 1) {
-    const all = await proposals.list(call);
-    const stored = all.find(({ record }) => record.progress.proposal?.number === number);
-    if (stored === undefined) return;
-    const checkRequestedAt = new Date(clock.now()).toISOString();
-    if ((await proposals.change(stored, { ...stored.record, checkRequestedAt }, call)) !== undefined) return;
-  }
-}
-
 /** Flux's own interval is often ten minutes, which is how long it takes if a webhook is lost. */
 export const defaultApplyTimeoutMs = 15 * 60_000;
-
-/** What a proposal affects. Freezes are checked for it before each operation starts, and before each of its effects. */
-export function touchedByProposal({
-  progress,
-  object,
-  path,
-}: Pick<ProposalRecord, 'progress' | 'object' | 'path'>): readonly string[] {
-  const { target, database } = progress;
-  return [
-    target,
-    object.namespace,
-    ...(path === undefined ? [] : [path]),
-    ...(database === undefined ? [] : [database, namespaceOf(database)]),
-  ];
-}
-
-function namespaceOf(name: string): Namespace {
-  return Namespace.parse(name.split('/')[0]);
-}
-
-/** One grant has to cover both the namespace and the path, in the database's namespace as well. */
-export function checkProposer({
-  state: { object, path, progress },
-  permissions,
-  actor,
-}: Pick<
-  StepContext<Pick<ProposalRecord, 'object' | 'path' | 'progress'>>,
-  'state' | 'permissions' | 'actor'
->): void {
-  const right = progress.change === 'remove' ? 'remove' : 'propose';
-  permissions.require(actor, right, { namespace: object.namespace, path });
-  if (progress.database !== undefined)
-    permissions.require(actor, right, { namespace: namespaceOf(progress.database), path });
-}
 
 /** `api-key of media/jellyfin`, or just `media/jellyfin` if no properties are named. */
 export function proposalSubject({

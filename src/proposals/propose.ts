@@ -1,44 +1,19 @@
-import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
-import type { Answer, Card } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown } from '../core/errors.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
-import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
+import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation, maxTakeOvers, takenOverTooOften } from '../engine/operation.ts';
-import { parseStored } from '../engine/unknown-fields.ts';
-import type { GitHost } from '../ports/git-host.ts';
-import type { ApprovedProperties } from '../secrets/set.ts';
-import { userProvidedNames } from '../secrets/sources.ts';
-import type { AnsweredRequest, ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
-import {
-  outcomeOfCard,
-  refusedOutcome,
-  valueLinkCard,
-  writingId,
-  writtenOutcome,
-} from '../secrets/value-request.ts';
 import { firstApproval } from './approval.ts';
 import { findApprovers, findReviewers } from './approvers.ts';
-import { approverLines, describeProposed, proposalCard } from './cards.ts';
-import { editCard } from './edit-cards.ts';
-import type { PublicText } from './leak-check.ts';
-import { assertNotPublished } from './leak-check.ts';
-import type { PlanningContext } from './plan-new.ts';
-import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
-import type { ProposalContext, ProposalRecord, ProposalServices } from './proposal.ts';
-import {
-  checkProposer,
-  ProposeState,
-  proposalSubject,
-  requireGitHost,
-  requireProposalServices,
-  touchedByProposal,
-} from './proposal.ts';
+import { ProposeState } from './proposal.ts';
+import { checkProposer, touchedByProposal } from './proposal-scope.ts';
+import { lastingCard, proposeCard } from './propose-cards.ts';
 import { assertNotProposed } from './repository.ts';
-import { waitingCard } from './waiting-cards.ts';
+import type { ProposalContext, ProposalServices } from './services.ts';
+import { requireGitHost, requireProposalServices } from './services.ts';
 
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
 
@@ -75,42 +50,6 @@ export function proposeOperation(gitops: ProposalServices | undefined): Operatio
         run: undoOnFailure((context) => handOver(context, requireProposalServices(gitops))),
       },
     ],
-  });
-}
-
-export function proposeCard(state: ProposeState, status: OperationStatus): Card {
-  const { progress } = state;
-  if (status.phase === 'working') {
-    return proposalCard(progress, {
-      state: 'working',
-      title: `${describeProposed(progress)}: opening a pull request`,
-      // Nobody has anything to approve before a person has changed the file.
-      lines: state.edit === undefined ? approverLines(progress) : [],
-    });
-  }
-  if (status.fault !== undefined) return stoppedCard(state, status.fault);
-  const expiry = state.expires === undefined ? {} : { expires: state.expires };
-  return state.edit === undefined ? waitingCard(progress, expiry) : editCard(state, expiry);
-}
-
-function lastingCard(state: ProposeState): Card {
-  const { progress } = state;
-  // The person still needs its commands.
-  if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
-  const { number, url } = progress.proposal;
-  return {
-    state: 'info',
-    title: `${describeProposed(progress)}: pull request #${number} was opened`,
-    lines: ['The pull request shows where it stands. How it ends is posted in this thread.'],
-    links: [{ label: `Open pull request #${number}`, url }],
-  };
-}
-
-function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationStatus['fault']>): Card {
-  return proposalCard(progress, {
-    state: 'failure',
-    title: `${describeProposed(progress)}: not proposed`,
-    lines: errorLines(fault),
   });
 }
 
@@ -266,116 +205,4 @@ async function handOver(
   const call = context.within(leaseTimeoutMs);
   await retryWhileUnavailable(context.clock, call, () => proposals.keep(record, call));
   context.show({ expires: expiresAt });
-}
-
-/**
- * Asks for the values of a bootstrap secret by a one-time page: they are encrypted in the pull request itself. Nothing is
- * begun before they were entered, so a link that is never used leaves nothing.
- */
-export async function askForValues(
-  context: ProposalContext & { readonly valueRequests?: ValueRequests },
-  request: NewSecretRequest,
-): Promise<Answer> {
-  const { actor, replyTo, requestId, call, valueRequests } = context;
-  if (valueRequests === undefined) throw noPage();
-  const { kind, target, category, file, notes, ...progress } = await previewNewSecret(context, request);
-  const subject: ValueSubject = {
-    what: proposalSubject({ target, ...progress }),
-    where: file,
-    into: 'git',
-    fields: [
-      { label: 'Makes', value: `${kind} ${target} (${category})` },
-      { label: 'In Git', value: file },
-      ...(request.reason === undefined ? [] : [{ label: 'Reason', value: request.reason }]),
-    ],
-    warnings: [...notes],
-  };
-  const fields = userProvidedNames(request.sources);
-  const asked = { kind: 'new', subject, fields, actor, replyTo, requestId, state: request };
-  const card = valueLinkCard(subject, await valueRequests.ask(asked, call));
-  const otherwise = 'If nothing comes until then, nothing is proposed, and nothing is left.';
-  return { card: { ...card, lines: [...(card.lines ?? []), otherwise] } };
-}
-
-function noPage(): ChatelaineError {
-  return new ChatelaineError({
-    code: 'bad-argument',
-    doing: 'asking for the value of a new secret',
-    wrong: 'a value for a file in Git can only be entered on a one-time page, and none is configured',
-    state: 'Nothing changed.',
-    next: 'Set `web.page` in the configuration.',
-  });
-}
-
-export interface TakeNewOptions extends Omit<PlanningContext, 'actor' | 'call' | 'requestId'> {
-  readonly operations: Operations;
-}
-
-/**
- * Handles the values that a person entered for a bootstrap secret: plans again, on the repository as it is now, encrypts
- * them before anything else, and starts the proposal. Checks the right again.
- */
-export function takeNewValues(options: TakeNewOptions): ValueHandler {
-  const { operations, gitops } = options;
-  return async ({ request, values }, call) => {
-    const { actor, requestId, replyTo } = request;
-    const asked = parseStored(NewSecretRequest, request.state);
-    const state = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
-    const { progress } = state;
-    const answered: AnsweredRequest = {
-      subject: proposalSubject(progress),
-      target: progress.target,
-      request,
-    };
-    return startProposal({ operations, actor, requestId, replyTo, gitops }, state, writingId(request)).then(
-      (card) => outcomeOf(card, answered),
-      refusedOutcome,
-    );
-  };
-}
-
-/** The encrypted text is in Git or it isn't: there is no write in between. */
-function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnType<typeof outcomeOfCard> {
-  if (card?.state !== 'waiting') return outcomeOfCard(card, answered);
-  return writtenOutcome(`${answered.subject} is proposed, encrypted for the cluster`, answered);
-}
-
-/**
- * Secrets that were approved and merged, and still wait for values that only a person has. Throws what Leases throw: without
- * an answer a value that was published before would be taken.
- */
-export async function approvedValues(
-  { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },
-  call: Call,
-): Promise<readonly ApprovedProperties[]> {
-  const all = (await gitops?.proposals.list(call)) ?? [];
-  return all.flatMap(({ record }) => {
-    const { merged, path, sources, progress } = record;
-    if (merged === undefined || path === undefined || gitHost === undefined) return [];
-    return {
-      target: progress.target,
-      path,
-      names: userProvidedNames(sources),
-      assertNotPublished: async (values, entering) =>
-        assertNotPublished(values, progress, await readPublicTexts(gitHost, record, entering)),
-    };
-  });
-}
-
-/** What everybody can read who may read the repository. */
-async function readPublicTexts(
-  gitHost: GitHost,
-  { merged, files = [], progress }: ProposalRecord,
-  call: Call,
-): Promise<readonly PublicText[]> {
-  const { proposal, reason = '' } = progress;
-  const texts: PublicText[] = [{ name: 'reason', text: reason }];
-  if (proposal !== undefined) {
-    const { title, body } = await gitHost.proposal(proposal.number, call);
-    texts.push({ name: 'pull request', text: `${title}\n${body}` });
-  }
-  if (merged === undefined) return texts;
-  for (const path of files)
-    texts.push({ name: `file ${path}`, text: (await gitHost.readFile(path, merged, call)) ?? '' });
-  return texts;
 }

@@ -11,8 +11,9 @@ import { firstApproval } from './approval.ts';
 import { findReviewers } from './approvers.ts';
 import { commitMessage } from './manifests/describe.ts';
 import type { Plan } from './manifests/manifests.ts';
-import type { ProposalRecord, ProposalServices, StoredProposal } from './proposal.ts';
+import type { ProposalRecord, StoredProposal } from './proposal.ts';
 import { snapshotAt } from './repository.ts';
+import type { ProposalServices } from './services.ts';
 
 export interface RebaseOptions {
   readonly gitHost: GitHost;

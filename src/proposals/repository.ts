@@ -9,9 +9,9 @@ import { rejectedError } from '../engine/rejected-record.ts';
 import type { Deployer, Deployments } from '../ports/deployer.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { Plan, RepositorySnapshot, RepositoryView } from './manifests/manifests.ts';
-import type { ProposalServices } from './proposal.ts';
-import { requireGitHost } from './proposal.ts';
 import { pullRequestFor } from './rejected-proposals.ts';
+import type { ProposalServices } from './services.ts';
+import { requireGitHost } from './services.ts';
 
 /**
  * The newest commit of the base branch, to plan on. Throws manifest-exists if this name already has an open proposal,

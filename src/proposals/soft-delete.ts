@@ -6,9 +6,10 @@ import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { ApplyState, ProposalServices, StepProgress } from './proposal.ts';
-import { requireGitHost } from './proposal.ts';
+import type { ApplyState, StepProgress } from './proposal.ts';
 import { snapshotAt } from './repository.ts';
+import type { ProposalServices } from './services.ts';
+import { requireGitHost } from './services.ts';
 
 /** For searching the repository, and deleting in Vault. */
 const deleteTimeoutMs = 5 * 60_000;

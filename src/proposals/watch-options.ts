@@ -12,8 +12,9 @@ import type { GitHost } from '../ports/git-host.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ThreadedSurface } from '../ports/surface.ts';
 import type { Vault } from '../ports/vault.ts';
-import type { ProposalRecord, ProposalServices } from './proposal.ts';
-import { touchedByProposal } from './proposal.ts';
+import type { ProposalRecord } from './proposal.ts';
+import { touchedByProposal } from './proposal-scope.ts';
+import type { ProposalServices } from './services.ts';
 
 export interface ProposalWatchOptions {
   readonly gitHost: GitHost;

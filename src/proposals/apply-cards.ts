@@ -1,0 +1,175 @@
+/** The cards of the operation that applies a merged proposal. */
+
+import type { Action, Card, Text } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
+import { plural } from '../core/text.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { generatedSources, propertyNames } from '../secrets/sources.ts';
+import { isWriteFinished } from '../secrets/write.ts';
+import { agree, changedSubject, describeProposed, describeStep, proposalCard } from './cards.ts';
+import { setValuesAction } from './merge-cards.ts';
+import type { ProposalProgress } from './proposal.ts';
+import { ApplyState } from './proposal.ts';
+
+export function applyCard(state: ApplyState, status: OperationStatus): Card {
+  const { progress } = state;
+  if (status.phase === 'working') {
+    return proposalCard(progress, {
+      state: 'working',
+      title: `${describeProposed(progress)}: merged, being applied`,
+    });
+  }
+  if (status.fault !== undefined) return stoppedCard(state, status.fault);
+  return progress.live?.state === 'done' ? liveCard(state) : notLiveCard(state);
+}
+
+function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['fault']>): Card {
+  const { path, write } = state;
+  // A pair whose private half was never written is nowhere: nobody may install its public half.
+  const isWritten = path === undefined || (write !== undefined && write.state !== 'waiting');
+  const progress = isWritten ? state.progress : { ...state.progress, keys: undefined };
+  // A conflict means that Vault has a value: somebody else wrote it.
+  const hasConflict = fault.code === 'vault-conflict';
+  return proposalCard(progress, {
+    state: 'warning',
+    title: unfinishedTitle(progress),
+    lines: [
+      formatWords(
+        `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'What is in Git stays, and Flux applies it.'}`,
+      ),
+      ...(hasConflict ? [] : missingValueLines(state)),
+      formatWords(fault.next),
+    ],
+    actions: actionsOf(progress),
+  });
+}
+
+/** `media/jellyseerr is merged, but not live`; what was to be removed is still there. */
+function unfinishedTitle(progress: ProposalProgress): string {
+  const subject = changedSubject(progress);
+  return progress.change === 'remove'
+    ? `${subject} ${agree(progress, 'is', 'are')} not removed yet`
+    : `${subject} ${agree(progress, 'is', 'are')} merged, but not live`;
+}
+
+/** Which values Vault lacks, and how it gets them. */
+function missingValueLines({ progress, sources, write, missing = [] }: ApplyState): readonly Text[] {
+  const isWritten = write !== undefined && isWriteFinished(write);
+  const generated = isWritten ? [] : propertyNames(generatedSources(sources));
+  return [
+    ...(generated.length === 0
+      ? []
+      : [
+          `${progress.where} has no ${generated.join(', ')} yet, as far as is known. When that is fixed, ask /secret new for ${generated.join(', ')} again: it is written without another pull request.`,
+        ]),
+    ...(missing.length === 0
+      ? []
+      : [
+          [
+            plural(missing.length, 'Enter its value: ', 'Enter their values: '),
+            { code: `/secret set ${progress.target} ${missing.join(' ')}` },
+          ],
+        ]),
+  ];
+}
+
+/** The status of a bootstrap secret shows nothing but that Flux has it. */
+function actionsOf({ change, kind, target, properties, live }: ProposalProgress): readonly Action[] {
+  if (change === 'adopt' && live?.state === 'done')
+    return [{ label: 'Rotate', command: `secret rotate ${target} ${properties.join(' ')}` }];
+  if (change === 'overlap' && live?.state === 'done')
+    return [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }];
+  return change === 'remove' || kind === 'Secret'
+    ? []
+    : [{ label: 'Status', command: `secret status ${target}` }];
+}
+
+const outcomes: Readonly<Record<ProposalProgress['change'], string>> = {
+  new: 'live',
+  add: 'live',
+  adopt: 'ready to be rotated',
+  overlap: 'ready for its two database users',
+  remove: 'removed',
+  edit: 'live',
+};
+
+function liveCard(state: ApplyState): Card {
+  const { progress, missing = [] } = state;
+  const { change, applied, deleted, written } = progress;
+  const open = [written, deleted, applied].find((each) => each !== undefined && each.state !== 'done');
+  const told = open ?? deleted;
+  const outcome = `${changedSubject(progress)} ${agree(progress, 'is', 'are')} ${outcomes[change]}`;
+  return proposalCard(progress, {
+    state: open === undefined ? 'success' : 'warning',
+    title: `${outcome}${missing.length === 0 ? '' : `, but ${plural(missing.length, 'a value is', 'values are')} missing`}`,
+    lines: [
+      ...(told === undefined || told === written ? [] : [describeStep(told)]),
+      ...unsureLines(progress),
+      ...missingValueLines(state),
+      ...usageLines(state),
+    ],
+    actions: missing.length === 0 ? actionsOf(progress) : [setValuesAction(progress, missing)],
+  });
+}
+
+function unsureLines({ written, where, target }: ProposalProgress): readonly Text[] {
+  if (written?.state !== 'unsure') return [];
+  return [
+    [
+      `An answer of Vault was lost. If nobody else writes to ${where}, the value is ours. Otherwise rotate it: `,
+      { code: `/secret rotate ${target}` },
+    ],
+  ];
+}
+
+/** More properties are read all at once. */
+const maxKeysShown = 3;
+
+/** How an app uses a new value: the part of a container's `env` that everybody has to write next. */
+function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
+  const { change, kind, properties, secret } = progress;
+  const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
+  if ((change !== 'new' && change !== 'add') || !isReadByApps || secret === undefined) return [];
+  const snippets =
+    properties.length > maxKeysShown
+      ? [`envFrom: [{ secretRef: { name: ${secret} } }]`]
+      : properties.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
+  const first = isUnused ? 'No app uses it yet. In an app’s env: ' : 'An app uses it in its env: ';
+  return snippets.map((code, index) => [index === 0 ? first : 'And: ', { code }]);
+}
+
+function notLiveCard(state: ApplyState): Card {
+  const { progress } = state;
+  return proposalCard(progress, {
+    state: 'warning',
+    title: unfinishedTitle(progress),
+    lines: [...(byHandLines(state) ?? waitingForFluxLines(progress)), ...missingValueLines(state)],
+    actions: actionsOf(progress),
+  });
+}
+
+function waitingForFluxLines({ applied, live }: ProposalProgress): readonly Text[] {
+  const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
+  return [
+    ...(cause === undefined ? [] : [describeStep(cause)]),
+    'When the cause is fixed, Flux goes on by itself.',
+  ];
+}
+
+/** What a person does with a file that Flux has nothing to do with; undefined if it has. */
+function byHandLines({ object, progress }: ApplyState): readonly Text[] | undefined {
+  const { kind, path } = object;
+  if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
+  if (kind === 'File')
+    return [
+      'Flux has nothing to do with this file: whoever keeps the nodes applies it.',
+      ['For Talos: ', { code: 'talhelper genconfig' }, ', then ', { code: 'talhelper gencommand apply' }],
+    ];
+  if (kind !== 'Secret') return undefined;
+  return [['Flux doesn’t apply this file. Whoever has the age key does: ', { code: applyCommand(path) }]];
+}
+
+/** For a shell: a path of the repository holds nothing that it interprets. */
+function applyCommand(path: string): string {
+  return `sops decrypt ${path} | kubectl apply --server-side -f -`;
+}

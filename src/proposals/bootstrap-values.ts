@@ -1,0 +1,92 @@
+/** Collects the values of a new bootstrap secret on a one-time page. */
+
+import type { Answer, Card } from '../core/card.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import type { Operations } from '../engine/operation.ts';
+import { parseStored } from '../engine/unknown-fields.ts';
+import { userProvidedNames } from '../secrets/sources.ts';
+import type { AnsweredRequest, ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
+import {
+  outcomeOfCard,
+  refusedOutcome,
+  valueLinkCard,
+  writingId,
+  writtenOutcome,
+} from '../secrets/value-request.ts';
+import type { PlanningContext } from './plan-new.ts';
+import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
+import { proposalSubject } from './proposal.ts';
+import { startProposal } from './propose.ts';
+import type { ProposalContext } from './services.ts';
+
+/**
+ * Asks for the values of a bootstrap secret by a one-time page: they are encrypted in the pull request itself. Nothing is
+ * begun before they were entered, so a link that is never used leaves nothing.
+ */
+export async function askForValues(
+  context: ProposalContext & { readonly valueRequests?: ValueRequests },
+  request: NewSecretRequest,
+): Promise<Answer> {
+  const { actor, replyTo, requestId, call, valueRequests } = context;
+  if (valueRequests === undefined) throw noPage();
+  const { kind, target, category, file, notes, ...progress } = await previewNewSecret(context, request);
+  const subject: ValueSubject = {
+    what: proposalSubject({ target, ...progress }),
+    where: file,
+    into: 'git',
+    fields: [
+      { label: 'Makes', value: `${kind} ${target} (${category})` },
+      { label: 'In Git', value: file },
+      ...(request.reason === undefined ? [] : [{ label: 'Reason', value: request.reason }]),
+    ],
+    warnings: [...notes],
+  };
+  const fields = userProvidedNames(request.sources);
+  const asked = { kind: 'new', subject, fields, actor, replyTo, requestId, state: request };
+  const card = valueLinkCard(subject, await valueRequests.ask(asked, call));
+  const otherwise = 'If nothing comes until then, nothing is proposed, and nothing is left.';
+  return { card: { ...card, lines: [...(card.lines ?? []), otherwise] } };
+}
+
+function noPage(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: 'asking for the value of a new secret',
+    wrong: 'a value for a file in Git can only be entered on a one-time page, and none is configured',
+    state: 'Nothing changed.',
+    next: 'Set `web.page` in the configuration.',
+  });
+}
+
+export interface TakeNewOptions extends Omit<PlanningContext, 'actor' | 'call' | 'requestId'> {
+  readonly operations: Operations;
+}
+
+/**
+ * Handles the values that a person entered for a bootstrap secret: plans again, on the repository as it is now, encrypts
+ * them before anything else, and starts the proposal. Checks the right again.
+ */
+export function takeNewValues(options: TakeNewOptions): ValueHandler {
+  const { operations, gitops } = options;
+  return async ({ request, values }, call) => {
+    const { actor, requestId, replyTo } = request;
+    const asked = parseStored(NewSecretRequest, request.state);
+    const state = await planNewSecret({ ...options, actor, call, requestId }, asked, values);
+    const { progress } = state;
+    const answered: AnsweredRequest = {
+      subject: proposalSubject(progress),
+      target: progress.target,
+      request,
+    };
+    return startProposal({ operations, actor, requestId, replyTo, gitops }, state, writingId(request)).then(
+      (card) => outcomeOf(card, answered),
+      refusedOutcome,
+    );
+  };
+}
+
+/** The encrypted text is in Git or it isn't: there is no write in between. */
+function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnType<typeof outcomeOfCard> {
+  if (card?.state !== 'waiting') return outcomeOfCard(card, answered);
+  return writtenOutcome(`${answered.subject} is proposed, encrypted for the cluster`, answered);
+}

@@ -1,0 +1,39 @@
+/** Works out what a proposal affects, for freezes and permission checks. */
+
+import { Namespace } from '../core/names.ts';
+import type { StepContext } from '../engine/operation.ts';
+import { ProposalRecord } from './proposal.ts';
+
+/** What a proposal affects. Freezes are checked for it before each operation starts, and before each of its effects. */
+export function touchedByProposal({
+  progress,
+  object,
+  path,
+}: Pick<ProposalRecord, 'progress' | 'object' | 'path'>): readonly string[] {
+  const { target, database } = progress;
+  return [
+    target,
+    object.namespace,
+    ...(path === undefined ? [] : [path]),
+    ...(database === undefined ? [] : [database, namespaceOf(database)]),
+  ];
+}
+
+function namespaceOf(name: string): Namespace {
+  return Namespace.parse(name.split('/')[0]);
+}
+
+/** One grant has to cover both the namespace and the path, in the database's namespace as well. */
+export function checkProposer({
+  state: { object, path, progress },
+  permissions,
+  actor,
+}: Pick<
+  StepContext<Pick<ProposalRecord, 'object' | 'path' | 'progress'>>,
+  'state' | 'permissions' | 'actor'
+>): void {
+  const right = progress.change === 'remove' ? 'remove' : 'propose';
+  permissions.require(actor, right, { namespace: object.namespace, path });
+  if (progress.database !== undefined)
+    permissions.require(actor, right, { namespace: namespaceOf(progress.database), path });
+}

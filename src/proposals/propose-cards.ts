@@ -1,0 +1,45 @@
+/** The cards of the operation that opens a pull request. */
+
+import type { Card } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { approverLines, describeProposed, proposalCard } from './cards.ts';
+import { editCard } from './edit-cards.ts';
+import { ProposeState } from './proposal.ts';
+import { waitingCard } from './waiting-cards.ts';
+
+export function proposeCard(state: ProposeState, status: OperationStatus): Card {
+  const { progress } = state;
+  if (status.phase === 'working') {
+    return proposalCard(progress, {
+      state: 'working',
+      title: `${describeProposed(progress)}: opening a pull request`,
+      // Nobody has anything to approve before a person has changed the file.
+      lines: state.edit === undefined ? approverLines(progress) : [],
+    });
+  }
+  if (status.fault !== undefined) return stoppedCard(state, status.fault);
+  const expiry = state.expires === undefined ? {} : { expires: state.expires };
+  return state.edit === undefined ? waitingCard(progress, expiry) : editCard(state, expiry);
+}
+
+export function lastingCard(state: ProposeState): Card {
+  const { progress } = state;
+  // The person still needs its commands.
+  if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
+  const { number, url } = progress.proposal;
+  return {
+    state: 'info',
+    title: `${describeProposed(progress)}: pull request #${number} was opened`,
+    lines: ['The pull request shows where it stands. How it ends is posted in this thread.'],
+    links: [{ label: `Open pull request #${number}`, url }],
+  };
+}
+
+function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationStatus['fault']>): Card {
+  return proposalCard(progress, {
+    state: 'failure',
+    title: `${describeProposed(progress)}: not proposed`,
+    lines: errorLines(fault),
+  });
+}

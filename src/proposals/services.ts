@@ -1,0 +1,61 @@
+/** The services that proposals need, which exist only if Git is configured. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import type { ObjectName } from '../core/names.ts';
+import { VaultPath } from '../core/names.ts';
+import type { Ports, RequestContext } from '../engine/operation.ts';
+import type { Encrypter } from '../ports/encrypter.ts';
+import type { GitHost, LoginsByPerson } from '../ports/git-host.ts';
+import type { DeletedPaths } from './deleted-paths.ts';
+import type { Manifests } from './manifests/manifests.ts';
+import type { Proposals } from './proposal.ts';
+
+/** What proposing changes in Git needs; absent if the configuration has no `git` section. */
+export interface ProposalServices {
+  readonly manifests: Manifests;
+  readonly encrypter: Encrypter;
+  readonly proposals: Proposals;
+  /** Paths of removed secrets, which can still be restored. */
+  readonly deletedPaths: DeletedPaths;
+  readonly people: LoginsByPerson;
+  /** Names for several people, by their Slack user ids. */
+  readonly groups?: Readonly<Record<string, readonly string[]>>;
+  /** Who has to approve a proposal before anything is written to Vault, or deleted there. */
+  readonly approval: 'second-person' | 'anybody';
+  /** Added to the bot's own. */
+  readonly labels: readonly string[];
+  /** Days until a proposal that nobody merged is closed. */
+  readonly expiryDays: number;
+  /** Days for which a removed secret can be restored, before a person is reminded to destroy it. */
+  readonly graceDays: number;
+  /** Where in the mount the values of a new secret go. */
+  pathFor(target: ObjectName): VaultPath;
+  /** `Chatelaine 0.1.0`. */
+  readonly generatedBy: string;
+}
+
+export interface ProposalContext extends RequestContext {
+  readonly gitops?: ProposalServices;
+}
+
+/** Throws config-invalid if the configuration names no Git host. */
+export function requireProposalServices(gitops: ProposalServices | undefined): ProposalServices {
+  if (gitops !== undefined) return gitops;
+  throw gitNotConfigured();
+}
+
+function gitNotConfigured(): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'proposing a change in Git',
+    wrong: 'the configuration has no section git',
+    state: 'Nothing changed.',
+    next: 'Add the repository and a token for it to the configuration, then check them with `/vault doctor`.',
+  });
+}
+
+/** Throws config-invalid if the configuration names no Git host. */
+export function requireGitHost({ gitHost }: Pick<Ports, 'gitHost'>): GitHost {
+  if (gitHost !== undefined) return gitHost;
+  throw gitNotConfigured();
+}

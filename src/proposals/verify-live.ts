@@ -1,0 +1,213 @@
+/** Verifies that a merged proposal has taken effect in the cluster. */
+
+import type { Call } from '../core/call.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverableOrFrozen } from '../core/interruption.ts';
+import { formatObjectName } from '../core/names.ts';
+import { pollUntilDeadline } from '../core/poll.ts';
+import { syncReaders } from '../delivery/sync.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { Applier } from '../ports/deployer.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { StepProgress } from './proposal.ts';
+import { ApplyState } from './proposal.ts';
+
+/**
+ * Waits until the cluster has the object, and reports what can be seen of it. An ExternalSecret proves itself by its
+ * status.
+ */
+export async function waitForObject(context: StepContext<ApplyState>): Promise<void> {
+  const { object, progress, syncMs } = context.state;
+  if (progress.live?.state === 'done') return;
+  const name = formatObjectName(object);
+  await saveLive(context, { state: 'working', words: `waiting for ${object.kind} ${name}` });
+  const call = context.within(Math.max(syncMs, 60_000));
+  const result = await pollUntilSeen(context, call, () => checkObject(context, call));
+  if (result !== undefined) {
+    await saveLive(context, result, isUnused(context));
+    return;
+  }
+  const unchanged =
+    progress.change === 'remove' ? 'is in the cluster as it was' : 'has not come into the cluster';
+  await saveLive(context, { state: 'failed', words: `${object.kind} ${name} ${unchanged}` });
+}
+
+function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused?: boolean): Promise<void> {
+  return context.save({ progress: { ...context.state.progress, live }, isUnused });
+}
+
+function isUnused({ state: { object, progress }, cluster, workloads }: StepContext<ApplyState>): boolean {
+  const { secret } = progress;
+  return (
+    secret !== undefined &&
+    cluster.health().ready &&
+    workloads.workloadsUsing(object.namespace, secret).length === 0
+  );
+}
+
+type CheckResult = StepProgress | 'not-yet';
+
+const pollMs = 500;
+
+/** While Flux applies an object. */
+const retryableCodes = ['kubernetes-missing', 'kubernetes-conflict'] as const;
+
+async function pollUntilSeen(
+  context: StepContext<ApplyState>,
+  call: Call,
+  check: () => Promise<CheckResult>,
+): Promise<StepProgress | undefined> {
+  const seen = await pollUntilDeadline({ clock: context.clock, call }, { intervalMs: pollMs }, async () => {
+    const result = await check().catch((error: unknown): CheckResult => {
+      if (!isRecoverableOrFrozen(error, context.call)) throw error;
+      const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
+      const mayPass = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
+      return mayPass ? 'not-yet' : { state: 'failed', words };
+    });
+    return result === 'not-yet' ? undefined : result;
+  });
+  if (seen === undefined) context.call.signal.throwIfAborted();
+  return seen;
+}
+
+function checkObject(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const { object, progress } = context.state;
+  if (progress.change === 'remove') return checkGone(context, call);
+  if (object.kind === 'ExternalSecret') return checkExternalSecret(context, call);
+  if (object.kind === 'File')
+    return Promise.resolve({ state: 'unsure', words: `nothing in the cluster shows ${object.path}` });
+  return object.kind === 'Certificate'
+    ? checkCertificate(context, call)
+    : checkEncryptedSecret(context, call);
+}
+
+async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const { kind, namespace, name } = context.state.object;
+  const label = `${kind} ${namespace}/${name}`;
+  if (kind === 'Certificate') {
+    const certificate = await context.certificates.find({ namespace, name }, call);
+    return certificate === undefined ? { state: 'done', words: `${label} is gone` } : 'not-yet';
+  }
+  if (kind === 'Secret') {
+    const appliedBy = await findSecretApplier(context, call);
+    return appliedBy === undefined
+      ? { state: 'done', words: `${label} is in no inventory of ${context.deployer.name} any more` }
+      : 'not-yet';
+  }
+  if (!context.cluster.health().ready) return 'not-yet';
+  const secret = context.secretSync.externalSecret({ namespace, name });
+  if (secret === undefined) return { state: 'done', words: `${label} is gone` };
+  const { properties } = context.state.progress;
+  return properties.length === 0 ? 'not-yet' : checkPropertiesGone(secret, context.state);
+}
+
+/**
+ * Some properties were removed: either they are no longer read by name, or the template leaves them out of a path that
+ * is read as a whole.
+ */
+function checkPropertiesGone(secret: SyncedSecret, { progress, object }: ApplyState): CheckResult {
+  const { reads, template, unprovable, unsyncable } = secret;
+  const wasRemoved = (name: string | undefined): boolean => progress.properties.includes(name ?? '');
+  if (reads.some(({ how, property }) => how === 'data' && wasRemoved(property))) return 'not-yet';
+  const label = `${object.kind} ${formatObjectName(object)}`;
+  const removed = progress.properties.join(', ');
+  if (reads.every(({ how }) => how === 'data'))
+    return { state: 'done', words: `${label} reads ${removed} no more` };
+  if (template === undefined || unprovable.length > 0 || unsyncable !== undefined)
+    return {
+      state: 'unsure',
+      words: `${label} takes all of a path: what its Secret leaves out can’t be seen`,
+    };
+  return template.settled && !template.takes.some(wasRemoved)
+    ? { state: 'done', words: `${label} made its Secret by a template without ${removed}` }
+    : 'not-yet';
+}
+
+async function checkExternalSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const { object } = context.state;
+  const { namespace, name } = object;
+  const secret = context.cluster.health().ready
+    ? context.secretSync.externalSecret({ namespace, name })
+    : undefined;
+  if (secret === undefined || !readsNewProperties(secret, context.state)) return 'not-yet';
+  if (context.state.readers.length === 0)
+    await context.save({ readers: [{ namespace, name, state: 'waiting' }] });
+  await syncReaders(context);
+  const seen = describeReader(context.state);
+  return context.state.progress.database !== undefined && seen.state === 'done'
+    ? checkDatabase(context, call)
+    : seen;
+}
+
+/** The operator has set the password from this Secret, or says why it can't. */
+async function checkDatabase(
+  { secretSync, databases, state }: StepContext<ApplyState>,
+  call: Call,
+): Promise<CheckResult> {
+  const { path, progress } = state;
+  if (path === undefined) return 'not-yet';
+  const users = await databases.databaseUsers({ readers: secretSync.readersOf(path), path }, call);
+  const user = users.find(
+    ({ namespace, password, final }) =>
+      final === undefined &&
+      progress.database?.startsWith(`${namespace}/`) === true &&
+      password.some((name) => progress.properties.includes(name)),
+  );
+  if (user === undefined) return 'not-yet';
+  const outcome = await databases.awaitPassword(user, undefined, call);
+  if (outcome.state === 'set')
+    return { state: 'done', words: `${user.operator} set it for ${user.server}’s user ${user.user}` };
+  return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', words: outcome.why };
+}
+
+/**
+ * An existing ExternalSecret reads new properties as soon as Flux has applied the change. One that reads a whole path
+ * shows no difference.
+ */
+function readsNewProperties({ reads, dualLogin }: SyncedSecret, { progress, path }: ApplyState): boolean {
+  if (progress.change === 'overlap') return dualLogin !== undefined;
+  if (progress.change !== 'add') return true;
+  const ofPath = reads.filter((read) => read.path === path);
+  if (ofPath.some(({ how, property }) => how !== 'data' || property === undefined)) return true;
+  return progress.properties.every((each) => ofPath.some(({ property }) => property === each));
+}
+
+function describeReader({ object, progress, readers: [reader] }: ApplyState): StepProgress {
+  const version = progress.version === undefined ? '' : ` with v${progress.version}`;
+  const label = formatObjectName(object);
+  const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
+  if (reader?.state === 'live') return { state: 'done', words: `${label} Ready${version}` };
+  return reader?.state === 'unprovable'
+    ? { state: 'unsure', words: `${label} Ready, but${version} can't be proven${reason}`.slice(0, 500) }
+    : { state: 'failed', words: `${label} is not live${reason}`.slice(0, 500) };
+}
+
+async function checkCertificate(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const { namespace, name } = context.state.object;
+  const certificate = await context.certificates.find({ namespace, name }, call);
+  if (certificate?.ready.status !== 'True') return 'not-yet';
+  const until =
+    certificate.notAfter === undefined ? '' : `, valid until ${certificate.notAfter.slice(0, 10)}`;
+  return { state: 'done', words: `${formatObjectName(certificate)} was issued${until}` };
+}
+
+/** The bot has no rights on Secrets: all it can see is that Flux has the object in its inventory. */
+async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
+  const appliedBy = await findSecretApplier(context, call);
+  const { progress, object } = context.state;
+  if (appliedBy === undefined && progress.applied?.state === 'skipped')
+    return { state: 'unsure', words: `${context.deployer.name} doesn’t apply ${object.path}: a person does` };
+  if (appliedBy === undefined) return 'not-yet';
+  if (progress.change === 'edit' && progress.applied?.state !== 'done') {
+    // It was in the inventory before the change, too.
+    const words = `${context.deployer.name} was not seen to apply the change of Secret ${formatObjectName(context.state.object)}`;
+    return { state: 'unsure', words };
+  }
+  const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}; the Secret itself can't be looked at`;
+  return { state: 'done', words };
+}
+
+async function findSecretApplier(context: StepContext<ApplyState>, call: Call): Promise<Applier | undefined> {
+  const { namespace, name } = context.state.object;
+  return (await context.deployer.deployments(call)).applierOf({ namespace, name, group: '', kind: 'Secret' });
+}

@@ -34,8 +34,8 @@ import type { GitHost } from './ports/git-host.ts';
 import type { OperationSurface, StoredRequest } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';
 import { applyOperation } from './proposals/apply.ts';
-import { takeNewValues } from './proposals/bootstrap-values.ts';
-import { approvalOfFirstValues, approvedValues } from './proposals/first-values.ts';
+import { bootstrapValueHandler } from './proposals/bootstrap-values.ts';
+import { approvedValues, createFirstValueCheck } from './proposals/first-values.ts';
 import { proposeOperation } from './proposals/propose.ts';
 import type { ProposalServices } from './proposals/services.ts';
 import { requestCheck } from './proposals/stored-proposals.ts';
@@ -290,13 +290,13 @@ async function assemble(
         handleSetValues({
           ...shared,
           approved: (call) => approvedValues(shared, call),
-          assertApproved: approvalOfFirstValues(gitops),
+          assertApproved: createFirstValueCheck(gitops),
           settings: configuration.limits,
           operations,
           pendingValues: pendingValues,
         }),
       ],
-      ['new', takeNewValues({ ...shared, operations })],
+      ['new', bootstrapValueHandler({ ...shared, operations })],
     ]),
     ready: (signal) => kubernetes.ready(signal),
     async close() {

@@ -3,7 +3,7 @@ import { PropertyName } from '../../src/core/names.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
 import { PostgresUser } from '../../src/proposals/database-login.ts';
 import { planAdoption } from '../../src/proposals/plan-adoption.ts';
-import { planUsersInTurn } from '../../src/proposals/plan-dual-login.ts';
+import { planDualLogin } from '../../src/proposals/plan-dual-login.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 
 /** Proposes what a database's password lacks to be rotated on both sides at once. */
@@ -48,7 +48,7 @@ export const adopt = defineCommand({
     const secret = context.secrets.find(target, 'propose', [property]);
     const state =
       overlap === true
-        ? await planUsersInTurn(context, { secret, ...rest })
+        ? await planDualLogin(context, { secret, ...rest })
         : await planAdoption(context, { secret, property, ...rest });
     return { operationCard: await startProposal(context, state) };
   },

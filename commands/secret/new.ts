@@ -49,7 +49,11 @@ const kindMeanings: Record<ValueSourceKind, string> = {
 };
 
 /** A certificate has no properties, and no value that the bot could generate. */
-const withValues = ['bootstrap', 'infrastructure', 'application'] as const satisfies readonly Category[];
+const categoriesWithValues = [
+  'bootstrap',
+  'infrastructure',
+  'application',
+] as const satisfies readonly Category[];
 
 /** Puts the values into Vault, and what reads them into Git, where a second person approves it. */
 export const newSecret = defineCommand({
@@ -82,7 +86,7 @@ export const newSecret = defineCommand({
         title: 'Properties',
         description: 'their names, such as api-key',
         requiredIfApplicable: true,
-        onlyWith: { category: withValues },
+        onlyWith: { category: categoriesWithValues },
       }),
     dns: z
       .array(z.string().min(1).max(253))
@@ -101,7 +105,7 @@ export const newSecret = defineCommand({
         title: 'Kind',
         description: 'what to generate',
         meanings: kindMeanings,
-        onlyWith: { category: withValues },
+        onlyWith: { category: categoriesWithValues },
       }),
     length: z
       .int()
@@ -138,7 +142,7 @@ export const newSecret = defineCommand({
       .meta({
         title: 'Entered by you',
         description: 'more properties, whose values only you have',
-        onlyWith: { category: withValues },
+        onlyWith: { category: categoriesWithValues },
       }),
     user: z
       .string()
@@ -185,13 +189,13 @@ export const newSecret = defineCommand({
     };
     const secret = secretToExtend(context, request);
     try {
-      if (secret !== undefined) return await add(context, request, secret);
+      if (secret !== undefined) return await addToExisting(context, request, secret);
       // Encrypted in the pull request, so needed now. All others are asked for after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
         return await askForValues(context, request);
       return { operationCard: await startProposal(context, await planNewSecret(context, request)) };
     } catch (error) {
-      if (isKnownError(error, 'path-unclear')) return { card: askPath(error, args) };
+      if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, args) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
       // If it is an existing encrypted file, a person edits it.
       const edit = await planEdit(context, { target, properties: propertyNames(request.sources), reason });
@@ -201,24 +205,24 @@ export const newSecret = defineCommand({
   },
 });
 
-type GivenArguments = Readonly<Record<string, string | number | readonly string[] | undefined>> & {
+type NewSecretArguments = Readonly<Record<string, string | number | readonly string[] | undefined>> & {
   readonly target: string;
   readonly properties: readonly string[];
   readonly reason?: string | undefined;
 };
 
 /** Each answer is the same command with one of the paths. */
-function askPath(
+function choosePathCard(
   { candidates = [], wrong }: ChatelaineError,
-  { target, properties, reason, ...flags }: GivenArguments,
+  { target, properties, reason, ...flags }: NewSecretArguments,
 ): Card {
-  const given = Object.entries<GivenArguments[string]>({ ...flags, path: undefined }).flatMap(
+  const flagWords = Object.entries<NewSecretArguments[string]>({ ...flags, path: undefined }).flatMap(
     ([name, value]) => [value].flat().flatMap((each) => (each === undefined ? [] : [`--${name} ${each}`])),
   );
   // It takes every word up to the next flag, so it comes last, and holds none.
   const text = (reason ?? '').replace(/["“”„]|(?<=^|\s)[-–—]+(?=\p{L})/gu, '');
   const why = text === '' ? [] : [`--reason ${text}`];
-  const words = [target, ...properties, ...given];
+  const words = [target, ...properties, ...flagWords];
   return {
     state: 'info',
     title: `Which path of ${target} should have ${properties.join(', ')}?`,
@@ -231,7 +235,7 @@ function askPath(
 }
 
 /** Adds properties to an existing secret. Their values follow after the merge, or now if Git already has everything. */
-async function add(
+async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,
   secret: SyncedSecret,

@@ -19,7 +19,7 @@ import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { findSecretOrCertificate, singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath } from '../../src/ports/vault.ts';
-import { approvalOfFirstValues } from '../../src/proposals/first-values.ts';
+import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
 import type { SwitchRequest } from '../../src/rotation/dual-login.ts';
 import { planSwitch } from '../../src/rotation/dual-login.ts';
@@ -140,7 +140,7 @@ async function rotateOne(
   const answer = await rotateInDatabase(context, request);
   if (answer !== undefined) return answer;
   try {
-    const assertApproved = approvalOfFirstValues(context.gitops);
+    const assertApproved = createFirstValueCheck(context.gitops);
     const state = await planRotation(
       { ...context, assertApproved },
       {

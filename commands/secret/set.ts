@@ -11,7 +11,7 @@ import {
   secretTarget,
 } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
-import { approvalOfFirstValues, approvedValues } from '../../src/proposals/first-values.ts';
+import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
 import { commandByHand, planSet } from '../../src/secrets/set.ts';
 import type { ValueSubject } from '../../src/secrets/value-request.ts';
@@ -64,7 +64,7 @@ export const set = defineCommand({
     const planning = {
       ...context,
       approved: (call: Call) => approvedValues(context, call),
-      assertApproved: approvalOfFirstValues(context.gitops),
+      assertApproved: createFirstValueCheck(context.gitops),
     };
     const state = await planSet(planning, options);
     return context.valueRequests === undefined

@@ -16,7 +16,7 @@ import { SecretIndex } from './external-secrets/secret-index.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import { readGenerator, readStore } from './external-secrets/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
-import { AppliedFromGit, readTracked } from './flux/applied-from-git.ts';
+import { AppliedFromGit, readCachedKustomization } from './flux/applied-from-git.ts';
 import { readGitSource } from './flux/objects.ts';
 import type { WorkloadSummary } from './workloads/workload.ts';
 import { readWorkload } from './workloads/workload.ts';
@@ -256,7 +256,7 @@ export class ClusterCache {
     const { put, remove, read } = this.#workloadHandler('Kustomization');
     return new SupervisedInformer(context, {
       kind: 'Kustomization',
-      read: (object) => ({ tracked: applied && readTracked(object), summary: read(object) }),
+      read: (object) => ({ tracked: applied && readCachedKustomization(object), summary: read(object) }),
       put({ tracked, summary }) {
         if (tracked !== undefined) applied?.putKustomization(tracked);
         put(summary);

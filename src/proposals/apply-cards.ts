@@ -6,7 +6,7 @@ import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/sources.ts';
 import { isWriteFinished } from '../secrets/write.ts';
-import { agree, changedSubject, describeProposed, describeStep, proposalCard } from './cards.ts';
+import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from './cards.ts';
 import { setValuesAction } from './merge-cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
@@ -48,8 +48,8 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
 function unfinishedTitle(progress: ProposalProgress): string {
   const subject = changedSubject(progress);
   return progress.change === 'remove'
-    ? `${subject} ${agree(progress, 'is', 'are')} not removed yet`
-    : `${subject} ${agree(progress, 'is', 'are')} merged, but not live`;
+    ? `${subject} ${verbFor(progress, 'is', 'are')} not removed yet`
+    : `${subject} ${verbFor(progress, 'is', 'are')} merged, but not live`;
 }
 
 /** Which values Vault lacks, and how it gets them. */
@@ -96,15 +96,15 @@ const outcomes: Readonly<Record<ProposalProgress['change'], string>> = {
 function liveCard(state: ApplyState): Card {
   const { progress, missing = [] } = state;
   const { change, applied, deleted, written } = progress;
-  const open = [written, deleted, applied].find((each) => each !== undefined && each.state !== 'done');
-  const told = open ?? deleted;
-  const outcome = `${changedSubject(progress)} ${agree(progress, 'is', 'are')} ${outcomes[change]}`;
+  const unfinished = [written, deleted, applied].find((each) => each !== undefined && each.state !== 'done');
+  const shown = unfinished ?? deleted;
+  const outcome = `${changedSubject(progress)} ${verbFor(progress, 'is', 'are')} ${outcomes[change]}`;
   return proposalCard(progress, {
-    state: open === undefined ? 'success' : 'warning',
+    state: unfinished === undefined ? 'success' : 'warning',
     title: `${outcome}${missing.length === 0 ? '' : `, but ${plural(missing.length, 'a value is', 'values are')} missing`}`,
     lines: [
-      ...(told === undefined || told === written ? [] : [describeStep(told)]),
-      ...unsureLines(progress),
+      ...(shown === undefined || shown === written ? [] : [describeStep(shown)]),
+      ...unconfirmedWriteLines(progress),
       ...missingValueLines(state),
       ...usageLines(state),
     ],
@@ -112,7 +112,7 @@ function liveCard(state: ApplyState): Card {
   });
 }
 
-function unsureLines({ written, where, target }: ProposalProgress): readonly Text[] {
+function unconfirmedWriteLines({ written, where, target }: ProposalProgress): readonly Text[] {
   if (written?.state !== 'unsure') return [];
   return [
     [
@@ -143,12 +143,12 @@ function notLiveCard(state: ApplyState): Card {
   return proposalCard(progress, {
     state: 'warning',
     title: unfinishedTitle(progress),
-    lines: [...(byHandLines(state) ?? waitingForFluxLines(progress)), ...missingValueLines(state)],
+    lines: [...(manualApplyLines(state) ?? waitingForDeployerLines(progress)), ...missingValueLines(state)],
     actions: actionsOf(progress),
   });
 }
 
-function waitingForFluxLines({ applied, live }: ProposalProgress): readonly Text[] {
+function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly Text[] {
   const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
   return [
     ...(cause === undefined ? [] : [describeStep(cause)]),
@@ -157,7 +157,7 @@ function waitingForFluxLines({ applied, live }: ProposalProgress): readonly Text
 }
 
 /** What a person does with a file that Flux has nothing to do with; undefined if it has. */
-function byHandLines({ object, progress }: ApplyState): readonly Text[] | undefined {
+function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | undefined {
   const { kind, path } = object;
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
   if (kind === 'File')

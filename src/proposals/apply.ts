@@ -8,7 +8,7 @@ import { propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { recordProven } from '../secrets/write.ts';
 import { applyCard } from './apply-cards.ts';
 import { deployCommit } from './deploy-commit.ts';
-import { approvalOfFirstValues } from './first-values.ts';
+import { createFirstValueCheck } from './first-values.ts';
 import { valueMissing } from './plan-addition.ts';
 import type { ProposeState } from './proposal.ts';
 import { ApplyState, defaultApplyTimeoutMs } from './proposal.ts';
@@ -58,13 +58,13 @@ async function finishInVault(
   if (progress.change === 'remove') {
     const deleted = await softDelete(context, requireProposalServices(gitops), path);
     await context.save({ progress: { ...context.state.progress, deleted } });
-  } else if (progress.version !== undefined && isProven(context, path)) {
+  } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
     await recordProven(context, path, progress.version);
   }
 }
 
 /** An existing path may have other readers, which were not checked. */
-function isProven({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
+function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
   return progress.change === 'new' || secretSync.readersOf(path).length <= readers.length;
@@ -90,7 +90,7 @@ export async function startApply(request: ApplyRequest, planned: ProposeState): 
   if (userProvided.length > 0) throw valueMissing(progress.target, userProvided);
   if (path !== undefined) {
     permissions.require(actor, 'rotate', { namespace: object.namespace, path });
-    await approvalOfFirstValues(gitops)(path, propertyNames(sources), call);
+    await createFirstValueCheck(gitops)(path, propertyNames(sources), call);
   }
   const merged = {
     state: 'done' as const,

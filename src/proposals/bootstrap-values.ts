@@ -28,7 +28,7 @@ export async function askForValues(
   request: NewSecretRequest,
 ): Promise<Answer> {
   const { actor, replyTo, requestId, call, valueRequests } = context;
-  if (valueRequests === undefined) throw noPage();
+  if (valueRequests === undefined) throw pageNotConfigured();
   const { kind, target, category, file, notes, ...progress } = await previewNewSecret(context, request);
   const subject: ValueSubject = {
     what: proposalSubject({ target, ...progress }),
@@ -48,7 +48,7 @@ export async function askForValues(
   return { card: { ...card, lines: [...(card.lines ?? []), otherwise] } };
 }
 
-function noPage(): ChatelaineError {
+function pageNotConfigured(): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'asking for the value of a new secret',
@@ -58,7 +58,7 @@ function noPage(): ChatelaineError {
   });
 }
 
-export interface TakeNewOptions extends Omit<PlanningContext, 'actor' | 'call' | 'requestId'> {
+export interface BootstrapValueOptions extends Omit<PlanningContext, 'actor' | 'call' | 'requestId'> {
   readonly operations: Operations;
 }
 
@@ -66,7 +66,7 @@ export interface TakeNewOptions extends Omit<PlanningContext, 'actor' | 'call' |
  * Handles the values that a person entered for a bootstrap secret: plans again, on the repository as it is now, encrypts
  * them before anything else, and starts the proposal. Checks the right again.
  */
-export function takeNewValues(options: TakeNewOptions): ValueHandler {
+export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHandler {
   const { operations, gitops } = options;
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;

@@ -53,7 +53,7 @@ export function changedSubject({ change, target, properties }: ProposalProgress)
 }
 
 /** The form of a verb that agrees with the subject: `is` or `are`. */
-export function agree({ change, properties }: ProposalProgress, one: string, several: string): string {
+export function verbFor({ change, properties }: ProposalProgress, one: string, several: string): string {
   return plural(change === 'new' ? 1 : properties.length, one, several);
 }
 
@@ -68,7 +68,7 @@ const participles = {
 
 /** `media/sonarr was not removed` */
 export function describeUndone(progress: ProposalProgress): string {
-  return `${changedSubject(progress)} ${agree(progress, 'was', 'were')} not ${participles[progress.change]}`;
+  return `${changedSubject(progress)} ${verbFor(progress, 'was', 'were')} not ${participles[progress.change]}`;
 }
 
 /** Public keys that were generated, and where they belong. */

@@ -40,7 +40,7 @@ export async function assertNamespaceExists(
   const inventoried = { kind: 'Namespace', group: '', namespace: '', name: namespace };
   if ((await snapshot.appliedBy(inventoried)) !== undefined) return;
   if (await manifests.createsNamespace(snapshot.repository, object)) return;
-  if (object.category === 'bootstrap' && namespace === 'talos') throw madeByTalos(object.target);
+  if (object.category === 'bootstrap' && namespace === 'talos') throw talosSecretError(object.target);
   const visible = (existing ?? []).filter((each) =>
     permissions.allows(actor, 'propose', { namespace: each as Namespace }),
   );
@@ -55,7 +55,7 @@ export async function assertNamespaceExists(
 }
 
 /** Talos makes its own secrets, and Kubernetes doesn't know them. */
-function madeByTalos({ namespace, name }: ObjectName): ChatelaineError {
+function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
   const file = `${namespace}/${name}.sops.yaml`;
   return new ChatelaineError({
     code: 'manifest-refused',
@@ -77,13 +77,13 @@ function similarNames(typed: string, names: readonly string[]): readonly string[
 }
 
 /** Whether an encrypted file has a Secret already, also one that Flux doesn't apply. Throws manifest-exists. */
-export async function assertNoFileHasIt(
+export async function assertNoFileDefinesSecret(
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   target: ObjectName,
 ): Promise<void> {
   const found = await manifests.find(snapshot, { kind: 'Secret', target });
-  if (found !== undefined) throw taken(`${found.path} has it already`, { kind: 'Secret', target });
+  if (found !== undefined) throw alreadyExists(`${found.path} has it already`, { kind: 'Secret', target });
 }
 
 /** Whether the cluster has an object of this name already. Throws manifest-exists. */
@@ -94,10 +94,13 @@ export async function assertNameIsFree(
 ): Promise<void> {
   const { kind, target } = name;
   const label = `${kind} ${formatObjectName(target)}`;
-  if (await isInCluster(context, name)) throw taken(`the cluster has the ${label} already`, name);
+  if (await isInCluster(context, name)) throw alreadyExists(`the cluster has the ${label} already`, name);
   const applied = await snapshot.appliedBy(appliedObject(name));
   if (applied !== undefined)
-    throw taken(`the ${applied.kind} ${formatObjectName(applied)} applies the ${label} already`, name);
+    throw alreadyExists(
+      `the ${applied.kind} ${formatObjectName(applied)} applies the ${label} already`,
+      name,
+    );
 }
 
 async function isInCluster(
@@ -133,7 +136,7 @@ export async function assertSecretIsFree(
   const users = owner === undefined ? await snapshot.neededBy({ namespace, name: secret }, 'working') : [];
   if (owner === undefined && users.length === 0) return;
   const reason = owner === undefined ? `${users.join(', ')} can’t work without it` : `${owner} makes it`;
-  throw taken(`the Secret ${namespace}/${secret} is there already: ${reason}`, { kind, target });
+  throw alreadyExists(`the Secret ${namespace}/${secret} is there already: ${reason}`, { kind, target });
 }
 
 /** Kinds that make Secrets, as Flux's inventories name them, and what they append to their own name. */
@@ -185,7 +188,7 @@ async function ownerOfSecret(
  * it show that it is there. Threat: External Secrets empties a Secret that it takes over, Flux replaces what has the same name
  * in it, and nobody has its values then.
  */
-export function takenOverNotes(
+export function overwriteWarnings(
   { cluster, workloads }: Pick<CollisionContext, 'cluster' | 'workloads'>,
   { kind, target: { namespace }, secret }: PlannedObject,
 ): readonly string[] {
@@ -198,7 +201,7 @@ export function takenOverNotes(
   ];
 }
 
-function taken(wrong: string, { kind, target }: ManifestName): ChatelaineError {
+function alreadyExists(wrong: string, { kind, target }: ManifestName): ChatelaineError {
   const look =
     kind === 'Secret' ? 'See where it is made' : `Look at it with /secret status ${formatObjectName(target)}`;
   return new ChatelaineError({

@@ -81,7 +81,7 @@ export async function planLogin(
     })
     .catch((error: unknown) => {
       if (!isKnownError(error, 'manifest-missing', 'manifest-not-editable')) throw error;
-      throw byHand(error, login, reader, context.secretSync.externalSecret(target));
+      throw manualEditError(error, login, reader, context.secretSync.externalSecret(target));
     });
   if (adopted.files.some((each) => each.path === adopted.object.path))
     assertEditKeepsValues(context.secretSync.externalSecret(target), `adopting ${formatObjectName(target)}`);
@@ -133,7 +133,7 @@ function loginNotes(
 }
 
 /** Where a file can’t be changed by program, a person gets what to paste. */
-function byHand(
+function manualEditError(
   { code, doing, wrong, state }: ChatelaineError,
   { database, user, path, property, isDeclared }: Login,
   { target, made }: Reader,
@@ -157,7 +157,7 @@ function byHand(
 }
 
 /** The user of a new password: the app's own, by its name. Undefined if no database was named. Throws if it can't be. */
-export async function loginOfNew(
+export async function loginForNewPassword(
   context: LoginContext,
   named: string | undefined,
   {

@@ -7,7 +7,7 @@ import type { ValueSource } from '../secrets/sources.ts';
 import { propertyNames } from '../secrets/sources.ts';
 
 /** Throws not-rotatable if a generated value can't arrive intact. Entered values are checked when they are entered. */
-export function sourcesThatArrive(
+export function adaptToDecoding(
   sources: readonly ValueSource[],
   {
     readers,

@@ -20,7 +20,7 @@ import type { ProposalServices } from './services.ts';
  * Throws record-rejected if a proposal that can't be read may be about this path, even if no approval is required: an
  * entered value could not be compared with what that proposal made public.
  */
-export function approvalOfFirstValues(
+export function createFirstValueCheck(
   gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
 ): (path: VaultPath, names: readonly PropertyName[], call: Call) => Promise<void> {
   return async (path, names, call) => {

@@ -82,7 +82,7 @@ export class EditWatch {
   async #problemAt(record: ProposalRecord, head: CommitId, call: Call): Promise<string | undefined> {
     const key = `${record.id} ${head}`;
     if (this.#encryptedCommits.get(key) === true) return undefined;
-    const problem = await problemOfPushedFile(this.#options, record, head, call);
+    const problem = await findPushedFileProblem(this.#options, record, head, call);
     if (problem === undefined) this.#encryptedCommits.set(key, true);
     return problem;
   }
@@ -117,7 +117,7 @@ export async function readBranchStatus(
 }
 
 /** Threat: a person commits the file in clear text. What was pushed is exposed, whatever is pushed over it. */
-export async function problemOfPushedFile(
+export async function findPushedFileProblem(
   { gitHost, gitops: { manifests } }: Pick<EditWatchOptions, 'gitHost' | 'gitops'>,
   { object: { kind, path, ...target } }: ProposalRecord,
   head: CommitId,

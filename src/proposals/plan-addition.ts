@@ -13,8 +13,8 @@ import type { ApprovedProperties } from '../secrets/set.ts';
 import { commandByHand } from '../secrets/set.ts';
 import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { existingKeys, existingProperties } from '../secrets/write.ts';
-import { loginOfNew, planLogin } from './database-login.ts';
-import { sourcesThatArrive } from './decoded-values.ts';
+import { loginForNewPassword, planLogin } from './database-login.ts';
+import { adaptToDecoding } from './decoded-values.ts';
 import { approvedValues } from './first-values.ts';
 import type { Plan } from './manifests/manifests.ts';
 import type { NewSecretRequest } from './plan-new.ts';
@@ -45,7 +45,7 @@ export async function planAddition(
   const path = vaultPathOf(secret, gitops.pathFor(target), request.path);
   permissions.require(actor, 'propose', { namespace: target.namespace, path });
   const readers = context.secretSync.readersOf(path);
-  const sources = sourcesThatArrive(request.sources, { readers, path, doing: `adding to ${request.target}` });
+  const sources = adaptToDecoding(request.sources, { readers, path, doing: `adding to ${request.target}` });
   const userProvided = userProvidedNames(sources);
   // The requester will be asked for these values.
   if (userProvided.length > 0) permissions.require(actor, 'set', { namespace: target.namespace, path });
@@ -73,7 +73,7 @@ export async function planAddition(
     const { currentVersion: before } = await vault.metadata(path, call);
     throw nothingToApprove(plan, commandByHand({ mount: vault.mount, path, before }, properties));
   }
-  const login = await loginOfNew(context, request.database, { target, path, properties });
+  const login = await loginForNewPassword(context, request.database, { target, path, properties });
   const all = login === undefined ? plan : await planLogin(context, base.snapshot, login, plan);
   const wholePathReaders = readers.filter((reader) =>
     reader.reads.some((read) => readsWholePath(read, path)),

@@ -18,7 +18,7 @@ import { requireProposalServices } from './services.ts';
  * Plans that an app has one of two database users at a time, in place of the one whose password Vault keeps. Changes nothing.
  * Throws if Vault doesn't have the two yet: a person makes them.
  */
-export async function planUsersInTurn(
+export async function planDualLogin(
   context: ProposalContext,
   { secret, reason }: Pick<AdoptionRequest, 'secret' | 'reason'>,
 ): Promise<ProposeState> {
@@ -57,7 +57,7 @@ async function findUsers(
   { role, path }: { readonly role: StaticRole; readonly path: VaultPath },
 ): Promise<DualLoginRequest['users']> {
   const missing: string[] = [];
-  const look = async <T>(what: string, asked: Promise<T>): Promise<T | undefined> => {
+  const findOrNote = async <T>(what: string, asked: Promise<T>): Promise<T | undefined> => {
     try {
       return await asked;
     } catch (error) {
@@ -68,14 +68,14 @@ async function findUsers(
   };
   const find = async (key: string): Promise<DualLoginUser> => {
     const name = RoleName.parse(`${role.name}-${key}`);
-    const found = await look(`the role ${name}`, vault.staticRole({ ...role, name }, call));
+    const found = await findOrNote(`the role ${name}`, vault.staticRole({ ...role, name }, call));
     return { key, role: name, name: found?.user ?? '' };
   };
   const users = [await find('a'), await find('b')] as const;
-  const word = `\`${activeLogin}\` in the metadata of ${vault.mount}/${path}`;
-  const metadata = await look(word, vault.metadata(path, call));
+  const marker = `\`${activeLogin}\` in the metadata of ${vault.mount}/${path}`;
+  const metadata = await findOrNote(marker, vault.metadata(path, call));
   if (metadata !== undefined && !users.some(({ key }) => key === metadata.custom[activeLogin]))
-    missing.push(word);
+    missing.push(marker);
   if (missing.length === 0) return users;
   throw loginRefused(target, {
     wrong: `Vault doesn’t have ${missing.join(', ')}`,

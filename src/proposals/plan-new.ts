@@ -19,12 +19,12 @@ import { destroyCommand } from './cards.ts';
 import {
   assertNameIsFree,
   assertNamespaceExists,
-  assertNoFileHasIt,
+  assertNoFileDefinesSecret,
   assertSecretIsFree,
-  takenOverNotes,
+  overwriteWarnings,
 } from './collisions.ts';
 import type { Login } from './database-login.ts';
-import { loginOfNew, planLogin } from './database-login.ts';
+import { loginForNewPassword, planLogin } from './database-login.ts';
 import { assertNothingLeaks } from './leak-check.ts';
 import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { categories, kindByCategory } from './manifests/manifests.ts';
@@ -46,7 +46,7 @@ export async function planNewSecret(
 ): Promise<ProposeState> {
   const gitops = requireProposalServices(context.gitops);
   const target = parseTarget(request.target);
-  const path = isStoredInVault(request.category) ? pathOfNew(gitops, request, target) : undefined;
+  const path = isStoredInVault(request.category) ? pathForNewSecret(gitops, request, target) : undefined;
   context.permissions.require(context.actor, 'propose', {
     namespace: target.namespace,
     path,
@@ -56,7 +56,7 @@ export async function planNewSecret(
     context.permissions.require(context.actor, 'set', { namespace: target.namespace });
   const { commit: base, snapshot } = await readBase(context, gitops, target);
   const { category } = request;
-  if (category === 'bootstrap') await assertNoFileHasIt(gitops, snapshot, target);
+  if (category === 'bootstrap') await assertNoFileDefinesSecret(gitops, snapshot, target);
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   if (path !== undefined) await assertPathIsFree(context.vault, path, context.call);
@@ -67,11 +67,11 @@ export async function planNewSecret(
   const newValues =
     request.category === 'bootstrap' ? await createValues(request.sources, randomBytes, provided) : undefined;
   const properties = propertyNames(request.sources);
-  const login = await loginOfNew(context, request.database, { target, path, properties });
+  const login = await loginForNewPassword(context, request.database, { target, path, properties });
   const files = await planFiles(gitops, snapshot, { request, target, path, newValues });
   await assertSecretIsFree(context, snapshot, files.object);
   const all = login === undefined ? files : await planLogin(context, snapshot, login, files);
-  const plan = { ...all, notes: [...takenOverNotes(context, files.object), ...all.notes] };
+  const plan = { ...all, notes: [...overwriteWarnings(context, files.object), ...all.notes] };
   const state = stateForNewSecret(context, gitops, { request, target, path, base, plan, login });
   if (newValues === undefined) return state;
   assertNothingLeaks(state, newValues, gitops.labels);
@@ -150,7 +150,7 @@ export function isStoredInVault(category: Category): boolean {
 }
 
 /** Threat: somebody has the values of a new secret written to a path that the configuration doesn't give it. */
-function pathOfNew(
+function pathForNewSecret(
   gitops: ProposalServices,
   { path: chosen }: NewSecretRequest,
   target: ObjectName,
@@ -235,7 +235,7 @@ export async function planEncryptedFile(
 ): Promise<Plan> {
   const { target, values } = request;
   const text = await snapshot.repository.readFile(rulesFile);
-  if (text === undefined) throw noRules();
+  if (text === undefined) throw noSopsRules();
   return manifests.newEncryptedSecret(snapshot, {
     target,
     category: 'bootstrap',
@@ -247,7 +247,7 @@ export async function planEncryptedFile(
   });
 }
 
-function noRules(): ChatelaineError {
+function noSopsRules(): ChatelaineError {
   return new ChatelaineError({
     code: 'sops-no-rule',
     doing: 'planning an encrypted Secret',

@@ -32,8 +32,8 @@ export function checkProposer({
   StepContext<Pick<ProposalRecord, 'object' | 'path' | 'progress'>>,
   'state' | 'permissions' | 'actor'
 >): void {
-  const right = progress.change === 'remove' ? 'remove' : 'propose';
-  permissions.require(actor, right, { namespace: object.namespace, path });
+  const permission = progress.change === 'remove' ? 'remove' : 'propose';
+  permissions.require(actor, permission, { namespace: object.namespace, path });
   if (progress.database !== undefined)
-    permissions.require(actor, right, { namespace: namespaceOf(progress.database), path });
+    permissions.require(actor, permission, { namespace: namespaceOf(progress.database), path });
 }

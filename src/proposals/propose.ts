@@ -44,7 +44,10 @@ export function proposeOperation(gitops: ProposalServices | undefined): Operatio
     lastingCard,
     steps: [
       { name: 'commit', run: undoOnFailure((context) => push(context, requireProposalServices(gitops))) },
-      { name: 'open', run: undoOnFailure((context) => open(context, requireProposalServices(gitops))) },
+      {
+        name: 'open',
+        run: undoOnFailure((context) => openPullRequest(context, requireProposalServices(gitops))),
+      },
       {
         name: 'hand-on',
         run: undoOnFailure((context) => handOver(context, requireProposalServices(gitops))),
@@ -77,9 +80,9 @@ function unlessTakenOverTooOften(
   context: StepContext<ProposeState>,
   step: (context: StepContext<ProposeState>) => Promise<void>,
 ): Promise<void> {
-  const most = maxTakeOvers / 2;
-  if (context.takenOver <= most || context.state.progress.proposal !== undefined) return step(context);
-  throw new ChatelaineError(takenOverTooOften(most));
+  const limit = maxTakeOvers / 2;
+  if (context.takenOver <= limit || context.state.progress.proposal !== undefined) return step(context);
+  throw new ChatelaineError(takenOverTooOften(limit));
 }
 
 const statesAfterUndo = {
@@ -145,7 +148,7 @@ async function push(context: StepContext<ProposeState>, { proposals }: ProposalS
   await context.save({ commit });
 }
 
-async function open(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {
+async function openPullRequest(context: StepContext<ProposeState>, gitops: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
   const { branch, text, edit } = context.state;
   // The person who changes the file opens the pull request.

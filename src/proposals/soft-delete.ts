@@ -27,7 +27,7 @@ export async function softDelete(
   const where = `${context.vault.mount}/${path}`;
   const call = context.within(deleteTimeoutMs);
   try {
-    const reason = reasonInCluster(context, path) ?? (await reasonInGit(context, gitops, path, call));
+    const reason = findUseInCluster(context, path) ?? (await findUseInGit(context, gitops, path, call));
     if (reason !== undefined) return keptProgress(where, reason);
     const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
       context.vault.metadata(path, call),
@@ -35,7 +35,7 @@ export async function softDelete(
     const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
     const lateReason = await retryWhileUnavailable(context.clock, call, async () => {
       // A reader can appear while the repository is searched or Vault is unavailable.
-      const inUse = reasonInCluster(context, path);
+      const inUse = findUseInCluster(context, path);
       if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
       return inUse;
     });
@@ -54,7 +54,7 @@ function keptProgress(where: string, reason: string): StepProgress {
   return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
 }
 
-function reasonInCluster(
+function findUseInCluster(
   { cluster, secretSync }: StepContext<ApplyState>,
   path: VaultPath,
 ): string | undefined {
@@ -63,7 +63,7 @@ function reasonInCluster(
   return readers.length > 0 ? `${readers.map(formatObjectName).join(', ')} names it` : undefined;
 }
 
-async function reasonInGit(
+async function findUseInGit(
   context: StepContext<ApplyState>,
   { manifests }: ProposalServices,
   path: VaultPath,

@@ -24,7 +24,7 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
   const call = context.within(Math.max(syncMs, 60_000));
   const result = await pollUntilSeen(context, call, () => checkObject(context, call));
   if (result !== undefined) {
-    await saveLive(context, result, isUnused(context));
+    await saveLive(context, result, isSecretUnused(context));
     return;
   }
   const unchanged =
@@ -36,7 +36,11 @@ function saveLive(context: StepContext<ApplyState>, live: StepProgress, isUnused
   return context.save({ progress: { ...context.state.progress, live }, isUnused });
 }
 
-function isUnused({ state: { object, progress }, cluster, workloads }: StepContext<ApplyState>): boolean {
+function isSecretUnused({
+  state: { object, progress },
+  cluster,
+  workloads,
+}: StepContext<ApplyState>): boolean {
   const { secret } = progress;
   return (
     secret !== undefined &&
@@ -61,8 +65,8 @@ async function pollUntilSeen(
     const result = await check().catch((error: unknown): CheckResult => {
       if (!isRecoverableOrFrozen(error, context.call)) throw error;
       const words = `it can’t be checked: ${error.wrong}`.slice(0, 500);
-      const mayPass = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
-      return mayPass ? 'not-yet' : { state: 'failed', words };
+      const isRetryable = isTransient(error) || isKnownError(error, ...retryableCodes) || call.signal.aborted;
+      return isRetryable ? 'not-yet' : { state: 'failed', words };
     });
     return result === 'not-yet' ? undefined : result;
   });

@@ -27,7 +27,7 @@ export function plannedWrite(sources: readonly ValueSource[], where: string): St
 }
 
 /** How long Vault may be away, and how long other work on the path may take. */
-const patienceMs = 10 * 60_000;
+const writeTimeoutMs = 10 * 60_000;
 
 /**
  * Writes the values of what was approved and merged. What only a person has is in Vault by now; the rest is generated here,
@@ -49,7 +49,7 @@ async function reportEntered(context: StepContext<ApplyState>, path: VaultPath):
   const names = userProvidedNames(sources);
   if (names.length === 0) return;
   const { vault, clock } = context;
-  const call = context.within(patienceMs);
+  const call = context.within(writeTimeoutMs);
   const missing =
     (await retryWhileUnavailable(clock, call, () => missingValues(vault, { path, sources }, call))) ?? names;
   if (missing.length > 0) {
@@ -110,16 +110,18 @@ async function writeGenerated(
   const { target, where = path, change } = context.state.progress;
   // Whoever rotates a sibling comes first.
   const what = `writing what was approved for ${target}`;
-  await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, patienceMs);
+  await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, writeTimeoutMs);
   // A path that this proposal makes has one first version, whoever wrote it: no request makes two.
   const isFirst = change === 'new' && generated.length === context.state.sources.length;
   const values =
-    isFirst && (await mayHaveWritten(context, path)) ? undefined : await create(context, generated, random);
+    isFirst && (await mayHaveWritten(context, path))
+      ? undefined
+      : await generateValues(context, generated, random);
   await writeValues(context, values, {
     target,
     path,
     expected: isFirst ? 0 : undefined,
-    patienceMs,
+    patienceMs: writeTimeoutMs,
     withOutcome: ({ state, version }) => {
       const { progress, missing } = context.state;
       const written =
@@ -131,7 +133,7 @@ async function writeGenerated(
   });
 }
 
-async function create(
+async function generateValues(
   context: StepContext<ApplyState>,
   generated: readonly ValueSource[],
   random: Random,
@@ -149,7 +151,7 @@ async function create(
 /** Whether a replica died, or lost an answer, over a write that was executed. */
 async function mayHaveWritten(context: StepContext<ApplyState>, path: VaultPath): Promise<boolean> {
   if (context.state.write?.state !== 'intended') return false;
-  const call = context.within(patienceMs);
+  const call = context.within(writeTimeoutMs);
   try {
     const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
       context.vault.metadata(path, call),

@@ -18,8 +18,8 @@ import type { DoctorCheck } from '../../src/ports/doctor.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { Snapshots } from '../../src/ports/snapshots.ts';
 import type { OperationSurface } from '../../src/ports/surface.ts';
-import { takeNewValues } from '../../src/proposals/bootstrap-values.ts';
-import { approvalOfFirstValues, approvedValues } from '../../src/proposals/first-values.ts';
+import { bootstrapValueHandler } from '../../src/proposals/bootstrap-values.ts';
+import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { ProposalServices } from '../../src/proposals/services.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { handleSetValues } from '../../src/secrets/set.ts';
@@ -177,7 +177,7 @@ export function openHouse(
   const takes: Readonly<Record<string, ValueHandler>> = {
     set: handleSetValues({
       approved: (call) => approvedValues({ gitops, gitHost }, call),
-      assertApproved: approvalOfFirstValues(gitops),
+      assertApproved: createFirstValueCheck(gitops),
       vault,
       ...clusterPorts(cluster),
       permissions,
@@ -186,7 +186,7 @@ export function openHouse(
       pendingValues: hand,
       clock,
     }),
-    new: takeNewValues({
+    new: bootstrapValueHandler({
       vault,
       ...clusterPorts(cluster),
       deployer: flux,

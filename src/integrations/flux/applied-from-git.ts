@@ -103,17 +103,17 @@ export class AppliedFromGit {
  * A Kustomization as it is cached: of what it applies, only ExternalSecrets, what they read by, and Kustomizations.
  * Threat: tenants add patches to one in their own namespace. Then nothing that it applies counts as approved.
  */
-export function readTracked(object: unknown): Kustomization | undefined {
+export function readCachedKustomization(object: unknown): Kustomization | undefined {
   const read = readKustomization(object);
   if (read === undefined) return undefined;
   const { data: ownership } = Owned.safeParse(object);
   const isApproved =
     read.namespace === read.source.namespace ||
     (ownership !== undefined && isAsApplied(ownership.metadata, (field) => field !== 'f:suspend'));
-  const inventory = isApproved ? read.inventory.filter(({ kind }) => tracked.includes(kind)) : [];
+  const inventory = isApproved ? read.inventory.filter(({ kind }) => trackedKinds.includes(kind)) : [];
   return { ...read, inventory };
 }
 
 const Owned = z.object({ metadata: Ownership });
 
-const tracked = ['ExternalSecret', 'SecretStore', 'VaultDynamicSecret', 'Kustomization'];
+const trackedKinds = ['ExternalSecret', 'SecretStore', 'VaultDynamicSecret', 'Kustomization'];

@@ -180,12 +180,12 @@ export class ApplyWatch {
 
   #read(kind: FluxKind, { namespace, name }: ObjectName): Promise<unknown> {
     const where = { kind, namespace, name };
-    return undefinedIfMissing(this.#options.api.get(where, doingOf(kind, where), this.#call));
+    return undefinedIfMissing(this.#options.api.get(where, describeRead(kind, where), this.#call));
   }
 
   #assertParsed<T>(kind: FluxKind, name: ObjectName, object: T | undefined): T {
     if (object !== undefined) return object;
-    throw unexpectedAnswer({ verb: 'get', where: { kind, ...name }, doing: doingOf(kind, name) });
+    throw unexpectedAnswer({ verb: 'get', where: { kind, ...name }, doing: describeRead(kind, name) });
   }
 }
 
@@ -194,6 +194,6 @@ const Requested = z.object({
   status: z.object({ lastHandledReconcileAt: z.string().optional() }).nullish(),
 });
 
-function doingOf(kind: FluxKind, name: ObjectName): string {
+function describeRead(kind: FluxKind, name: ObjectName): string {
   return `reading ${kind} ${formatObjectName(name)}`;
 }

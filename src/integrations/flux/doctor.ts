@@ -34,12 +34,16 @@ export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
         }
         // Of an OCIRepository nothing can be seen.
         const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
-        const sight = { ...status, sources };
-        if (sight.kustomizations.length === 0) {
+        const objects = { ...status, sources };
+        if (objects.kustomizations.length === 0) {
           return [fluxFindings.ok('Flux applies nothing here', 'there is no Kustomization')];
         }
-        const reverting = await inspectReverting(inspection.send, call);
-        return [...checkOwnKustomization(sight, inspection.namespace), ...checkOthers(sight), ...reverting];
+        const reverting = await checkRevertedAnnotations(inspection.send, call);
+        return [
+          ...checkOwnKustomization(objects, inspection.namespace),
+          ...checkOthers(objects),
+          ...reverting,
+        ];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [fluxFindings.fromError('unknown', error)];
@@ -70,7 +74,7 @@ const Managed = z.object({
 /**
  * Flux restores what is in Git. If that has one of the bot's annotations, they keep overwriting each other.
  */
-async function inspectReverting(send: Send, call: Call): Promise<readonly Finding[]> {
+async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonly Finding[]> {
   const read = (object: unknown): string | undefined => {
     const { metadata } = Managed.safeParse(object).data ?? {};
     const isContested = metadata?.managedFields.some(
@@ -98,25 +102,25 @@ const ownKinds = [
 ];
 
 /** Checks the Kustomization that applies the bot, and its source. */
-function checkOwnKustomization(sight: FluxObjects, namespace: string): readonly Finding[] {
+function checkOwnKustomization(objects: FluxObjects, namespace: string): readonly Finding[] {
   const own = ownKinds
-    .map((kind) => findApplyingKustomization(sight, { namespace, name: 'chatelaine', ...kind }))
+    .map((kind) => findApplyingKustomization(objects, { namespace, name: 'chatelaine', ...kind }))
     .find((each) => each !== undefined);
   if (own === undefined) {
     const evidence = `no inventory has HelmRelease or Deployment ${namespace}/chatelaine in it`;
     return [fluxFindings.unknown('which Kustomization applies the bot itself', evidence)];
   }
   const what = `Kustomization ${formatObjectName(own)}, which applies the bot,`;
-  const source = sight.sources.find(
+  const source = objects.sources.find(
     ({ namespace: sourceNamespace, name }) =>
       sourceNamespace === own.source.namespace && name === own.source.name,
   );
   const problems = [
-    ...(own.suspended ? [suspended([{ ...own, kind: 'kustomization' }], `${what} is suspended`)] : []),
-    ...(own.ready.status === 'True' ? [] : [notReady(`${what} is not Ready`, own)]),
+    ...(own.suspended ? [suspendedFinding([{ ...own, kind: 'kustomization' }], `${what} is suspended`)] : []),
+    ...(own.ready.status === 'True' ? [] : [notReadyFinding(`${what} is not Ready`, own)]),
     ...(source === undefined || source.ready.status === 'True'
       ? []
-      : [notReady(`the source of ${what.slice(0, -1)} is not Ready`, source)]),
+      : [notReadyFinding(`the source of ${what.slice(0, -1)} is not Ready`, source)]),
   ];
   return problems.length > 0
     ? problems
@@ -125,7 +129,7 @@ function checkOwnKustomization(sight: FluxObjects, namespace: string): readonly 
 
 type Suspended = ObjectName & { readonly kind: 'kustomization' | 'gitrepository' };
 
-function suspended(objects: readonly [Suspended, ...Suspended[]], what: string): Finding {
+function suspendedFinding(objects: readonly [Suspended, ...Suspended[]], what: string): Finding {
   const [first] = objects;
   return fluxFindings.warning(what, listSome(objects.map(formatObjectName)), [
     'What is merged there is not applied until somebody resumes it: ',
@@ -133,13 +137,13 @@ function suspended(objects: readonly [Suspended, ...Suspended[]], what: string):
   ]);
 }
 
-const listFlux = { code: 'kubectl get kustomizations,gitrepositories -A' };
+const listCommand = { code: 'kubectl get kustomizations,gitrepositories -A' };
 
 type FluxObject = Pick<Kustomization, 'namespace' | 'name' | 'ready'>;
 
-function notReady(what: string, { ready, namespace, name }: FluxObject): Finding {
+function notReadyFinding(what: string, { ready, namespace, name }: FluxObject): Finding {
   const message = ready.message === '' ? 'it says nothing yet' : ready.message;
-  return fluxFindings.warning(what, `${namespace}/${name}: ${message}`, [listFlux]);
+  return fluxFindings.warning(what, `${namespace}/${name}: ${message}`, [listCommand]);
 }
 
 function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding[] {
@@ -156,14 +160,14 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
   const found = [
     ...(firstSuspended === undefined
       ? []
-      : [suspended([firstSuspended, ...otherSuspended], 'objects of Flux are suspended')]),
+      : [suspendedFinding([firstSuspended, ...otherSuspended], 'objects of Flux are suspended')]),
     ...(failing.length === 0
       ? []
       : [
           fluxFindings.warning(
             'objects of Flux fail: what is merged may not be applied',
             listSome(failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`)),
-            [listFlux],
+            [listCommand],
           ),
         ]),
     ...(unencrypted.length === 0

@@ -9,7 +9,7 @@ import type { ReadyCondition } from '../../ports/secret-sync.ts';
  * which has included the data of a Secret (kustomize-controller#419). Its text is matched here and goes no
  * further, neither to Slack nor into a Lease.
  */
-export function explained(
+export function safeReadyCondition(
   resource: 'kustomization' | 'gitrepository' | 'helmrelease',
   { namespace, name }: ObjectName,
   conditions: Conditions = [],

@@ -6,7 +6,7 @@ import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
 import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import { explained } from './failures.ts';
+import { safeReadyCondition } from './failures.ts';
 
 export interface Kustomization extends ObjectName {
   readonly uid: string;
@@ -127,7 +127,7 @@ export function readKustomization(object: unknown): Kustomization | undefined {
       variables: variablesOf(spec.postBuild),
     }),
     ...statusOf(status, kind),
-    ready: explained('kustomization', metadata, status?.conditions),
+    ready: safeReadyCondition('kustomization', metadata, status?.conditions),
   };
 }
 
@@ -230,7 +230,7 @@ export function readGitSource(object: unknown): GitSource | undefined {
     secret: spec.secretRef?.name,
     folders: spec.sparseCheckout.map(folderOf),
     suspended: spec.suspend === true,
-    ready: explained('gitrepository', metadata, status?.conditions),
+    ready: safeReadyCondition('gitrepository', metadata, status?.conditions),
     ...omitNullish({ branch: branchOf(spec.ref ?? {}), fetched: commitOf(status?.artifact?.revision) }),
   };
 }

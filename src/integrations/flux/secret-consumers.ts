@@ -7,7 +7,7 @@ import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
-import { explained } from './failures.ts';
+import { safeReadyCondition } from './failures.ts';
 
 /*
  * Objects of Flux that fill values of a Secret into what they apply: a Kustomization by spec.postBuild.substituteFrom, a
@@ -15,7 +15,7 @@ import { explained } from './failures.ts';
  */
 
 /** What is cached of one. */
-export interface FluxUser {
+export interface FluxConsumer {
   readonly uid: string;
   readonly resourceVersion: string;
   readonly generation: number;
@@ -88,23 +88,23 @@ const Manifest = z.object({
 type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything else. */
-export function readFluxUser(kind: ReconciledKind, object: unknown): FluxUser {
+export function readFluxConsumer(kind: ReconciledKind, object: unknown): FluxConsumer {
   const manifest = Manifest.parse(object);
   const { annotations, ...identity } = manifest.metadata;
   const mark = bounded(annotations?.[ownAnnotations.reconcile] ?? '') || undefined;
   return {
     ...identity,
-    secrets: kind === 'Kustomization' ? filledFrom(manifest) : valuesFrom(manifest),
+    secrets: kind === 'Kustomization' ? substituteFromSecrets(manifest) : valuesFromSecrets(manifest),
     mark,
     progress: progressOf(kind, manifest, mark),
   };
 }
 
-function filledFrom({ spec: { postBuild } }: Manifest): FluxUser['secrets'] {
+function substituteFromSecrets({ spec: { postBuild } }: Manifest): FluxConsumer['secrets'] {
   return new Map(postBuild?.substituteFrom.slice(0, maxSources).map(({ name }) => [name, []]));
 }
 
-function valuesFrom({ spec }: Manifest): FluxUser['secrets'] {
+function valuesFromSecrets({ spec }: Manifest): FluxConsumer['secrets'] {
   const bySecret = Map.groupBy(spec.valuesFrom.slice(0, maxSources), ({ name }) => name);
   return new Map([...bySecret].map(([name, all]) => [name, all.map(({ valuesKey }) => valuesKey)]));
 }
@@ -117,9 +117,13 @@ function progressOf(
   mark: string | undefined,
 ): FluxProgress {
   const { conditions, lastHandledReconcileAt, lastAttemptedConfigDigest, history } = status ?? noStatus;
-  const ready = explained(kind === 'Kustomization' ? 'kustomization' : 'helmrelease', metadata, conditions);
+  const ready = safeReadyCondition(
+    kind === 'Kustomization' ? 'kustomization' : 'helmrelease',
+    metadata,
+    conditions,
+  );
   // After a failure it is said to be at work, too: until the next try.
-  const isAtWork =
+  const isReconciling =
     ready.status === 'True' &&
     conditions.some((each) => each.type === 'Reconciling' && each.status === 'True');
   // A Kustomization becomes Ready anew each time; a HelmRelease stays Ready until its next upgrade.
@@ -128,7 +132,7 @@ function progressOf(
     suspended: spec.suspend === true,
     isAnswered: mark !== undefined && lastHandledReconcileAt === mark,
     values: lastAttemptedConfigDigest,
-    ready: isAtWork ? { ...ready, status: 'Unknown' } : ready,
+    ready: isReconciling ? { ...ready, status: 'Unknown' } : ready,
     succeededAt: ready.status === 'True' ? succeededAt : undefined,
     interval: parseDuration(spec.interval) > 0 ? shortDuration(spec.interval) : undefined,
   };
@@ -138,25 +142,25 @@ function progressOf(
  * The outcome once Flux has taken a Secret's new values; undefined until then. A Kustomization is asked to, and its answer
  * proves it. A HelmRelease can't be asked, since the bot may only read it: that it has other values than before proves it.
  */
-export function evaluateFlux(
+export function evaluateReconciliation(
   { workload, values }: Pick<RolloutBaseline, 'workload' | 'values'>,
   progress: FluxProgress,
 ): RolloutOutcome | undefined {
   const { suspended, isAnswered, ready } = progress;
   // Suspended, it answers with Ready=True, and applies nothing.
-  if (suspended) return { state: 'failed', reason: 'it is suspended', message: resumeFirst };
-  const isTaken = workload.kind === 'Kustomization' ? isAnswered : progress.values !== values;
-  if (!isTaken || ready.status === 'Unknown' || ready.reason === waitingReason) return undefined;
+  if (suspended) return { state: 'failed', reason: 'it is suspended', message: suspendedMessage };
+  const hasNewValues = workload.kind === 'Kustomization' ? isAnswered : progress.values !== values;
+  if (!hasNewValues || ready.status === 'Unknown' || ready.reason === waitingReason) return undefined;
   if (ready.status === 'True') return { state: 'ready', replicas: 0 };
   return { state: 'failed', reason: 'Flux could not apply it', message: ready.message.replaceAll('`', '') };
 }
 
-export const resumeFirst = 'Flux applies nothing until somebody resumes it';
+export const suspendedMessage = 'Flux applies nothing until somebody resumes it';
 
 const waitingReason = 'DependencyNotReady';
 
 /** What is said if that took too long. */
-export function lateFlux(progress: FluxProgress | undefined): RolloutOutcome {
+export function lateReconciliation(progress: FluxProgress | undefined): RolloutOutcome {
   const message =
     progress?.ready.reason === waitingReason
       ? 'Flux waits until what it depends on is ready'

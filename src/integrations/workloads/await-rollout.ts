@@ -8,7 +8,7 @@ import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/workloads.ts';
 import { isReconciled } from '../../ports/workloads.ts';
-import { evaluateFlux, lateFlux } from '../flux/secret-consumers.ts';
+import { evaluateReconciliation, lateReconciliation } from '../flux/secret-consumers.ts';
 import type { RolloutContext } from './context.ts';
 import { evaluateRollout, lateRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
@@ -69,7 +69,7 @@ class RolloutWatch {
     }
     if (!isTimeout(signal)) throw signal.reason;
     return isReconciled(this.#ticket.workload.kind)
-      ? lateFlux(this.#workload?.flux)
+      ? lateReconciliation(this.#workload?.flux)
       : lateRollout(this.#workload?.rollout, this.#ticket.generation);
   }
 
@@ -92,7 +92,7 @@ class RolloutWatch {
     const { rollout, flux } = this.#workload;
     return flux === undefined
       ? evaluateRollout(workload.kind, rollout, generation)
-      : evaluateFlux(this.#ticket, flux);
+      : evaluateReconciliation(this.#ticket, flux);
   }
 
   /** Polls occasionally, in case the watch is broken. */

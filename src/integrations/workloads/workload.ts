@@ -7,7 +7,7 @@ import { Namespace, ResourceName } from '../../core/names.ts';
 import type { ReconciledKind, SecretUse, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
 import { isReconciled } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
-import { readFluxUser, resumeFirst } from '../flux/secret-consumers.ts';
+import { readFluxConsumer, suspendedMessage } from '../flux/secret-consumers.ts';
 import type { OwnPassword } from './database-images.ts';
 import { ownPasswordsOf } from './database-images.ts';
 import type { SecretUses } from './pod-spec.ts';
@@ -159,7 +159,7 @@ function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSu
 }
 
 function summariseFluxUser(kind: ReconciledKind, object: unknown): WorkloadSummary {
-  const { namespace, name, uid, resourceVersion, generation, secrets, mark, progress } = readFluxUser(
+  const { namespace, name, uid, resourceVersion, generation, secrets, mark, progress } = readFluxConsumer(
     kind,
     object,
   );
@@ -170,7 +170,7 @@ function summariseFluxUser(kind: ReconciledKind, object: unknown): WorkloadSumma
     resourceVersion,
     uses: new Map([...secrets.keys()].map((secret) => [secret, new Set([use])])),
     keys: secrets,
-    notRestartedReason: progress.suspended ? `it is suspended: ${resumeFirst}` : undefined,
+    notRestartedReason: progress.suspended ? `it is suspended: ${suspendedMessage}` : undefined,
     replicas: 0,
     mark,
     rolledOutAt: progress.succeededAt,

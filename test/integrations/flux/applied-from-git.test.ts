@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { RepositoryName } from '../../../src/core/names.ts';
-import { AppliedFromGit, readTracked } from '../../../src/integrations/flux/applied-from-git.ts';
+import { AppliedFromGit, readCachedKustomization } from '../../../src/integrations/flux/applied-from-git.ts';
 import type { GitSource, Kustomization } from '../../../src/integrations/flux/objects.ts';
 import { objectName } from '../../support/fake-cluster.ts';
 import { gitSource, kustomization } from '../../support/flux-objects.ts';
@@ -57,7 +57,7 @@ describe('an ExternalSecret is applied from the reviewed repository', () => {
     ['patched by hand', [{ 'f:path': {} }, { 'f:patches': {} }], []],
   ])('by a Kustomization in its own namespace that is %s: %j', (_words, fields, applied) => {
     const managers = ['kustomize-controller', 'kubectl-edit'];
-    const read = readTracked({
+    const read = readCachedKustomization({
       metadata: {
         namespace: 'media',
         name: 'jellyfin',

@@ -13,11 +13,11 @@ export interface ReviewedRepository {
   readonly name: RepositoryName;
   readonly branch: string;
   readonly url?: string;
-  /** The folders that are packed from it for OCIRepositories, by `namespace/name`. */
+  /** The repository directory that each OCIRepository is built from, by `namespace/name`. */
   readonly artifacts?: Readonly<Record<string, string>>;
 }
 
-/** Flux's objects in the cluster, and the ExternalSecrets that they apply from the reviewed repository. */
+/** Indexes the Flux objects in the cluster, and the ExternalSecrets that they apply from the reviewed repository. */
 export class AppliedFromGit {
   readonly #repository: ReviewedRepository;
   readonly #sources = new Map<string, GitSource>();
@@ -59,10 +59,10 @@ export class AppliedFromGit {
   }
 
   /**
-   * Starts with the Kustomizations in the same namespace as their GitRepository, and follows those that they
-   * apply, if their source is in that namespace, too. Threat: a tenant creates a Kustomization in their own
-   * namespace and writes whatever they like into its status; or their own Kustomization, with their own
-   * source, applies another that names the shared source.
+   * Starts with the Kustomizations that are in the same namespace as their GitRepository. Then follows the
+   * Kustomizations that those apply, if their source is in that namespace too. Threat: a tenant creates a
+   * Kustomization in their own namespace and forges its status. Or the tenant's own Kustomization, with their own
+   * source, applies another one that names the shared source.
    */
   #findApplied(): ReadonlyMap<string, ReadonlySet<Namespace>> {
     const applied = new Map<string, Set<Namespace>>();
@@ -88,7 +88,7 @@ export class AppliedFromGit {
     return applied;
   }
 
-  /** What a suspended Kustomization has applied can be changed by anybody without being reverted. */
+  /** A suspended Kustomization doesn't count, because anyone can change its objects without Flux reverting them. */
   #isReviewed({ source, suspended }: Kustomization): boolean {
     const found = source.kind === 'GitRepository' ? this.#sources.get(formatObjectName(source)) : undefined;
     return (
@@ -100,8 +100,9 @@ export class AppliedFromGit {
 }
 
 /**
- * A Kustomization as it is cached: of what it applies, only ExternalSecrets, what they read by, and Kustomizations.
- * Threat: tenants add patches to one in their own namespace. Then nothing that it applies counts as approved.
+ * Parses a Kustomization for the cache. Its inventory is reduced to ExternalSecrets, their stores and generators, and
+ * Kustomizations. Threat: a tenant adds patches to a Kustomization in their own namespace. In that case, nothing that
+ * it applies counts as reviewed.
  */
 export function readCachedKustomization(object: unknown): Kustomization | undefined {
   const read = readKustomization(object);

@@ -1,3 +1,5 @@
+/** Asks Flux to apply a commit, then follows its progress. */
+
 import { z } from 'zod';
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
@@ -22,7 +24,7 @@ export interface ApplyWatchOptions {
   /** How long Flux may retry before a failure is reported. */
   readonly failureGraceMs: number;
   readonly pollMs: number;
-  /** When to ask a source again that has answered without having the commit. */
+  /** How long to wait before asking a source again, if it has reconciled without fetching the commit. */
   readonly refetchAfterMs: number;
 }
 
@@ -30,7 +32,6 @@ type StepResult = ApplyOutcome | 'waiting';
 
 type FluxKind = 'Kustomization' | 'GitRepository';
 
-/** Asks Flux to apply a commit, and waits until it has. */
 export class ApplyWatch {
   readonly #options: ApplyWatchOptions;
   readonly #request: CommitToApply;
@@ -39,7 +40,7 @@ export class ApplyWatch {
   readonly #knownDescendants = new Map<CommitId, boolean>();
   #attempts = 0;
   #handledAt: number | undefined;
-  /** The object that fails now, and since when. */
+  /** The object that is currently failing, and since when. */
   #failing: { readonly what: string; readonly since: number } | undefined;
   #isRequested = false;
   #waitingFor = 'Flux has not answered yet';
@@ -60,7 +61,7 @@ export class ApplyWatch {
     return outcome ?? { state: 'late', what: this.#waitingFor };
   }
 
-  /** The wait survives a brief outage of the API server, and somebody else asking Flux at the same time. */
+  /** The wait survives a brief outage of the API server, and someone else requesting a reconcile at the same time. */
   #tolerate(error: unknown): 'waiting' {
     if (this.#call.signal.aborted) return 'waiting';
     if (!isTransient(error) && !isKnownError(error, 'kubernetes-conflict')) throw error;
@@ -78,7 +79,8 @@ export class ApplyWatch {
     if (applied !== undefined && (await this.#contains(applied)))
       return { state: 'applied', commit: applied };
     if (suspended) return { state: 'suspended', what };
-    // The bot may not ask an OCIRepository to fetch: that does in its own time, once somebody has packed the commit.
+    // The bot has no permission to reconcile an OCIRepository. It fetches at its own interval, once the commit's
+    // artifact has been published.
     if (source.kind === 'OCIRepository') return this.#checkKustomization(kustomization, what);
     if (source.kind !== 'GitRepository') {
       const message = `what Flux takes from ${source.kind} ${source.name} can't be followed`;
@@ -87,7 +89,7 @@ export class ApplyWatch {
     return (await this.#checkSource(source)) ?? (await this.#checkKustomization(kustomization, what));
   }
 
-  /** Undefined once the source has the commit. */
+  /** Returns undefined once the source has the commit. */
   async #checkSource(name: ObjectName): Promise<StepResult | undefined> {
     const what = `GitRepository ${formatObjectName(name)}`;
     const object = await this.#read('GitRepository', name);
@@ -103,7 +105,7 @@ export class ApplyWatch {
     return this.#wait(`${what} has fetched ${has}, without the commit ${this.#request.commit.slice(0, 7)}`);
   }
 
-  /** Whether the source has handled our mark. Sets the mark if it is missing. */
+  /** Whether the source has handled the bot's reconcile request. Sends the request if it hasn't been sent yet. */
   async #isHandled(object: unknown, name: ObjectName): Promise<boolean> {
     const mark = this.#attempts === 0 ? this.#mark : `${this.#mark}.${this.#attempts}`;
     const { metadata, status } = Requested.safeParse(object).data ?? {};
@@ -113,7 +115,7 @@ export class ApplyWatch {
     return false;
   }
 
-  /** A Git host may show a merge only some moments after reporting it. */
+  /** A Git host may take a moment to serve a merge that it has already reported. */
   #refetchLater(): void {
     const now = this.#options.clock.monotonic();
     this.#handledAt ??= now;
@@ -145,7 +147,7 @@ export class ApplyWatch {
     return 'waiting';
   }
 
-  /** For what hasn't failed, or no longer does. */
+  /** Keeps waiting for an object that isn't failing, and forgets any earlier failure. */
   #wait(what: string): 'waiting' {
     this.#failing = undefined;
     this.#waitingFor = what;

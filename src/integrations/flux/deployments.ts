@@ -82,7 +82,7 @@ function findApplier(flux: FluxObjects, object: AppliedObject, branch?: GitBranc
   };
 }
 
-/** Of the Kustomizations that follow the branch, picks the one with the longest path that contains the file. */
+/** Among the Kustomizations that follow the branch, picks the one with the longest path that contains the file. */
 function findCoverage(flux: FluxObjects, location: GitLocation): Coverage {
   const sources = flux.sources.filter(({ url }) => isSameRepository(url, location.url));
   const following = sources.filter(({ branch }) => branch === location.branch);

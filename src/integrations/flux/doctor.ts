@@ -1,3 +1,5 @@
+/** Doctor checks for Flux. */
+
 import { z } from 'zod';
 import { ownAnnotations } from '../../clients/kubernetes/api.ts';
 import { listOf } from '../../clients/kubernetes/fields.ts';
@@ -22,7 +24,7 @@ export interface FluxInspection extends FluxReader {
 
 const fluxFindings = findingsFor('Flux');
 
-/** Inspects whether Flux applies the bot and everything else, and leaves the bot's changes alone. */
+/** Checks that Flux applies the bot and everything else, and that it doesn't revert the bot's annotations. */
 export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
   return {
     area: 'Flux',
@@ -32,7 +34,7 @@ export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
         if (status.state === 'not-installed') {
           return [fluxFindings.ok('Flux is not installed', 'the API server knows no kustomizations')];
         }
-        // Of an OCIRepository nothing can be seen.
+        // The bot can't read OCIRepositories, so there is nothing to check for them.
         const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
         const objects = { ...status, sources };
         if (objects.kustomizations.length === 0) {
@@ -72,7 +74,8 @@ const Managed = z.object({
 });
 
 /**
- * Flux restores what is in Git. If that has one of the bot's annotations, they keep overwriting each other.
+ * Finds ExternalSecrets that have the bot's annotation in Git. Flux and the bot would keep overwriting each other's
+ * value.
  */
 async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonly Finding[]> {
   const read = (object: unknown): string | undefined => {
@@ -95,7 +98,7 @@ async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonl
   ];
 }
 
-/** How Flux applies the bot: as a release, or as plain objects. */
+/** Flux installs the bot either as a Helm release or as plain manifests. */
 const ownKinds = [
   { group: 'helm.toolkit.fluxcd.io', kind: 'HelmRelease' },
   { group: 'apps', kind: 'Deployment' },

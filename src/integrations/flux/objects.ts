@@ -1,3 +1,5 @@
+/** Parses Flux Kustomizations and GitRepositories. */
+
 import { join } from 'node:path/posix';
 import { z } from 'zod';
 import { boundedText, Conditions, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
@@ -11,28 +13,31 @@ import { safeReadyCondition } from './failures.ts';
 export interface Kustomization extends ObjectName {
   readonly uid: string;
   readonly source: SourceName;
-  /** From the root of the repository, without `./`, leading or trailing slashes; empty for the root. */
+  /** Relative to the repository root, without `./` and without leading or trailing slashes. Empty for the root. */
   readonly path: string;
-  /** Set on every object that it applies, so the files that it covers name no namespace themselves. */
+  /** Flux sets this namespace on every object that it applies, so the covered files name no namespace themselves. */
   readonly targetNamespace?: Namespace;
-  /** Folders of kustomize's components that it adds to what its path builds, from the root. */
+  /** The directories of the kustomize components that it adds, relative to the repository root. */
   readonly components: readonly string[];
   /**
-   * What `${…}` in its files is replaced by; absent if it stays. What comes from ConfigMaps and Secrets (substituteFrom) is
-   * not in here.
+   * The values that replace `${…}` in its files. Absent if it substitutes nothing. Values from ConfigMaps and Secrets
+   * (substituteFrom) are not included.
    */
   readonly variables?: Readonly<Record<string, string>>;
-  /** How it reads encrypted files; absent: it can't. */
+  /** How it decrypts files. Absent if it can't. */
   readonly decryption?: { readonly provider: string; readonly secret?: string };
-  /** Secrets in its namespace that it needs: to decrypt, to fill in variables, to reach another cluster. */
+  /**
+   * The Secrets in its namespace that it needs for decryption, for variable substitution, or to reach another
+   * cluster.
+   */
   readonly secrets: readonly string[];
   readonly prunes: boolean;
   /** Whether it is Ready only once everything that it applies is. */
   readonly waits: boolean;
   readonly suspended: boolean;
-  /** It applies nothing until these are Ready. */
+  /** The Kustomizations that must be Ready before this one applies anything. */
   readonly dependsOn: readonly ObjectName[];
-  /** The message is our own: Flux's can quote a Secret. */
+  /** The message is in the bot's own words, because Flux's message can quote a Secret. */
   readonly ready: ReadyCondition;
   /** The last commit that was applied and passed the health checks; absent before the first. */
   readonly applied?: CommitId;
@@ -42,23 +47,26 @@ export interface Kustomization extends ObjectName {
 }
 
 export interface SourceName {
-  /** GitRepository, or OCIRepository. Others (Bucket, ExternalArtifact) are named, and can't be followed. */
+  /**
+   * GitRepository or OCIRepository. Other kinds (Bucket, ExternalArtifact) can be named in messages, but can't be
+   * traced to Git.
+   */
   readonly kind: string;
   readonly namespace: Namespace;
   readonly name: ResourceName;
 }
 
-/** What a branch of a repository comes from. */
+/** A Flux source that tracks a Git repository. */
 export interface GitSource extends ObjectName {
-  /** OCIRepository: the configuration says which folder it is packed from. Nothing else is known of it. */
+  /** For an OCIRepository, the bot only knows the directory that the configuration says it is built from. */
   readonly kind: 'GitRepository' | 'OCIRepository';
   readonly uid: string;
   readonly url: string;
   /** The branch that it follows; absent if it follows a tag, a version or a commit. */
   readonly branch?: string;
-  /** The Secret in its namespace that it logs in with. */
+  /** The Secret in its namespace that holds its credentials. */
   readonly secret?: string;
-  /** The only folders that it fetches; empty if it fetches everything. */
+  /** The directories of a sparse checkout. Empty if it fetches everything. */
   readonly folders: readonly string[];
   readonly suspended: boolean;
   readonly ready: ReadyCondition;
@@ -143,7 +151,7 @@ export function folderOf(path: string): string {
     .join('/');
 }
 
-/** Of those that stand in the object itself, only what can be part of a name matters. */
+/** Keeps only the inline variables that are short enough to be part of an object's name. */
 function variablesOf(
   postBuild: z.infer<typeof KustomizationManifest>['spec']['postBuild'],
 ): Kustomization['variables'] {
@@ -174,7 +182,7 @@ function decryptionOf(
   return { provider: decryption.provider, ...omitNullish({ secret: decryption.secretRef?.name }) };
 }
 
-/** The revision of anything but a GitRepository is a digest; the commit that it was packed from is its origin. */
+/** For any source but a GitRepository, the revision is a digest, and the origin revision holds the commit. */
 function statusOf(status: z.infer<typeof KustomizationManifest>['status'], sourceKind: string) {
   const isGit = sourceKind === 'GitRepository';
   return {
@@ -235,7 +243,7 @@ export function readGitSource(object: unknown): GitSource | undefined {
   };
 }
 
-/** Threat: an address that contains a token is shown on a card or in a log. */
+/** Threat: a URL that contains a token is shown in a message or a log. */
 function withoutCredentials(url: string): string {
   return oneLine(url.replace(/^([a-z]+:\/\/)[^/\s]*@/i, '$1'), 500);
 }

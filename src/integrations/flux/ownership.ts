@@ -11,7 +11,7 @@ const ManagedFields = listOf(
   }),
 ).catch([]);
 
-/** The part of an object's metadata that says who has set what. */
+/** The part of an object's metadata that records which manager has set each field. */
 export const Ownership = z.object({ annotations: StringMap, managedFields: ManagedFields });
 
 export type Ownership = z.infer<typeof Ownership>;
@@ -23,8 +23,9 @@ const unmanaged: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Threat: somebody adds an entry by hand, and Flux leaves it as it is. A manager's name can be forged, but
- * whatever is owned under Flux's name is reverted when Flux applies the object again.
+ * Whether only Flux has set these spec fields. Threat: someone adds an entry by hand, and Flux leaves it in place. A
+ * manager's name can be forged, but any field that is owned under Flux's name is reverted when Flux next applies the
+ * object.
  */
 export function isAsApplied(
   { managedFields, annotations = {} }: Ownership,

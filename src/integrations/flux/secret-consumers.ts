@@ -10,8 +10,9 @@ import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../port
 import { safeReadyCondition } from './failures.ts';
 
 /*
- * Objects of Flux that fill values of a Secret into what they apply: a Kustomization by spec.postBuild.substituteFrom, a
- * HelmRelease by spec.valuesFrom. No pod shows such a use, and a changed Secret alone has neither look again.
+ * A Kustomization substitutes values through spec.postBuild.substituteFrom, and a HelmRelease through
+ * spec.valuesFrom. No pod spec shows such a use, and changing the Secret doesn't by itself make either of them
+ * reconcile.
  */
 
 /** What is cached of one. */
@@ -21,29 +22,38 @@ export interface FluxConsumer {
   readonly generation: number;
   readonly namespace: Namespace;
   readonly name: ResourceName;
-  /** Of its own namespace, with the keys that it takes of each; none if it takes all. */
+  /**
+   * The Secrets in its namespace that it uses, each with the keys that it reads. The list is empty if it reads every
+   * key.
+   */
   readonly secrets: ReadonlyMap<string, readonly string[]>;
-  /** The last request to reconcile, whoever made it. */
+  /** The last reconcile request, no matter who made it. */
   readonly mark?: string;
   readonly progress: FluxProgress;
 }
 
-/** How far Flux is. */
+/** The state of Flux's work on an object. */
 export interface FluxProgress {
   readonly suspended: boolean;
-  /** Whether the last request has been answered: by a reconciliation that began after it. */
+  /** Whether Flux has handled the last request, with a reconcile that started after it. */
   readonly isAnswered: boolean;
   /** The digest of the values that a HelmRelease was last installed with, successfully or not. */
   readonly values?: string;
-  /** Unknown while Flux is at work. The message is our own: Flux's can quote a Secret. */
+  /**
+   * Unknown while Flux is reconciling. The message is in the bot's own words, because Flux's message can quote a
+   * Secret.
+   */
   readonly ready: ReadyCondition;
-  /** When it last succeeded, ISO 8601. */
+  /** When the last successful reconcile happened, ISO 8601. */
   readonly succeededAt?: string;
-  /** How often Flux looks by itself: `1h`. */
+  /** How often Flux reconciles automatically, such as `1h`. */
   readonly interval?: string;
 }
 
-/** More than anybody lists. Threat: an object with tens of thousands of names, cached in every replica. */
+/**
+ * More sources than any realistic object has. Threat: an object with tens of thousands of names, cached in every bot
+ * pod.
+ */
 const maxSources = 100;
 
 const Source = z.object({
@@ -52,7 +62,7 @@ const Source = z.object({
   valuesKey: z.string().max(253).default('values.yaml'),
 });
 
-/** Leaves out ConfigMaps, and what no Secret can be called. */
+/** Skips ConfigMaps, and names that aren't valid for a Secret. */
 const Sources = z
   .array(z.unknown())
   .nullish()
@@ -126,7 +136,8 @@ function progressOf(
   const isReconciling =
     ready.status === 'True' &&
     conditions.some((each) => each.type === 'Reconciling' && each.status === 'True');
-  // A Kustomization becomes Ready anew each time; a HelmRelease stays Ready until its next upgrade.
+  // A Kustomization's Ready condition gets a new timestamp on every reconcile. A HelmRelease stays Ready until its
+  // next upgrade.
   const succeededAt = kind === 'Kustomization' ? ready.since : history[0]?.lastDeployed;
   return {
     suspended: spec.suspend === true,
@@ -139,8 +150,9 @@ function progressOf(
 }
 
 /**
- * The outcome once Flux has taken a Secret's new values; undefined until then. A Kustomization is asked to, and its answer
- * proves it. A HelmRelease can't be asked, since the bot may only read it: that it has other values than before proves it.
+ * Returns the outcome once Flux has applied a Secret's new values, and undefined until then. A Kustomization is
+ * verified by its response to the bot's reconcile request. The bot has read-only access to HelmReleases, so a
+ * HelmRelease is verified by a change in its values digest.
  */
 export function evaluateReconciliation(
   { workload, values }: Pick<RolloutBaseline, 'workload' | 'values'>,

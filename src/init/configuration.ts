@@ -6,7 +6,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { permissionNames } from '../permissions/permissions.ts';
-import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/doctor.ts';
+import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
 import type { AppLayout } from './layout.ts';
 import { mostCommon } from './layout.ts';
 

@@ -5,7 +5,7 @@ import type { PropertyName } from '../core/names.ts';
 import { GitLogin, Namespace } from '../core/names.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { closestMatch, quote, trimEndSlashes } from '../core/text.ts';
-import type { VaultStore } from '../ports/doctor.ts';
+import type { VaultStore } from '../ports/survey.ts';
 import type { GitRemote } from './configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';
 

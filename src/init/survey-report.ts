@@ -1,7 +1,7 @@
 /** Describes to the user what `init` found in the cluster. */
 
 import { count, plural } from '../core/text.ts';
-import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/doctor.ts';
+import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
 import type { AppLayout, Source } from './layout.ts';
 import type { Prompt } from './prompt.ts';
 

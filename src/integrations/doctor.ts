@@ -12,7 +12,7 @@ import { inspectLeases } from './account/leases.ts';
 import { inspectNeededRights } from './account/missing-permissions.ts';
 import { reinstall } from './account/reinstall.ts';
 import { inspectPolicy } from './admission/doctor.ts';
-import type { GuardOptions } from './admission/guard.ts';
+import type { GuardOptions } from './admission/policy-guard.ts';
 import { botPermissions } from './permissions.ts';
 import { inspectSnapshots } from './snapshots/doctor.ts';
 import type { SnapshotContext } from './snapshots/jobs.ts';

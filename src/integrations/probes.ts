@@ -3,7 +3,7 @@
 import type { KubernetesApi } from '../clients/kubernetes/api.ts';
 import type { Probe } from '../clients/kubernetes/probes.ts';
 import type { Call } from '../core/call.ts';
-import type { ProtectedKind } from './admission/guard.ts';
+import type { ProtectedKind } from './admission/policy-guard.ts';
 import { certificateProbes } from './cert-manager/probes.ts';
 import { ClusterCache } from './cluster-cache.ts';
 import { externalSecretsProbes } from './external-secrets/probes.ts';

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
+import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { KubernetesApi } from './api.ts';
 import { listOf } from './fields.ts';
 
@@ -30,3 +31,19 @@ export interface Rule {
 
 /** In parallel, so that inspecting a distant API server doesn't take too long. */
 export const maxConcurrentRequests = 6;
+
+/** Every authenticated user may ask who they are, so a refusal means that the credentials are invalid. */
+export async function assertLoggedIn(api: KubernetesApi, call: Call): Promise<void> {
+  try {
+    await api.review('SelfSubjectReview', {}, 'asking Kubernetes who you are', call);
+  } catch (error) {
+    if (!isKnownError(error, 'kubernetes-denied')) throw error;
+    throw new ChatelaineError({
+      code: 'kubernetes-denied',
+      doing: 'looking at the cluster',
+      wrong: 'the API server does not accept the credentials of this kubeconfig',
+      state: 'Nothing was written.',
+      next: 'Log in again, until `kubectl get namespaces` works.',
+    });
+  }
+}

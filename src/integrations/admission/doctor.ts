@@ -6,8 +6,8 @@ import type { GuardedKind } from '../../ports/cluster.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
-import type { GuardOptions, ProtectedKind } from './guard.ts';
-import { PolicyGuard } from './guard.ts';
+import type { GuardOptions, ProtectedKind } from './policy-guard.ts';
+import { PolicyGuard } from './policy-guard.ts';
 
 const findings = findingsFor('Kubernetes');
 

@@ -3,7 +3,7 @@ import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts
 import type { GitTree, ReadTree } from '../../../playground/kubernetes/flux/build.ts';
 import type { KubernetesApi } from '../../../src/clients/kubernetes/api.ts';
 import { CommitId, RepositoryName } from '../../../src/core/names.ts';
-import type { PolicyGuard } from '../../../src/integrations/admission/guard.ts';
+import type { PolicyGuard } from '../../../src/integrations/admission/policy-guard.ts';
 import { createFluxDeployer } from '../../../src/integrations/flux/deployer.ts';
 import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
 import { readGitSource, readKustomization } from '../../../src/integrations/flux/objects.ts';

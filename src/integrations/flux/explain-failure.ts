@@ -1,12 +1,12 @@
-/** Describes a Flux failure without quoting Flux. */
+/** Translates Flux's error text into an explanation that is safe to show. */
 
 import { Conditions, readyCondition } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 
 /**
- * The Ready condition, with a failure described in our own words. Threat: Flux quotes what it failed on,
- * which has included the data of a Secret (kustomize-controller#419). Its text is matched here and goes no
+ * Returns the Ready condition, with any failure described in the bot's own words. Threat: Flux quotes the input that
+ * it failed on, which has included a Secret's data (kustomize-controller#419). Its text is matched here and goes no
  * further, neither to Slack nor into a Lease.
  */
 export function safeReadyCondition(
@@ -16,7 +16,7 @@ export function safeReadyCondition(
 ): ReadyCondition {
   const ready = readyCondition(conditions);
   if (ready.status !== 'False') return { ...ready, message: '' };
-  // Helm's own words would be taken for those of the others.
+  // The patterns are written for Kustomizations and sources, and would misread Helm's error messages.
   const known =
     resource === 'helmrelease' ? undefined : knownFailures.find(([pattern]) => pattern.test(ready.message));
   const cause = known?.[1].replace('$1', known[0].exec(ready.message)?.[1] ?? '');

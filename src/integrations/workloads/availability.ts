@@ -1,0 +1,21 @@
+/** Checks whether a Deployment has an available pod. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { Call } from '../../core/call.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import type { ObjectName } from '../../core/names.ts';
+import { formatObjectName } from '../../core/names.ts';
+
+const Available = z.object({ status: z.object({ availableReplicas: z.int().min(1) }) });
+
+export async function isRunning(api: KubernetesApi, deployment: ObjectName, call: Call): Promise<boolean> {
+  const doing = `looking whether ${formatObjectName(deployment)} runs`;
+  try {
+    const found = await api.get({ kind: 'Deployment', ...deployment }, doing, call);
+    return Available.safeParse(found).success;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return false;
+  }
+}

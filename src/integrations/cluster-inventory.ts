@@ -5,11 +5,9 @@ import { listAll } from '../clients/kubernetes/list.ts';
 import type { Send } from '../clients/kubernetes/request.ts';
 import type { Call } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import type { VaultPath } from '../core/names.ts';
-import { formatObjectName } from '../core/names.ts';
-import type { StaticRole } from '../ports/vault.ts';
-import { credentialsPath } from '../ports/vault.ts';
 import { ClusterCache } from './cluster-cache.ts';
+import type { VaultReads } from './external-secrets/vault-reads.ts';
+import { vaultReadsOf } from './external-secrets/vault-reads.ts';
 
 /** The cluster's contents as far as the bot can see them. They may be incomplete. */
 export interface ClusterInventory {
@@ -19,15 +17,7 @@ export interface ClusterInventory {
    * The paths in the mount and the static roles that ExternalSecrets read. Empty until the caches are filled. Throws
    * only if the call was aborted.
    */
-  vaultReads(
-    awaitingValues: ReadonlySet<string>,
-    call: Call,
-  ): Promise<{
-    readonly paths: readonly VaultPath[];
-    /** The paths of the ExternalSecrets that are still waiting for their first values. */
-    readonly awaited: readonly VaultPath[];
-    readonly staticRoles: readonly StaticRole[];
-  }>;
+  vaultReads(awaitingValues: ReadonlySet<string>, call: Call): Promise<VaultReads>;
   /** Waits for a few seconds at most. Throws only if the call was aborted. */
   waitForCaches(call: Call): Promise<void>;
 }
@@ -61,19 +51,7 @@ export function createInventory(send: Send, cache: ClusterCache): ClusterInvento
     },
     async vaultReads(awaitingValues, call) {
       await waitForCaches(call);
-      const secrets = cache.hasSecrets() ? cache.secrets.all() : [];
-      const references = secrets.flatMap(({ reads, dualLogin }) => [
-        ...reads.filter(({ how }) => how !== 'find'),
-        ...(dualLogin === undefined ? [] : [dualLogin]),
-      ]);
-      const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
-      return {
-        paths: [...new Set(references.map(({ path }) => path))].toSorted(),
-        awaited: secrets
-          .filter((each) => awaitingValues.has(formatObjectName(each)))
-          .flatMap(({ reads }) => reads.map(({ path }) => path)),
-        staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
-      };
+      return vaultReadsOf(cache.hasSecrets() ? cache.secrets.all() : [], awaitingValues);
     },
   };
 }

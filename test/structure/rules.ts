@@ -35,7 +35,21 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
   'src/ports': ['src/core'],
   'src/clients': ['src/core', 'src/ports'],
-  'src/integrations': [...integration, 'src/clients'],
+  // The files directly in src/integrations assemble the systems. Each system knows only the siblings listed here.
+  'src/integrations': integration,
+  'src/integrations/account': integration,
+  'src/integrations/admission': integration,
+  'src/integrations/cert-manager': integration,
+  'src/integrations/databases': [
+    ...integration,
+    'src/integrations/external-secrets',
+    'src/integrations/workloads/workload-index.ts',
+  ],
+  'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
+  'src/integrations/flux': integration,
+  'src/integrations/snapshots': integration,
+  'src/integrations/vault': [...integration, 'src/clients/http.ts', 'src/clients/vault/replicas.ts'],
+  'src/integrations/workloads': [...integration, 'src/integrations/flux/secret-consumers.ts'],
   'src/permissions': ['src/core', 'src/ports'],
   'src/engine': ['src/core', 'src/ports', 'src/permissions'],
   'src/freeze': foundation,
@@ -79,9 +93,10 @@ function isIn(path: string, folder: string): boolean {
   return path === folder || path.startsWith(`${folder}/`);
 }
 
+/** A new integration needs its own entry: it must not inherit the entry of the files that assemble all of them. */
 function partOf(path: string): string | undefined {
   return Object.keys(mayImport)
-    .filter((each) => isIn(path, each))
+    .filter((each) => (each === 'src/integrations' ? dirname(path) === each : isIn(path, each)))
     .toSorted((one, other) => other.length - one.length)[0];
 }
 

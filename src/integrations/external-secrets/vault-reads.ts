@@ -1,0 +1,31 @@
+/** Summarizes what a set of ExternalSecrets reads from Vault. */
+
+import { formatObjectName, VaultPath } from '../../core/names.ts';
+import type { SyncedSecret } from '../../ports/secret-sync.ts';
+import type { StaticRole } from '../../ports/vault.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+
+export interface VaultReads {
+  readonly paths: readonly VaultPath[];
+  /** The paths of the ExternalSecrets that are still waiting for their first values. */
+  readonly awaited: readonly VaultPath[];
+  readonly staticRoles: readonly StaticRole[];
+}
+
+export function vaultReadsOf(
+  secrets: readonly SyncedSecret[],
+  awaitingValues: ReadonlySet<string>,
+): VaultReads {
+  const references = secrets.flatMap(({ reads, dualLogin }) => [
+    ...reads.filter(({ how }) => how !== 'find'),
+    ...(dualLogin === undefined ? [] : [dualLogin]),
+  ]);
+  const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
+  return {
+    paths: [...new Set(references.map(({ path }) => path))].toSorted(),
+    awaited: secrets
+      .filter((each) => awaitingValues.has(formatObjectName(each)))
+      .flatMap(({ reads }) => reads.map(({ path }) => path)),
+    staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
+  };
+}

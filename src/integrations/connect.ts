@@ -25,21 +25,21 @@ import type { Workloads } from '../ports/workloads.ts';
 import type { GuardOptions } from './admission/policy-guard.ts';
 import { PolicyGuard } from './admission/policy-guard.ts';
 import { createCertificates } from './cert-manager/certificates.ts';
-import { createCertificatesInspector } from './cert-manager/doctor.ts';
+import { createCertificatesCheck } from './cert-manager/doctor.ts';
 import { ClusterCache } from './cluster-cache.ts';
 import type { ClusterInventory } from './cluster-inventory.ts';
 import { createInventory } from './cluster-inventory.ts';
 import { createDatabases } from './databases/databases.ts';
-import type { DatabasesInspection } from './databases/doctor/context.ts';
-import { createDatabasesInspector } from './databases/doctor/doctor.ts';
-import { createClusterInspector } from './doctor.ts';
-import type { SecretsInspection } from './external-secrets/doctor.ts';
-import { createSecretsInspector } from './external-secrets/doctor.ts';
+import type { DatabasesCheckOptions } from './databases/doctor/context.ts';
+import { createDatabasesCheck } from './databases/doctor/doctor.ts';
+import { createClusterCheck } from './doctor.ts';
+import type { ExternalSecretsCheckOptions } from './external-secrets/doctor.ts';
+import { createExternalSecretsCheck } from './external-secrets/doctor.ts';
 import { createSecretSync } from './external-secrets/secret-sync.ts';
 import type { VaultIdentity } from './external-secrets/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
-import { createFluxInspector } from './flux/doctor.ts';
+import { createFluxCheck } from './flux/doctor.ts';
 import { findProbes } from './probes.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
 import { createWorkloads } from './workloads/workloads.ts';
@@ -99,7 +99,7 @@ export interface KubernetesAdapter {
   schemaOf(kind: Parameters<FetchSchema>[0], call: Call): ReturnType<FetchSchema>;
   /** The cluster's contents, for the doctor checks of other systems. */
   readonly inventory: ClusterInventory;
-  inspectors(options: InspectionOptions): readonly DoctorCheck[];
+  inspectors(options: DoctorOptions): readonly DoctorCheck[];
   /** Closes watches and connections. Safe to repeat. */
   close(): Promise<void>;
 }
@@ -173,14 +173,14 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     schemaOf: (kind, call) => readSchema(send, kind, call),
     inventory,
     inspectors: ({ awaitingValues, staticRole, dynamicRole, ...inspection }) => [
-      createClusterInspector({
+      createClusterCheck({
         ...guardOptions,
         stores: () => cache.secrets.stores(),
         namespace,
         namespaces: (call) => inventory.namespaces(call),
         snapshots: snapshotContext,
       }),
-      createSecretsInspector({
+      createExternalSecretsCheck({
         ...inspection,
         api,
         vault,
@@ -191,7 +191,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
         awaitingValues,
         unsupportedReferences: () => cache.secrets.unsupportedReferences(),
       }),
-      createDatabasesInspector({
+      createDatabasesCheck({
         api,
         send,
         vault,
@@ -203,8 +203,8 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
           return workloads.workloadsUsing(inNamespace, secret);
         },
       }),
-      createFluxInspector({ send, repository: options.repository, namespace }),
-      createCertificatesInspector(certificates, clock),
+      createFluxCheck({ send, repository: options.repository, namespace }),
+      createCertificatesCheck(certificates, clock),
     ],
     async close() {
       cache.stop();
@@ -213,11 +213,11 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   };
 }
 
-interface InspectionOptions extends Pick<SecretsInspection, 'role' | 'replicas'> {
+interface DoctorOptions extends Pick<ExternalSecretsCheckOptions, 'role' | 'replicas'> {
   /** ExternalSecrets that were merged and are waiting for their first value, which is not a failure. */
   readonly awaitingValues?: (call: Call) => Promise<ReadonlySet<string>>;
-  readonly staticRole?: DatabasesInspection['staticRole'];
-  readonly dynamicRole?: DatabasesInspection['dynamicRole'];
+  readonly staticRole?: DatabasesCheckOptions['staticRole'];
+  readonly dynamicRole?: DatabasesCheckOptions['dynamicRole'];
 }
 
 function userAgentOf({ version, replica }: KubernetesOptions): string {

@@ -6,11 +6,11 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor } from '../ports/doctor.ts';
 import type { StoreName } from '../ports/secret-sync.ts';
-import { inspectExcessRights } from './account/excess-permissions.ts';
+import { inspectExcessPermissions } from './account/excess-permissions.ts';
 import { checkAccount } from './account/identity.ts';
 import { inspectLeases } from './account/leases.ts';
-import { inspectNeededRights } from './account/missing-permissions.ts';
-import { reinstall } from './account/reinstall.ts';
+import { inspectMissingPermissions } from './account/missing-permissions.ts';
+import { reinstallCommand } from './account/reinstall.ts';
 import { inspectPolicy } from './admission/doctor.ts';
 import type { GuardOptions } from './admission/policy-guard.ts';
 import { botPermissions } from './permissions.ts';
@@ -19,7 +19,7 @@ import type { SnapshotContext } from './snapshots/jobs.ts';
 
 const findings = findingsFor('Kubernetes');
 
-export interface ClusterInspection extends GuardOptions {
+export interface ClusterCheckOptions extends GuardOptions {
   /** The bot's own namespace. */
   readonly namespace: string;
   /** The stores that point at the bot's Vault mount. */
@@ -31,15 +31,15 @@ export interface ClusterInspection extends GuardOptions {
 }
 
 /** Checks the bot's own account: its identity, its permissions, and the policies that restrict it. */
-export function createClusterInspector(inspection: ClusterInspection): DoctorCheck {
-  const { api, namespace } = inspection;
+export function createClusterCheck(options: ClusterCheckOptions): DoctorCheck {
+  const { api, namespace } = options;
   return {
     area: 'Kubernetes',
     async inspect(call) {
       try {
         const version = await api.version(call);
         const reached = findings.ok('the API server answers', version);
-        return [reached, ...(await inspectAccount(inspection, call))];
+        return [reached, ...(await inspectAccount(options, call))];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [
@@ -56,21 +56,21 @@ export function createClusterInspector(inspection: ClusterInspection): DoctorChe
 
 const Review = z.object({ status: z.object({ userInfo: z.object({ username: z.string() }) }) });
 
-async function inspectAccount(inspection: ClusterInspection, call: Call): Promise<readonly Finding[]> {
-  const { api, namespace, snapshots } = inspection;
+async function inspectAccount(options: ClusterCheckOptions, call: Call): Promise<readonly Finding[]> {
+  const { api, namespace, snapshots } = options;
   const botNamespaces = {
     own: namespace,
     ...(snapshots === undefined ? {} : { snapshots: snapshots.cronJob.namespace }),
   };
   const answer = await api.review('SelfSubjectReview', {}, 'asking Kubernetes who the bot is', call);
   const username = Review.safeParse(answer).data?.status.userInfo.username ?? 'nobody';
-  const namespaces = (await inspection.namespaces(call)) ?? [];
+  const namespaces = (await options.namespaces(call)) ?? [];
   const parts = await Promise.all([
-    inspectNeededRights(api, botPermissions, botNamespaces, call),
-    inspectExcessRights(api, botPermissions, { botNamespaces, namespaces }, call),
-    inspectPolicy(inspection, inspection.stores(), reinstall(namespace), call),
-    snapshots === undefined ? [] : inspectSnapshots(snapshots, reinstall(namespace), call),
-    inspectLeases(inspection, namespace, call),
+    inspectMissingPermissions(api, botPermissions, botNamespaces, call),
+    inspectExcessPermissions(api, botPermissions, { botNamespaces, namespaces }, call),
+    inspectPolicy(options, options.stores(), reinstallCommand(namespace), call),
+    snapshots === undefined ? [] : inspectSnapshots(snapshots, reinstallCommand(namespace), call),
+    inspectLeases(options, namespace, call),
   ]);
   return [checkAccount(username, namespace), ...parts.flat()];
 }

@@ -60,23 +60,23 @@ export function openSurveyor({ access, version, clock, log }: SurveyOptions): Su
   };
 }
 
-interface Asking {
+interface SurveyClient {
   readonly api: KubernetesApi;
   readonly send: Send;
   readonly server: string;
 }
 
-async function survey({ api, send, server }: Asking, call: Call): Promise<ClusterSurvey> {
+async function survey({ api, send, server }: SurveyClient, call: Call): Promise<ClusterSurvey> {
   await assertLoggedIn(api, call);
   const unseen: string[] = [];
-  const see = async <Found>(what: string, look: Promise<Found>, otherwise: Found): Promise<Found> => {
+  const orUnseen = async <Found>(what: string, reading: Promise<Found>, fallback: Found): Promise<Found> => {
     try {
-      return await look;
+      return await reading;
     } catch (error) {
       if (!isRecoverable(error, call)) throw error;
       const why = error.status === 403 ? 'this kubeconfig may not list them' : error.wrong;
       unseen.push(`${what} could not be seen: ${why}`);
-      return otherwise;
+      return fallback;
     }
   };
   const list = <Item>(
@@ -85,18 +85,18 @@ async function survey({ api, send, server }: Asking, call: Call): Promise<Cluste
   ) => listIfInstalled(send, kind, read, call);
   const [namespaces, secrets, stores, kustomizations, sources, issuers, cronJobs, admission] =
     await Promise.all([
-      see('Namespaces', list('Namespace', nameOf), []),
-      see(
+      orUnseen('Namespaces', list('Namespace', nameOf), []),
+      orUnseen(
         'ExternalSecrets',
         list('ExternalSecret', (object) => readExternalSecret(object)),
         [],
       ),
-      see('The stores of External Secrets', listStores(send, call), []),
-      see('Flux’ Kustomizations', list('Kustomization', readKustomization), []),
-      see('Flux’ sources', list('GitRepository', readGitSource), []),
-      see('Issuers of certificates', list('ClusterIssuer', nameOf), []),
-      see('CronJobs', list('CronJob', readSnapshotJob), []),
-      see(
+      orUnseen('The stores of External Secrets', listStores(send, call), []),
+      orUnseen('Flux’ Kustomizations', list('Kustomization', readKustomization), []),
+      orUnseen('Flux’ sources', list('GitRepository', readGitSource), []),
+      orUnseen('Issuers of certificates', list('ClusterIssuer', nameOf), []),
+      orUnseen('CronJobs', list('CronJob', readSnapshotJob), []),
+      orUnseen(
         'Admission policies',
         undefinedIfMissing(api.discover('admissionregistration.k8s.io/v1', call)),
         undefined,

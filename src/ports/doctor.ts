@@ -89,24 +89,20 @@ const defaultTimeoutMs = 30_000;
  * itself. Throws only the call's abort reason.
  */
 export async function runChecks(
-  inspectors: readonly DoctorCheck[],
+  checks: readonly DoctorCheck[],
   call: Call,
-  deadline = defaultTimeoutMs,
+  timeoutMs = defaultTimeoutMs,
 ): Promise<readonly Finding[]> {
-  const found = await Promise.all(inspectors.map((inspector) => inspectOne(inspector, call, deadline)));
+  const found = await Promise.all(checks.map((check) => runCheck(check, call, timeoutMs)));
   call.signal.throwIfAborted();
   return found.flat().toSorted((a, b) => areas.indexOf(a.area) - areas.indexOf(b.area));
 }
 
-async function inspectOne(
-  inspector: DoctorCheck,
-  call: Call,
-  timeoutMs: number,
-): Promise<readonly Finding[]> {
-  const { area } = inspector;
+async function runCheck(check: DoctorCheck, call: Call, timeoutMs: number): Promise<readonly Finding[]> {
+  const { area } = check;
   try {
     return await within(call, timeoutMs, `inspecting ${area}`, (limited) =>
-      untilAborted(inspector.inspect(limited), limited.signal),
+      untilAborted(check.inspect(limited), limited.signal),
     );
   } catch (error) {
     const why = isKnownError(error) ? error.message : describeUnknown(error);

@@ -2,13 +2,13 @@
 
 export interface DeclaredPermissions {
   /** The permissions that the chart grants. A test compares the two lists. */
-  readonly needed: readonly NeededRight[];
+  readonly needed: readonly NeededPermission[];
   /** Permissions that give access to a Secret or to more permissions. The audit reports any that isn't needed as an error. */
   readonly dangerous: readonly DangerousPermission[];
 }
 
 /** A permission in RBAC terms. */
-export interface NeededRight {
+export interface NeededPermission {
   readonly group: string;
   /** Includes the subresource: `certificates/status`. */
   readonly resource: string;

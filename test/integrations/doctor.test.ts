@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { findExcessRights } from '../../src/integrations/account/excess-permissions.ts';
+import { findExcessPermissions } from '../../src/integrations/account/excess-permissions.ts';
 import { botPermissions } from '../../src/integrations/permissions.ts';
 import type { Area, Finding } from '../../src/ports/doctor.ts';
 import type { Replica } from '../../src/ports/vault.ts';
@@ -350,7 +350,7 @@ describe('the inspection of External Secrets reports', () => {
 
 describe('RBAC rules', () => {
   const rule = (group: string, resource: string, verb: string) =>
-    findExcessRights(botPermissions, [{ apiGroups: [group], resources: [resource], verbs: [verb] }]);
+    findExcessPermissions(botPermissions, [{ apiGroups: [group], resources: [resource], verbs: [verb] }]);
 
   test.each([
     ['', 'secrets', 'watch'],
@@ -392,8 +392,8 @@ describe('RBAC rules', () => {
     const leases = [
       { apiGroups: ['coordination.k8s.io'], resources: ['leases'], verbs: ['create', 'update'] },
     ];
-    expect(findExcessRights(botPermissions, leases, 'own')).toEqual([]);
-    expect(findExcessRights(botPermissions, leases)).toHaveLength(2);
+    expect(findExcessPermissions(botPermissions, leases, 'own')).toEqual([]);
+    expect(findExcessPermissions(botPermissions, leases)).toHaveLength(2);
     expect(rule('authorization.k8s.io', 'selfsubjectrulesreviews', 'create')).toEqual([]);
   });
 });

@@ -5,7 +5,7 @@ import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
 import type { Annotation, KubernetesApi } from './api.ts';
 import { ownAnnotations, restartAnnotation } from './api.ts';
-import { unexpectedAnswer } from './errors.ts';
+import { unexpectedResponse } from './errors.ts';
 
 /** An object's cached state, which is enough to attempt the annotation without reading the object first. */
 export interface KnownState {
@@ -53,7 +53,7 @@ export async function annotateOnce(
       state = stateOf(change, object);
       if (state.mark === change.mark) return object;
     }
-    if (previous !== undefined && previous.mark !== state.mark) throw annotatedByOtherFault(change);
+    if (previous !== undefined && previous.mark !== state.mark) throw annotatedByOtherError(change);
     previous = state;
     try {
       const { resourceVersion } = state;
@@ -80,7 +80,7 @@ async function readChecked(api: KubernetesApi, change: CheckedAnnotation, call: 
 function parse({ where, doing }: Pick<Annotation, 'where' | 'doing'>, answer: unknown): Annotated {
   const object = Annotated.safeParse(answer);
   if (object.success) return object.data;
-  throw unexpectedAnswer({ verb: 'patch', where, doing });
+  throw unexpectedResponse({ verb: 'patch', where, doing });
 }
 
 function stateOf({ what }: Pick<Annotation, 'what'>, { metadata, spec }: Annotated): KnownState {
@@ -91,7 +91,7 @@ function stateOf({ what }: Pick<Annotation, 'what'>, { metadata, spec }: Annotat
   return { resourceVersion: metadata.resourceVersion, mark };
 }
 
-function annotatedByOtherFault({ doing }: Pick<Annotation, 'doing'>): ChatelaineError {
+function annotatedByOtherError({ doing }: Pick<Annotation, 'doing'>): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing,

@@ -3,9 +3,9 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { Ask, Send } from './request.ts';
-import type { Where } from './resources.ts';
-import { describeWhere, pathOf, resources } from './resources.ts';
+import type { ApiRequest, Send } from './request.ts';
+import type { ResourceRef } from './resources.ts';
+import { describeResource, pathOf, resources } from './resources.ts';
 
 /**
  * The only real patches are a few annotations and the condition that makes cert-manager renew a certificate. Specs
@@ -13,22 +13,27 @@ import { describeWhere, pathOf, resources } from './resources.ts';
  */
 export interface KubernetesApi {
   /** An object, or the whole response for a collection. Safe to repeat. */
-  get(where: Where, doing: string, call: Call, query?: Readonly<Record<string, string>>): Promise<unknown>;
+  get(
+    where: ResourceRef,
+    doing: string,
+    call: Call,
+    query?: Readonly<Record<string, string>>,
+  ): Promise<unknown>;
   /** Annotates an object if it is still at this resourceVersion. Returns it. Throws kubernetes-conflict. */
   annotate(change: Annotation, call: Call): Promise<unknown>;
   /** Replaces a Certificate's conditions at this resourceVersion. Throws kubernetes-conflict. */
   replaceConditions(change: ConditionsChange, call: Call): Promise<void>;
   /** Dry run of a change to a spec. */
-  tryPatch(where: Where, body: unknown, doing: string, call: Call): Promise<void>;
-  createLease(where: LeaseWhere, body: unknown, call: Call): Promise<unknown>;
+  tryPatch(where: ResourceRef, body: unknown, doing: string, call: Call): Promise<void>;
+  createLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
   /** Dry run; returns the Lease that would have been created. */
-  tryLease(where: LeaseWhere, body: unknown, call: Call): Promise<unknown>;
-  replaceLease(where: LeaseWhere, body: unknown, call: Call): Promise<unknown>;
-  removeLease(where: LeaseWhere, only: LeaseState, call: Call): Promise<void>;
+  tryLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
+  replaceLease(where: LeaseRef, body: unknown, call: Call): Promise<unknown>;
+  removeLease(where: LeaseRef, only: LeaseState, call: Call): Promise<void>;
   /** The admission policy accepts only a copy of the snapshot CronJob's Job. Throws kubernetes-conflict. */
-  createJob(where: JobWhere, body: unknown, call: Call): Promise<unknown>;
+  createJob(where: JobRef, body: unknown, call: Call): Promise<unknown>;
   /** Dry run of `createJob`. */
-  tryJob(where: JobWhere, body: unknown, doing: string, call: Call): Promise<void>;
+  tryJob(where: JobRef, body: unknown, doing: string, call: Call): Promise<void>;
   version(call: Call): Promise<string>;
   /** Asks the API server about the bot's own account. Stores nothing, and is safe to repeat. */
   review(kind: ReviewKind, spec: object, doing: string, call: Call): Promise<unknown>;
@@ -37,7 +42,7 @@ export interface KubernetesApi {
 }
 
 export interface Annotation {
-  readonly where: Where;
+  readonly where: ResourceRef;
   /**
    * Selects the annotation. sync: `force-sync` on an ExternalSecret. revalidate: on a store. reconcile: on a Flux
    * object. restart: in a pod template.
@@ -49,20 +54,20 @@ export interface Annotation {
 }
 
 export interface ConditionsChange {
-  readonly where: Where & { readonly kind: 'Certificate' };
+  readonly where: ResourceRef & { readonly kind: 'Certificate' };
   readonly conditions: readonly unknown[];
   readonly resourceVersion: string;
   readonly doing: string;
 }
 
-export type LeaseWhere = Where & { readonly kind: 'Lease' };
+export type LeaseRef = ResourceRef & { readonly kind: 'Lease' };
 
 export interface LeaseState {
   readonly uid: string;
   readonly resourceVersion: string;
 }
 
-export type JobWhere = Where & { readonly kind: 'Job' };
+export type JobRef = ResourceRef & { readonly kind: 'Job' };
 
 export type ReviewKind = 'SelfSubjectReview' | 'SelfSubjectAccessReview' | 'SelfSubjectRulesReview';
 
@@ -190,7 +195,7 @@ export function createApi(send: Send): KubernetesApi {
       const body = { apiVersion: base.replace('/apis/', ''), kind, spec };
       const where = { kind };
       const path = pathOf(where);
-      return send({ method: 'POST', verb: 'create', where, doing, path, body, onlyAsks: true }, call);
+      return send({ method: 'POST', verb: 'create', where, doing, path, body, isReadOnly: true }, call);
     },
     discover: (group, call) =>
       send(
@@ -230,7 +235,11 @@ function annotationPatch({
   return { metadata: { resourceVersion }, spec: { template: { metadata: { annotations } } } };
 }
 
-function createLeaseRequest(where: LeaseWhere, body: unknown, query: Readonly<Record<string, string>>): Ask {
+function createLeaseRequest(
+  where: LeaseRef,
+  body: unknown,
+  query: Readonly<Record<string, string>>,
+): ApiRequest {
   return {
     method: 'POST',
     verb: 'create',
@@ -241,8 +250,8 @@ function createLeaseRequest(where: LeaseWhere, body: unknown, query: Readonly<Re
   };
 }
 
-function describeLeaseRequest(where: Where, doing: string) {
-  return { where, doing: `${doing} ${describeWhere(where)}` };
+function describeLeaseRequest(where: ResourceRef, doing: string) {
+  return { where, doing: `${doing} ${describeResource(where)}` };
 }
 
 /** Returns the response, or undefined if the object or its kind doesn't exist. */

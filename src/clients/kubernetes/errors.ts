@@ -7,13 +7,13 @@ import type { Wording } from '../../core/message.ts';
 import { say, suggest } from '../../core/message.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { retryAfterMs } from '../http.ts';
-import type { ResourceKind, Where } from './resources.ts';
+import type { ResourceKind, ResourceRef } from './resources.ts';
 import { resources } from './resources.ts';
 
 /** Describes a request to the API server, for error messages. */
-export interface Asked {
+export interface RequestSummary {
   readonly verb: 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'delete';
-  readonly where: Where | 'version';
+  readonly where: ResourceRef | 'version';
   /** As a gerund: "annotating media/jellyfin". */
   readonly doing: string;
 }
@@ -21,11 +21,11 @@ export interface Asked {
 const nothingChanged = 'Nothing changed.';
 
 /** Builds the error for an unsuccessful response. The body is only searched for a policy name, and is never shown. */
-export function refusalFault(asked: Asked, answer: HttpResponse, now: number): ChatelaineError {
+export function refusalError(request: RequestSummary, answer: HttpResponse, now: number): ChatelaineError {
   const { status } = answer;
   const denial = policyDenial(answer);
   const pause = status === 429 ? retryAfterMs(answer) : undefined;
-  const at = { doing: asked.doing, status, retryAt: pause === undefined ? undefined : now + pause };
+  const at = { doing: request.doing, status, retryAt: pause === undefined ? undefined : now + pause };
   if (denial !== undefined) {
     return new ChatelaineError({
       ...at,
@@ -36,7 +36,7 @@ export function refusalFault(asked: Asked, answer: HttpResponse, now: number): C
       candidates: [denial.policy],
     });
   }
-  const words = describeRefusal(asked, status);
+  const words = describeRefusal(request, status);
   return new ChatelaineError({ ...at, state: nothingChanged, ...words });
 }
 
@@ -79,7 +79,7 @@ interface RefusalText {
 
 const unknownState = 'The change may have been made or not. It is safe to ask again.';
 
-function describeRefusal(asked: Asked, status: number): RefusalText {
+function describeRefusal(request: RequestSummary, status: number): RefusalText {
   if (status === 401) {
     return {
       code: 'kubernetes-denied',
@@ -90,14 +90,14 @@ function describeRefusal(asked: Asked, status: number): RefusalText {
   if (status === 403) {
     return {
       code: 'kubernetes-denied',
-      wrong: `the bot's account may not ${asked.verb} ${resourceOf(asked)}`,
+      wrong: `the bot's account may not ${request.verb} ${resourceOf(request)}`,
       next: say`The chart installs its roles: ${suggest('/vault doctor')} shows the command.`,
     };
   }
   if (status === 404) {
     return {
       code: 'kubernetes-missing',
-      wrong: missingReason(asked),
+      wrong: missingReason(request),
       next: say`See what there is with ${suggest('/secret list')}.`,
     };
   }
@@ -110,7 +110,7 @@ function describeRefusal(asked: Asked, status: number): RefusalText {
       wrong: `the API server is failing (HTTP ${status})`,
       next: "Check the cluster's control plane, then ask again.",
       // A gateway, or a server that gave up halfway, may still have made the change.
-      ...(status === 429 || isRead(asked) ? {} : { state: unknownState }),
+      ...(status === 429 || isRead(request) ? {} : { state: unknownState }),
     };
   }
   return {
@@ -120,14 +120,14 @@ function describeRefusal(asked: Asked, status: number): RefusalText {
   };
 }
 
-function resourceOf({ where }: Asked): string {
+function resourceOf({ where }: RequestSummary): string {
   if (where === 'version') return 'the version';
   const { plural } = resources[where.kind];
   const what = where.subresource === undefined ? plural : `${plural}/${where.subresource}`;
   return where.namespace === undefined ? what : `${what} in ${where.namespace}`;
 }
 
-function missingReason({ where }: Asked): string {
+function missingReason({ where }: RequestSummary): string {
   if (where === 'version') return 'there is no such address on the API server';
   if (where.name !== undefined) return `there is no ${where.kind} of that name`;
   return `the cluster does not know ${resources[where.kind].plural}${installHint(where.kind)}`;
@@ -144,30 +144,30 @@ function installHint(kind: ResourceKind): string {
   return installer === undefined ? '' : `: ${installer} is not installed`;
 }
 
-function isRead({ verb }: Asked): boolean {
+function isRead({ verb }: RequestSummary): boolean {
   return verb === 'get' || verb === 'list' || verb === 'watch';
 }
 
 /** Builds the error for a request that got no response. */
-export function noAnswerFault(asked: Asked, { isSent, why }: NoResponse): ChatelaineError {
+export function noResponseError(request: RequestSummary, { isSent, why }: NoResponse): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unreachable',
-    doing: asked.doing,
+    doing: request.doing,
     wrong: `the API server ${why}`,
-    state: isSent && !isRead(asked) ? unknownState : nothingChanged,
-    outcomeUnknown: isSent && !isRead(asked),
+    state: isSent && !isRead(request) ? unknownState : nothingChanged,
+    outcomeUnknown: isSent && !isRead(request),
     next: 'Check that the API server is up and that the bot can reach it, then ask again.',
   });
 }
 
 /** The error for a successful response with unexpected content. */
-export function unexpectedAnswer(asked: Asked): ChatelaineError {
+export function unexpectedResponse(request: RequestSummary): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unexpected',
-    doing: asked.doing,
+    doing: request.doing,
     wrong: 'the API server’s answer makes no sense',
-    state: isRead(asked) ? nothingChanged : unknownState,
-    outcomeUnknown: !isRead(asked),
+    state: isRead(request) ? nothingChanged : unknownState,
+    outcomeUnknown: !isRead(request),
     next: 'Check whether a proxy stands between the bot and the API server.',
   });
 }

@@ -33,10 +33,10 @@ const maxTextLength = 2_048;
  * field, cached in every bot pod.
  */
 export function boundedText() {
-  return z.string().transform(bounded);
+  return z.string().transform(truncateText);
 }
 
-export function bounded(text: string): string {
+export function truncateText(text: string): string {
   // No valid name or path contains the ellipsis, so a truncated one can't be mistaken for another.
   return text.length > maxTextLength ? copyOf(`${text.slice(0, maxTextLength)}…`) : text;
 }

@@ -5,7 +5,7 @@ import { isKnownError } from '../../core/errors.ts';
 import type { Lease, Leases, NewLease } from '../../ports/leases.ts';
 import type { KubernetesApi } from './api.ts';
 import { undefinedIfMissing } from './api.ts';
-import { unexpectedAnswer } from './errors.ts';
+import { unexpectedResponse } from './errors.ts';
 import { listPages } from './list.ts';
 
 const StringMap = z.record(z.string(), z.string()).catch({});
@@ -59,15 +59,15 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
     async list({ key, value }, call) {
       const leases: Lease[] = [];
       const where = { kind: 'Lease', namespace } as const;
-      const asked = { verb: 'list', where, doing: 'listing the leases of operations' } as const;
+      const request = { verb: 'list', where, doing: 'listing the leases of operations' } as const;
       const fetch = (page: Readonly<Record<string, string>>) =>
-        api.get(where, asked.doing, call, {
+        api.get(where, request.doing, call, {
           labelSelector: value === undefined ? key : `${key}=${value}`,
           ...page,
         });
-      for await (const { items } of listPages(asked, fetch)) {
+      for await (const { items } of listPages(request, fetch)) {
         const page = z.array(LeaseObject).safeParse(items ?? []);
-        if (!page.success) throw unexpectedAnswer(asked);
+        if (!page.success) throw unexpectedResponse(request);
         leases.push(...page.data.map(toLease));
       }
       return leases.toSorted((a, b) => (a.name < b.name ? -1 : 1));
@@ -81,7 +81,11 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
 function parseLease(answer: unknown, name: string): Lease {
   const lease = LeaseObject.safeParse(answer);
   if (lease.success) return toLease(lease.data);
-  throw unexpectedAnswer({ verb: 'get', where: { kind: 'Lease', name }, doing: `reading the lease ${name}` });
+  throw unexpectedResponse({
+    verb: 'get',
+    where: { kind: 'Lease', name },
+    doing: `reading the lease ${name}`,
+  });
 }
 
 function toLease({ metadata, spec }: z.infer<typeof LeaseObject>): Lease {

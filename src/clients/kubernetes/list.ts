@@ -4,11 +4,11 @@ import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
 import { undefinedIfMissing } from './api.ts';
-import type { Asked } from './errors.ts';
-import { unexpectedAnswer } from './errors.ts';
+import type { RequestSummary } from './errors.ts';
+import { unexpectedResponse } from './errors.ts';
 import type { Send } from './request.ts';
 import type { ResourceKind } from './resources.ts';
-import { describeWhere, pathOf } from './resources.ts';
+import { describeResource, pathOf } from './resources.ts';
 
 /** All objects of a kind. Undefined if the cluster doesn't have the kind. */
 export async function listIfInstalled<T>(
@@ -36,12 +36,12 @@ export async function listAll<T>(
   call: Call,
 ): Promise<{ readonly resourceVersion: string; readonly items: T[] }> {
   const where = { kind };
-  const asked: Asked = { verb: 'list', where, doing: `listing ${describeWhere(where)}` };
+  const request: RequestSummary = { verb: 'list', where, doing: `listing ${describeResource(where)}` };
   const items: T[] = [];
   let resourceVersion = '';
   const fetch: FetchPage = (query) =>
-    send({ ...asked, method: 'GET', path: pathOf(where), query, timeoutMs: 30_000 }, call);
-  for await (const page of listPages(asked, fetch)) {
+    send({ ...request, method: 'GET', path: pathOf(where), query, timeoutMs: 30_000 }, call);
+  for await (const page of listPages(request, fetch)) {
     resourceVersion = page.metadata.resourceVersion;
     for (const object of page.items ?? []) {
       const item = read(object);
@@ -54,12 +54,15 @@ export async function listAll<T>(
 type FetchPage = (query: Readonly<Record<string, string>>) => Promise<unknown>;
 
 /** Yields a list page by page. Throws the errors of `fetch`. */
-export async function* listPages(asked: Asked, fetch: FetchPage): AsyncGenerator<z.infer<typeof Page>> {
+export async function* listPages(
+  request: RequestSummary,
+  fetch: FetchPage,
+): AsyncGenerator<z.infer<typeof Page>> {
   let limit = 500;
   for (let next: string | undefined; ; ) {
     const fetched = await fetchPage(fetch, limit, next);
     const page = Page.safeParse(fetched.answer);
-    if (!page.success) throw unexpectedAnswer(asked);
+    if (!page.success) throw unexpectedResponse(request);
     yield page.data;
     if (!page.data.metadata.continue) return;
     ({ limit } = fetched);

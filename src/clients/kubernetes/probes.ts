@@ -5,11 +5,11 @@ import type { Call } from '../../core/call.ts';
 import type { KubernetesApi } from './api.ts';
 import { undefinedIfMissing } from './api.ts';
 import { listOf } from './fields.ts';
-import type { Where } from './resources.ts';
+import type { ResourceRef } from './resources.ts';
 
 /** A patch that the admission policy must refuse, and that would do no harm even if it were applied. */
 export interface Probe {
-  readonly where: Where;
+  readonly where: ResourceRef;
   readonly body: unknown;
 }
 
@@ -23,7 +23,7 @@ const Names = z.object({
 /** Builds probes for a kind that isn't cached. Empty if the cluster has no such object, or doesn't have the kind. */
 export async function listProbes(
   api: KubernetesApi,
-  target: Pick<Where, 'kind' | 'subresource'>,
+  target: Pick<ResourceRef, 'kind' | 'subresource'>,
   body: unknown,
   call: Call,
 ): Promise<readonly Probe[]> {

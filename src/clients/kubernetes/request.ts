@@ -7,8 +7,8 @@ import { headerSafe } from '../../core/text.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { exchange, sendOnce } from '../http.ts';
 import type { Connection } from './connection.ts';
-import type { Asked } from './errors.ts';
-import { noAnswerFault, refusalFault, unexpectedAnswer } from './errors.ts';
+import type { RequestSummary } from './errors.ts';
+import { noResponseError, refusalError, unexpectedResponse } from './errors.ts';
 import type { ServerClock } from './server-clock.ts';
 
 export interface SendOptions {
@@ -22,9 +22,9 @@ export interface SendOptions {
 }
 
 /** Sends one request and returns its JSON. Throws a ChatelaineError for anything else. */
-export type Send = (ask: Ask, call: Call) => Promise<unknown>;
+export type Send = (request: ApiRequest, call: Call) => Promise<unknown>;
 
-export interface Ask extends Asked {
+export interface ApiRequest extends RequestSummary {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly query?: Readonly<Record<string, string>>;
@@ -33,7 +33,7 @@ export interface Ask extends Asked {
   /** The timeout for all attempts together. Default: 10 s. */
   readonly timeoutMs?: number;
   /** Set if the request stores nothing, whatever its HTTP method, so that it is safe to retry. */
-  readonly onlyAsks?: boolean;
+  readonly isReadOnly?: boolean;
 }
 
 const defaultTimeoutMs = 10_000;
@@ -44,22 +44,22 @@ const defaultTimeoutMs = 10_000;
  */
 export function createSend(options: SendOptions): Send {
   const { clock, random, log } = options;
-  return async (ask, call) => {
+  return async (request, call) => {
     const started = clock.monotonic();
-    const fields = () => ({ ...fieldsOf(ask, call), ms: Math.round(clock.monotonic() - started) });
-    const how = {
+    const fields = () => ({ ...fieldsOf(request, call), ms: Math.round(clock.monotonic() - started) });
+    const retryOptions = {
       clock,
       random,
-      doing: ask.doing,
-      timeoutMs: ask.timeoutMs ?? defaultTimeoutMs,
-      isRepeatable: ask.method === 'GET' || ask.onlyAsks === true,
-      toFault: (error: NoResponse) => noAnswerFault(ask, error),
+      doing: request.doing,
+      timeoutMs: request.timeoutMs ?? defaultTimeoutMs,
+      isRepeatable: request.method === 'GET' || request.isReadOnly === true,
+      toFault: (error: NoResponse) => noResponseError(request, error),
     };
     try {
-      const answer = await exchange(how, call.signal, (signal) =>
-        sendWithToken(options, ask, { ...call, signal }),
+      const answer = await exchange(retryOptions, call.signal, (signal) =>
+        sendWithToken(options, request, { ...call, signal }),
       );
-      const body = bodyOf(ask, answer, clock.now());
+      const body = bodyOf(request, answer, clock.now());
       log.trace(fields(), 'kubernetes answered');
       return body;
     } catch (error) {
@@ -70,33 +70,33 @@ export function createSend(options: SendOptions): Send {
   };
 }
 
-function bodyOf(ask: Ask, answer: HttpResponse, now: number): unknown {
-  if (answer.status < 200 || answer.status >= 300) throw refusalFault(ask, answer, now);
-  if (!answer.isJson) throw unexpectedAnswer(ask);
+function bodyOf(request: ApiRequest, answer: HttpResponse, now: number): unknown {
+  if (answer.status < 200 || answer.status >= 300) throw refusalError(request, answer, now);
+  if (!answer.isJson) throw unexpectedResponse(request);
   return answer.body;
 }
 
 /** A request whose token was rejected had no effect, so even a write is safe to resend with a new token. */
-async function sendWithToken(options: SendOptions, ask: Ask, call: Call): Promise<HttpResponse> {
-  const answer = await send(options, ask, call);
+async function sendWithToken(options: SendOptions, request: ApiRequest, call: Call): Promise<HttpResponse> {
+  const answer = await send(options, request, call);
   if (answer.status !== 401) return answer;
   options.connection.forgetToken();
-  return send(options, ask, call);
+  return send(options, request, call);
 }
 
 async function send(
   { connection, serverClock, userAgent }: SendOptions,
-  ask: Ask,
+  request: ApiRequest,
   call: Call,
 ): Promise<HttpResponse> {
   const { headers, dispatcher } = await connection.authorise().catch((error: unknown) => {
-    throw credentialFault(ask, error);
+    throw credentialError(request, error);
   });
-  const { method, body, contentType = 'application/json' } = ask;
+  const { method, body, contentType = 'application/json' } = request;
   const readDate = serverClock.startReading();
   const answer = await sendOnce(dispatcher, {
     method,
-    url: urlOf(connection.server, ask),
+    url: urlOf(connection.server, request),
     headers: {
       ...headers,
       accept: 'application/json',
@@ -110,10 +110,10 @@ async function send(
   return answer;
 }
 
-function credentialFault(ask: Ask, error: unknown): ChatelaineError {
+function credentialError(request: ApiRequest, error: unknown): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-denied',
-    doing: ask.doing,
+    doing: request.doing,
     wrong: `the bot's credentials for Kubernetes can’t be read (${systemCode(error)})`,
     state: 'Nothing changed.',
     next: 'Check the token and CA files that the configuration names.',
@@ -125,7 +125,7 @@ function systemCode(error: unknown): string {
   return typeof code === 'string' && /^\w{1,40}$/.test(code) ? code : 'no code';
 }
 
-function urlOf(server: string, { path, query }: Ask): string {
+function urlOf(server: string, { path, query }: ApiRequest): string {
   return query === undefined ? server + path : `${server}${path}?${new URLSearchParams(query).toString()}`;
 }
 
@@ -135,7 +135,7 @@ function userAgentOf(base: string, { requestId, actor }: Call): string {
   return `${base} request/${headerSafe(requestId)}${who}`;
 }
 
-function fieldsOf({ method, where }: Ask, { requestId, actor }: Call) {
+function fieldsOf({ method, where }: ApiRequest, { requestId, actor }: Call) {
   const named = where === 'version' ? {} : { kind: where.kind, namespace: where.namespace, name: where.name };
   return { ...named, requestId, actor: actor?.id, method };
 }

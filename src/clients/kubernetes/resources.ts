@@ -42,7 +42,7 @@ export const resources = {
 export type ResourceKind = keyof typeof resources;
 
 /** An object, or a whole collection if there is no name. */
-export interface Where {
+export interface ResourceRef {
   readonly kind: ResourceKind;
   readonly namespace?: string;
   readonly name?: string;
@@ -51,7 +51,7 @@ export interface Where {
 }
 
 /** Names are encoded, although they have all been validated before they get here. */
-export function pathOf({ kind, namespace, name, subresource }: Where): string {
+export function pathOf({ kind, namespace, name, subresource }: ResourceRef): string {
   const { base, plural } = resources[kind];
   const inNamespace = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
   const object = name === undefined ? '' : `/${encodeURIComponent(name)}`;
@@ -59,7 +59,7 @@ export function pathOf({ kind, namespace, name, subresource }: Where): string {
 }
 
 /** Describes a resource for messages: `ExternalSecret media/jellyfin`, `deployments`. */
-export function describeWhere({ kind, namespace, name }: Where): string {
+export function describeResource({ kind, namespace, name }: ResourceRef): string {
   if (name !== undefined) return `${kind} ${namespace === undefined ? '' : `${namespace}/`}${name}`;
   return `${resources[kind].plural}${namespace === undefined ? '' : ` in ${namespace}`}`;
 }

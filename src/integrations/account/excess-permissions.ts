@@ -14,7 +14,7 @@ import type {
   DangerousPermission,
   DeclaredPermissions,
 } from '../../ports/rbac.ts';
-import { basicUserRights } from './permissions.ts';
+import { basicUserPermissions } from './permissions.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -24,7 +24,7 @@ const maxNamespaces = 100;
  * Reports permissions that the bot doesn't need. It checks every namespace, because a single RoleBinding is enough to
  * grant one.
  */
-export async function inspectExcessRights(
+export async function inspectExcessPermissions(
   api: KubernetesApi,
   declared: DeclaredPermissions,
   {
@@ -41,21 +41,23 @@ export async function inspectExcessRights(
   );
   const found = new Map<string, { readonly harmful: boolean; readonly namespaces: string[] }>();
   for (const { namespace, rules } of answers) {
-    for (const { right, harmful } of findExcessRights(
+    for (const { permission, harmful } of findExcessPermissions(
       declared,
       rules,
       botNamespaceOf(namespace, botNamespaces),
     )) {
-      const known = found.get(right) ?? { harmful, namespaces: [] };
+      const known = found.get(permission) ?? { harmful, namespaces: [] };
       if (!known.namespaces.includes(namespace)) known.namespaces.push(namespace);
-      found.set(right, known);
+      found.set(permission, known);
     }
   }
-  const describeRights = (isHarmful: boolean): readonly string[] =>
+  const describePermissions = (isHarmful: boolean): readonly string[] =>
     [...found]
       .filter(([, { harmful }]) => harmful === isHarmful)
-      .map(([right, { namespaces: all }]) => `${right} (${describeNamespaces(all, checked.length)})`);
-  const [harmful, harmless] = [describeRights(true), describeRights(false)];
+      .map(
+        ([permission, { namespaces: all }]) => `${permission} (${describeNamespaces(all, checked.length)})`,
+      );
+  const [harmful, harmless] = [describePermissions(true), describePermissions(false)];
   return [
     ...reportExcess('the account has rights that lead to Secrets or to more rights', harmful, findings.error),
     ...reportExcess('the account has rights that the bot does not need', harmless, findings.warning),
@@ -78,27 +80,30 @@ export async function inspectExcessRights(
   ];
 }
 
-export interface ExcessRight {
+export interface ExcessPermission {
   /** For example `get secrets` or `* *.apps`. */
-  readonly right: string;
+  readonly permission: string;
   /** Whether the permission gives access to a Secret or to more permissions. */
   readonly harmful: boolean;
 }
 
 /** All permissions in these rules that the bot doesn't need in this namespace. */
-export function findExcessRights(
+export function findExcessPermissions(
   declared: DeclaredPermissions,
   rules: readonly Rule[],
   botNamespace?: BotNamespace,
-): readonly ExcessRight[] {
+): readonly ExcessPermission[] {
   return rules.flatMap(({ verbs, apiGroups, resources }) =>
     apiGroups.flatMap((group) =>
       resources.flatMap((resource) =>
         verbs.flatMap((verb) => {
-          const right = { group, resource, verb };
-          if (isNeeded(declared, right, botNamespace)) return [];
+          const permission = { group, resource, verb };
+          if (isNeeded(declared, permission, botNamespace)) return [];
           return [
-            { right: describe(right), harmful: declared.dangerous.some((danger) => overlaps(right, danger)) },
+            {
+              permission: describe(permission),
+              harmful: declared.dangerous.some((danger) => overlaps(permission, danger)),
+            },
           ];
         }),
       ),
@@ -106,7 +111,7 @@ export function findExcessRights(
   );
 }
 
-interface Right {
+interface RbacPermission {
   readonly group: string;
   readonly resource: string;
   readonly verb: string;
@@ -114,10 +119,10 @@ interface Right {
 
 function isNeeded(
   { needed }: DeclaredPermissions,
-  { group, resource, verb }: Right,
+  { group, resource, verb }: RbacPermission,
   botNamespace: BotNamespace | undefined,
 ): boolean {
-  return [...needed, ...basicUserRights].some(
+  return [...needed, ...basicUserPermissions].some(
     (need) =>
       need.group === group &&
       need.resource === resource &&
@@ -126,11 +131,11 @@ function isNeeded(
   );
 }
 
-function describe({ group, resource, verb }: Right): string {
+function describe({ group, resource, verb }: RbacPermission): string {
   return `${verb} ${resource}${group === '' ? '' : `.${group}`}`;
 }
 
-function overlaps({ group, resource, verb }: Right, danger: DangerousPermission): boolean {
+function overlaps({ group, resource, verb }: RbacPermission, danger: DangerousPermission): boolean {
   const matches = (given: string, listed: readonly string[]): boolean =>
     given === '*' || listed.includes('*') || listed.includes(given);
   return matches(group, [danger.group]) && matches(resource, danger.resources) && matches(verb, danger.verbs);
@@ -145,12 +150,16 @@ function describeNamespaces(namespaces: readonly string[], all: number): string 
   return namespaces.length === all && all > 1 ? 'everywhere' : `in ${listSome(namespaces)}`;
 }
 
-function reportExcess(what: string, rights: readonly string[], worse: MakeProblem): readonly Finding[] {
-  if (rights.length === 0) return [];
+function reportExcess(
+  what: string,
+  permissions: readonly string[],
+  makeFinding: MakeProblem,
+): readonly Finding[] {
+  if (permissions.length === 0) return [];
   const fix = [
     'Find what binds it: ',
     { code: 'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine' },
     '; what the chart has is all it needs',
   ];
-  return [worse(what, listSome(rights, 6), fix)];
+  return [makeFinding(what, listSome(permissions, 6), fix)];
 }

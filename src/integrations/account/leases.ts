@@ -7,7 +7,7 @@ import { isRecoverable } from '../../core/interruption.ts';
 import { checkClock } from '../../ports/clock-skew.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
-import { reinstall } from './reinstall.ts';
+import { reinstallCommand } from './reinstall.ts';
 
 const findings = findingsFor('Kubernetes');
 
@@ -43,7 +43,7 @@ export async function inspectLeases(
       findings.error(
         `no Lease can be written in ${namespace}: no work can be begun`,
         error.wrong,
-        reinstall(namespace),
+        reinstallCommand(namespace),
       ),
     ];
   }

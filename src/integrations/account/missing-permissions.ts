@@ -7,13 +7,13 @@ import { maxConcurrentRequests } from '../../clients/kubernetes/self-review.ts';
 import type { Call } from '../../core/call.ts';
 import type { Finding, MakeProblem } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
-import type { BotNamespaces, DeclaredPermissions, NeededRight } from '../../ports/rbac.ts';
-import { reinstall } from './reinstall.ts';
+import type { BotNamespaces, DeclaredPermissions, NeededPermission } from '../../ports/rbac.ts';
+import { reinstallCommand } from './reinstall.ts';
 
 const findings = findingsFor('Kubernetes');
 
 /** Checks that the account has the permissions that the chart grants. */
-export async function inspectNeededRights(
+export async function inspectMissingPermissions(
   api: KubernetesApi,
   declared: DeclaredPermissions,
   botNamespaces: BotNamespaces,
@@ -24,12 +24,12 @@ export async function inspectNeededRights(
     ({ only }) => only === undefined || botNamespaces[only] !== undefined,
   );
   const checked = await Promise.all(
-    needed.flatMap((right) =>
-      right.verbs.map((verb) =>
+    needed.flatMap((permission) =>
+      permission.verbs.map((verb) =>
         limit(async () => ({
-          right,
+          permission,
           verb,
-          allowed: await isAllowed(api, { right, verb, botNamespaces }, call),
+          allowed: await isAllowed(api, { permission, verb, botNamespaces }, call),
         })),
       ),
     ),
@@ -43,20 +43,20 @@ export async function inspectNeededRights(
       ),
     ];
   }
-  const describeRights = (isOptional: boolean): readonly string[] =>
+  const describePermissions = (isOptional: boolean): readonly string[] =>
     missing
-      .filter(({ right }) => (right.optional ?? false) === isOptional)
+      .filter(({ permission }) => (permission.optional ?? false) === isOptional)
       .map(
-        ({ right, verb }) =>
-          `${verb} ${right.resource}${right.only === undefined ? '' : ` in ${botNamespaces[right.only]}`}`,
+        ({ permission, verb }) =>
+          `${verb} ${permission.resource}${permission.only === undefined ? '' : ` in ${botNamespaces[permission.only]}`}`,
       );
-  const report = (what: string, names: readonly string[], worse: MakeProblem): readonly Finding[] =>
-    names.length === 0 ? [] : [worse(what, listSome(names, 6), reinstall(botNamespaces.own))];
+  const report = (what: string, names: readonly string[], makeFinding: MakeProblem): readonly Finding[] =>
+    names.length === 0 ? [] : [makeFinding(what, listSome(names, 6), reinstallCommand(botNamespaces.own))];
   return [
-    ...report('the account lacks rights that the bot needs', describeRights(false), findings.error),
+    ...report('the account lacks rights that the bot needs', describePermissions(false), findings.error),
     ...report(
       'the account lacks rights without which answers are less complete',
-      describeRights(true),
+      describePermissions(true),
       findings.warning,
     ),
   ];
@@ -67,14 +67,14 @@ const Access = z.object({ status: z.object({ allowed: z.boolean() }) });
 async function isAllowed(
   api: KubernetesApi,
   {
-    right,
+    permission,
     verb,
     botNamespaces,
-  }: { readonly right: NeededRight; readonly verb: string; readonly botNamespaces: BotNamespaces },
+  }: { readonly permission: NeededPermission; readonly verb: string; readonly botNamespaces: BotNamespaces },
   call: Call,
 ): Promise<boolean> {
-  const { group, only } = right;
-  const [resource, subresource = ''] = right.resource.split('/');
+  const { group, only } = permission;
+  const [resource, subresource = ''] = permission.resource.split('/');
   const namespace = only === undefined ? undefined : botNamespaces[only];
   const resourceAttributes = {
     group,

@@ -1,6 +1,6 @@
 /** The Kubernetes permissions that concern the bot's account itself, whichever systems are installed. */
 
-import type { DeclaredPermissions, NeededRight } from '../../ports/rbac.ts';
+import type { DeclaredPermissions, NeededPermission } from '../../ports/rbac.ts';
 import { anything, deleteVerbs, readVerbs, writeVerbs } from '../../ports/rbac.ts';
 
 export const accountPermissions: DeclaredPermissions = {
@@ -27,7 +27,7 @@ export const accountPermissions: DeclaredPermissions = {
 };
 
 /** The self-reviews that Kubernetes allows every authenticated account (system:basic-user). */
-export const basicUserRights: readonly NeededRight[] = [
+export const basicUserPermissions: readonly NeededPermission[] = [
   { group: 'authorization.k8s.io', resource: 'selfsubjectaccessreviews', verbs: ['create'] },
   { group: 'authorization.k8s.io', resource: 'selfsubjectrulesreviews', verbs: ['create'] },
   { group: 'authentication.k8s.io', resource: 'selfsubjectreviews', verbs: ['create'] },

@@ -3,6 +3,6 @@
 import type { Text } from '../../core/card.ts';
 
 /** The command that restores any part of the chart that was changed or removed: RBAC, policies or the bot itself. */
-export function reinstall(namespace: string): Text {
+export function reinstallCommand(namespace: string): Text {
   return [{ code: `helm get manifest chatelaine -n ${namespace} | kubectl apply -f -` }];
 }

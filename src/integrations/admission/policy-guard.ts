@@ -93,18 +93,18 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
     return { guard: { state: 'unknown', ...guard }, cacheable: false };
   }
 
-  #evaluate(kind: ProtectedKind, fault: ChatelaineError): ProbeResult {
-    const refusedBy = fault.candidates?.[0];
-    if (fault.code === 'kubernetes-refused-by-policy' && refusedBy?.endsWith(`-${this.#options.policy}`)) {
+  #evaluate(kind: ProtectedKind, error: ChatelaineError): ProbeResult {
+    const refusedBy = error.candidates?.[0];
+    if (error.code === 'kubernetes-refused-by-policy' && refusedBy?.endsWith(`-${this.#options.policy}`)) {
       return { guard: { state: 'enforced' }, cacheable: true };
     }
     const why =
-      fault.code === 'kubernetes-refused-by-policy'
+      error.code === 'kubernetes-refused-by-policy'
         ? `another admission policy (${refusedBy ?? 'unnamed'}) refused the test on ${kind} first`
-        : `the admission policy could not be tested on ${kind}: ${fault.wrong}`;
+        : `the admission policy could not be tested on ${kind}: ${error.wrong}`;
     const guard = { state: 'unknown', why } as const;
-    return isTransient(fault)
-      ? { guard: { ...guard, isTransient: true }, cacheable: false, transient: fault }
+    return isTransient(error)
+      ? { guard: { ...guard, isTransient: true }, cacheable: false, transient: error }
       : { guard, cacheable: true };
   }
 }

@@ -8,31 +8,29 @@ import type { Certificate, Certificates } from '../../ports/certificates.ts';
 import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 
-const certificateFindings = findingsFor('Certificates');
+const findings = findingsFor('Certificates');
 
 /** Inspects cert-manager: whether it is installed, its issuers, and certificates that could not be issued. */
-export function createCertificatesInspector(certificates: Certificates, clock: Clock): DoctorCheck {
+export function createCertificatesCheck(certificates: Certificates, clock: Clock): DoctorCheck {
   return {
     area: 'Certificates',
     async inspect(call) {
       try {
-        const sight = await certificates.list(call);
-        if (sight.state === 'not-installed') {
-          return [
-            certificateFindings.ok('cert-manager is not installed', 'the API server knows no certificates'),
-          ];
+        const list = await certificates.list(call);
+        if (list.state === 'not-installed') {
+          return [findings.ok('cert-manager is not installed', 'the API server knows no certificates')];
         }
         const found = [
           ...(await checkIssuers(certificates, call)),
-          ...checkCertificates(sight.certificates, clock.now()),
+          ...checkCertificates(list.certificates, clock.now()),
         ];
-        const evidence = count(sight.certificates.length, 'Certificate');
+        const evidence = count(list.certificates.length, 'Certificate');
         return found.length > 0
           ? found
-          : [certificateFindings.ok('certificates are Ready, and so are their issuers', evidence)];
+          : [findings.ok('certificates are Ready, and so are their issuers', evidence)];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
-        return [certificateFindings.fromError('unknown', error)];
+        return [findings.fromError('unknown', error)];
       }
     },
   };
@@ -42,7 +40,7 @@ async function checkIssuers(certificates: Certificates, call: Call): Promise<rea
   const failing = (await certificates.issuers(call)).filter(({ ready }) => ready.status === 'False');
   if (failing.length === 0) return [];
   return [
-    certificateFindings.warning(
+    findings.warning(
       'issuers are not Ready: no certificate can be renewed by them',
       listSome(failing.map(({ kind, name, ready }) => `${kind} ${name} (${ready.reason})`)),
       [{ code: 'kubectl describe clusterissuers,issuers -A' }],
@@ -56,10 +54,9 @@ function checkCertificates(certificates: readonly Certificate[], now: number): r
   );
   if (failing.length === 0) return [];
   return [
-    certificateFindings.warning(
-      'certificates are not Ready, or have expired',
-      listSome(failing.map(formatObjectName)),
-      ['Each says why: ', { code: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` }],
-    ),
+    findings.warning('certificates are not Ready, or have expired', listSome(failing.map(formatObjectName)), [
+      'Each says why: ',
+      { code: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` },
+    ]),
   ];
 }

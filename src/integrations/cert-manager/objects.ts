@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf, omitNullish, readyCondition } from '../../clients/kubernetes/fields.ts';
 import type { Call } from '../../core/call.ts';
 import type { ObjectName } from '../../core/names.ts';
@@ -73,21 +73,21 @@ function timesOf(status: z.infer<typeof CertificateManifest>['status']) {
 }
 
 export function fetchCertificate(api: KubernetesApi, name: ObjectName, call: Call): Promise<unknown> {
-  return undefinedIfMissing(api.get(whereOf(name), doingOf(name), call));
+  return undefinedIfMissing(api.get(whereOf(name), describeRead(name), call));
 }
 
 function whereOf({ namespace, name }: ObjectName) {
   return { kind: 'Certificate', namespace, name } as const;
 }
 
-function doingOf(name: ObjectName): string {
+function describeRead(name: ObjectName): string {
   return `reading Certificate ${formatObjectName(name)}`;
 }
 
 export function parseCertificate(name: ObjectName, object: unknown): Certificate {
   const certificate = readCertificate(object);
   if (certificate !== undefined) return certificate;
-  throw unexpectedAnswer({ verb: 'get', where: whereOf(name), doing: doingOf(name) });
+  throw unexpectedResponse({ verb: 'get', where: whereOf(name), doing: describeRead(name) });
 }
 
 const IssuerManifest = z.object({

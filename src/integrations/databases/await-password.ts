@@ -30,7 +30,7 @@ const firstPauseMs = 50;
  * How long to wait for an operator that doesn't report its progress. According to its source code, it starts as soon
  * as the Secret changes.
  */
-const silentMs = 3_000;
+const silentOperatorWaitMs = 3_000;
 
 export async function awaitPassword(
   context: DatabasesContext,
@@ -40,7 +40,7 @@ export async function awaitPassword(
   const { clock, pollMs } = context;
   const operator = operators[user.kind];
   let last: PasswordOutcome = { state: 'late', why: 'the API server doesn’t answer' };
-  if (operator.isSilent === true) await clock.sleep(silentMs, call.signal).catch(() => undefined);
+  if (operator.isSilent === true) await clock.sleep(silentOperatorWaitMs, call.signal).catch(() => undefined);
   const intervalMs = (pauses: number): number => backoff({ initialMs: firstPauseMs, maxMs: pollMs }, pauses);
   const outcome = await pollUntilDeadline({ clock, call }, { intervalMs }, async () => {
     try {

@@ -4,22 +4,22 @@ import type { DatabaseKind, Databases } from '../../ports/databases.ts';
 import { databaseKinds } from '../../ports/databases.ts';
 import { awaitPassword, readProgress } from './await-password.ts';
 import type { DatabasesContext } from './objects.ts';
-import { isOfPostgres, operators } from './objects.ts';
-import { findSetAtStart } from './startup-passwords.ts';
-import { findUsers, listDeclaring } from './users.ts';
+import { isPostgresKind, operators } from './objects.ts';
+import { findStartupPasswords } from './startup-passwords.ts';
+import { findUsers, listDeclaringObjects } from './users.ts';
 
 export function createDatabases(context: DatabasesContext): Databases {
   const missing = new Map<DatabaseKind, number>();
   return {
     async databasesIn(namespace, call) {
-      const kinds = databaseKinds.filter(isOfPostgres);
-      return (await listDeclaring(context, missing, { kinds, namespace }, call)).map((each) => {
+      const kinds = databaseKinds.filter(isPostgresKind);
+      return (await listDeclaringObjects(context, missing, { kinds, namespace }, call)).map((each) => {
         const { operator, server, label } = operators[each.kind];
         return { ...each, operator, server, label };
       });
     },
     databaseUsers: (change, call) => findUsers(context, missing, change, call),
-    passwordsSetAtStart: (change, call) => findSetAtStart(context, change, call),
+    passwordsSetAtStart: (change, call) => findStartupPasswords(context, change, call),
     async seenSecret(user, call) {
       const progress = await readProgress(context, user, call);
       // Both versions are recorded, because either may lag behind the other. Threat: the lagging one catches up with

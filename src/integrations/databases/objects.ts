@@ -25,7 +25,7 @@ export const operators: Readonly<Record<DatabaseKind, DatabaseOperator>> = {
   ...rabbitmq,
 };
 
-export function isOfPostgres(kind: DatabaseKind): kind is keyof typeof cloudNativePg {
+export function isPostgresKind(kind: DatabaseKind): kind is keyof typeof cloudNativePg {
   return kind in cloudNativePg;
 }
 

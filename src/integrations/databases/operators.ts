@@ -97,7 +97,7 @@ export const cloudNativePg = {
       const seen = status?.secretsResourceVersion?.managedRoleSecretVersion ?? {};
       const roles = (spec.managed?.roles ?? []).filter(({ ensure }) => ensure !== 'absent');
       return roles.flatMap(({ name: user, passwordSecret }) =>
-        declare(user, passwordSecret, ({ name }) => ({
+        declaredPostgresUser(user, passwordSecret, ({ name }) => ({
           seen: seen[name],
           set: passwordStatus?.[user]?.resourceVersion,
           refusal: cannotReconcile?.[user]?.join(' '),
@@ -110,7 +110,7 @@ export const cloudNativePg = {
     read(object) {
       const { spec, status } = DatabaseRole.parse(object);
       const isApplied = status?.applied === true;
-      return declare(spec.name, spec.passwordSecret, () => ({
+      return declaredPostgresUser(spec.name, spec.passwordSecret, () => ({
         seen: status?.conditions.find(({ type }) => type === 'PasswordSecretChange')?.message,
         set: isApplied ? status.secretResourceVersion : undefined,
         refusal: isApplied ? undefined : status?.message,
@@ -127,7 +127,7 @@ interface Reported {
 }
 
 /** Returns nothing for a user without a Secret. */
-function declare(
+function declaredPostgresUser(
   user: string,
   passwordSecret: z.infer<typeof SecretRef>,
   report: (secret: { readonly name: string }) => Reported,
@@ -140,11 +140,11 @@ function declare(
     ? `the Secret ${secret} names another user than ${user}`
     : undefined;
   const keys = { password: 'password', username: 'username' };
-  return [{ user, secret, keys, progress: { seen: versionIn(seen), set: versionIn(set), problem } }];
+  return [{ user, secret, keys, progress: { seen: parseVersion(seen), set: parseVersion(set), problem } }];
 }
 
 /** Threat: anyone who can write the object puts a long string there, which would be stored in journals. */
-function versionIn(text: string | null | undefined): string | undefined {
+function parseVersion(text: string | null | undefined): string | undefined {
   return text != null && /^[\w.-]{1,64}$/.test(text) ? text : undefined;
 }
 

@@ -10,7 +10,7 @@ import { propertiesInTemplate, SecretTemplate } from '../external-secrets/templa
 import type { DatabasesContext } from './objects.ts';
 
 /** Describes the Secret that an ExternalSecret creates. */
-export interface Content {
+export interface SecretContent {
   /** The template for each key of the Secret. */
   readonly data: Readonly<Record<string, string>>;
   /** Whether the Secret also holds the values that were read, under their own keys. */
@@ -31,11 +31,11 @@ const Templated = z.object({
   }),
 });
 
-export async function readContent(
+export async function readSecretContent(
   { api }: DatabasesContext,
   reader: SyncedSecret,
   call: Call,
-): Promise<Content> {
+): Promise<SecretContent> {
   const { namespace, name } = reader;
   const doing = `reading ExternalSecret ${formatObjectName(reader)}`;
   const object = Templated.parse(await api.get({ kind: 'ExternalSecret', namespace, name }, doing, call));
@@ -51,7 +51,7 @@ export async function readContent(
 
 /** Returns the changed Vault keys that one key of the Secret is built from. */
 export function propertiesIn(
-  { data, isCopied }: Content,
+  { data, isCopied }: SecretContent,
   key: string,
   { reads }: SyncedSecret,
   { path, properties }: ValueChange,

@@ -5,15 +5,15 @@ import type { PasswordsSetAtStart, ValueChange } from '../../ports/databases.ts'
 import type { SyncedSecret } from '../../ports/secret-sync.ts';
 import type { Workload } from '../../ports/workloads.ts';
 import type { DatabasesContext } from './objects.ts';
-import { propertiesIn, readContent } from './secret-content.ts';
+import { propertiesIn, readSecretContent } from './secret-content.ts';
 
-export async function findSetAtStart(
+export async function findStartupPasswords(
   context: DatabasesContext,
   change: ValueChange,
   call: Call,
 ): Promise<PasswordsSetAtStart> {
   const found = await Promise.all(
-    change.readers.map((reader) => findSetByPods(context, reader, change, call)),
+    change.readers.map((reader) => findStartupPasswordsOf(context, reader, change, call)),
   );
   return {
     ofApps: found.flatMap(({ ofApps }) => ofApps),
@@ -24,7 +24,7 @@ export async function findSetAtStart(
   };
 }
 
-async function findSetByPods(
+async function findStartupPasswordsOf(
   context: DatabasesContext,
   reader: SyncedSecret,
   change: ValueChange,
@@ -40,11 +40,11 @@ async function findSetByPods(
   );
   if (setting.length + own.length === 0)
     return { ofApps: [], ofServers: [], byHand: [], ofSuperuser: [], takenOnce: [] };
-  const content = await readContent(context, reader, call);
+  const content = await readSecretContent(context, reader, call);
   const from = (key: string) => propertiesIn(content, key, reader, change);
   const atStart = own.filter(({ taken }) => taken === 'start');
   return {
-    ofApps: setting.some(startsAnew) ? from('INIT_POSTGRES_PASS') : [],
+    ofApps: setting.some(willRestart) ? from('INIT_POSTGRES_PASS') : [],
     ofServers: atStart.filter(({ isByHand }) => !isByHand).flatMap(({ key }) => from(key)),
     byHand: atStart.filter(({ isByHand }) => isByHand).flatMap(({ key }) => from(key)),
     ofSuperuser: setting.length === 0 ? [] : from('INIT_POSTGRES_SUPER_PASS'),
@@ -53,6 +53,6 @@ async function findSetByPods(
 }
 
 /** Whether a new pod will start after a rotation. Without one, nothing sets the new password. */
-function startsAnew({ kind, replicas, restartedBy }: Workload): boolean {
+function willRestart({ kind, replicas, restartedBy }: Workload): boolean {
   return kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'no';
 }

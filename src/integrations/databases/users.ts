@@ -7,28 +7,30 @@ import type { DatabaseKind, DatabaseUser, ValueChange } from '../../ports/databa
 import { databaseKinds } from '../../ports/databases.ts';
 import type { SyncedSecret, UpdateBlocker } from '../../ports/secret-sync.ts';
 import type { DatabasesContext } from './objects.ts';
-import { isOfPostgres, listObjects, operators, readUsers } from './objects.ts';
+import { isPostgresKind, listObjects, operators, readUsers } from './objects.ts';
 import type { DatabaseOperator, DeclaredUser } from './operators.ts';
-import type { Content } from './secret-content.ts';
-import { propertiesIn, readContent } from './secret-content.ts';
+import type { SecretContent } from './secret-content.ts';
+import { propertiesIn, readSecretContent } from './secret-content.ts';
 
 /** An operator's object with the users that it declares. */
-interface Declaring extends ObjectName {
+interface DeclaringObject extends ObjectName {
   readonly kind: DatabaseKind;
   readonly users: readonly DeclaredUser[];
 }
 
 /** How long to wait before looking again for a kind that the cluster lacks. */
-const missingMs = 60_000;
+const missingKindCacheMs = 60_000;
 
-export async function listDeclaring(
+export async function listDeclaringObjects(
   { api, clock }: DatabasesContext,
   missing: Map<DatabaseKind, number>,
   { kinds, namespace }: { readonly kinds: readonly DatabaseKind[]; readonly namespace: Namespace },
   call: Call,
-): Promise<readonly Declaring[]> {
+): Promise<readonly DeclaringObject[]> {
   const now = clock.monotonic();
-  const wanted = kinds.filter((kind) => now - (missing.get(kind) ?? -missingMs) >= missingMs);
+  const wanted = kinds.filter(
+    (kind) => now - (missing.get(kind) ?? -missingKindCacheMs) >= missingKindCacheMs,
+  );
   const found = await Promise.all(
     wanted.map(async (kind) => {
       const objects = await listObjects(api, { kind, namespace }, call);
@@ -47,7 +49,9 @@ export async function findUsers(
 ): Promise<readonly DatabaseUser[]> {
   const namespaces = [...new Set(change.readers.map(({ namespace }) => namespace))];
   const declaring = await Promise.all(
-    namespaces.map((namespace) => listDeclaring(context, missing, { kinds: databaseKinds, namespace }, call)),
+    namespaces.map((namespace) =>
+      listDeclaringObjects(context, missing, { kinds: databaseKinds, namespace }, call),
+    ),
   );
   const all = declaring
     .flat()
@@ -59,7 +63,7 @@ export async function findUsers(
           declaredBy.namespace === reader.namespace && declared.secret === reader.targetSecret,
       );
       if (users.length === 0) return [];
-      const content = await readContent(context, reader, call);
+      const content = await readSecretContent(context, reader, call);
       const from = (key: string | undefined) =>
         key === undefined ? [] : propertiesIn(content, key, reader, change);
       return users.flatMap(({ declaredBy, declared }) => {
@@ -82,30 +86,30 @@ export async function findUsers(
 /** More users than ever share one password in practice. */
 const maxUsers = 20;
 
-interface Made {
+interface SecretSource {
   readonly reader: SyncedSecret;
-  readonly content: Content;
+  readonly content: SecretContent;
 }
 
 function describeUser(
-  { kind, namespace, name }: Omit<Declaring, 'users'>,
+  { kind, namespace, name }: Omit<DeclaringObject, 'users'>,
   declared: DeclaredUser,
-  made: Made,
+  made: SecretSource,
 ): Omit<DatabaseUser, 'password' | 'username'> {
   const { operator, server } = operators[kind];
   const reader = { namespace: made.reader.namespace, name: made.reader.name };
   const { problem } = declared.progress;
   const described = { kind, namespace, name, user: declared.user, operator, server, reader, problem };
-  const final = declared.final ?? whyNotTaken(operators[kind], declared, made);
+  const final = declared.final ?? findUpdateBlocker(operators[kind], declared, made);
   return final === undefined
     ? described
-    : { ...described, final: { ...final, isAdoptable: isOfPostgres(kind) } };
+    : { ...described, final: { ...final, isAdoptable: isPostgresKind(kind) } };
 }
 
-function whyNotTaken(
+function findUpdateBlocker(
   { operator, label }: DatabaseOperator,
   { user, keys }: DeclaredUser,
-  { reader, content }: Made,
+  { reader, content }: SecretSource,
 ): UpdateBlocker | undefined {
   const where = `of ExternalSecret ${formatObjectName(reader)}`;
   if (content.labels[label] === undefined) {

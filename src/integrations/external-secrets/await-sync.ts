@@ -11,7 +11,7 @@ import { newestWarning } from './events.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { parseSecret } from './external-secret.ts';
 import type { FailedSync, Observation } from './sync-outcome.ts';
-import { evaluateStatus, explainSync, lateSync, newerFailure } from './sync-outcome.ts';
+import { evaluateStatus, explainSync, newerFailure, timedOutSync } from './sync-outcome.ts';
 
 export async function awaitSync(context: SyncContext, ticket: SyncTicket, call: Call): Promise<SyncOutcome> {
   const waiter = new ChangeWaiter(context.changes, 'ExternalSecret', ticket.name, context.clock);
@@ -46,7 +46,7 @@ class SyncWatch {
       await waiter.next(this.#msUntilRead(), this.#call.signal);
     }
     if (!isTimeout(this.#call.signal)) throw this.#call.signal.reason;
-    return this.#failure ?? lateSync(this.#latest, this.#context.index.stores());
+    return this.#failure ?? timedOutSync(this.#latest, this.#context.index.stores());
   }
 
   /**

@@ -18,7 +18,7 @@ import type { VaultIdentity } from './stores.ts';
 
 const findings = findingsFor('External Secrets');
 
-export interface SecretsInspection {
+export interface ExternalSecretsCheckOptions {
   readonly api: KubernetesApi;
   readonly vault: VaultIdentity;
   /** The role with which the bot itself logs in to Vault. */
@@ -32,17 +32,17 @@ export interface SecretsInspection {
 }
 
 /** Checks that the External Secrets API is fully served, and that its stores use the bot's Vault. */
-export function createSecretsInspector(inspection: SecretsInspection): DoctorCheck {
+export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions): DoctorCheck {
   return {
     area: 'External Secrets',
     async inspect(call) {
       try {
-        const served = await inspectServed(inspection.api, call);
+        const served = await inspectServed(options.api, call);
         if (served.some(({ state }) => state === 'error')) return served;
-        const stores = await readStores(inspection.api, call);
-        const storeResults = checkStores(stores, inspection, await inspection.replicas(call));
-        const failures = await inspectFailures(inspection, call);
-        return [...served, ...storeResults, ...failures, ...checkUnsupported(inspection)];
+        const stores = await readStores(options.api, call);
+        const storeResults = checkStores(stores, options, await options.replicas(call));
+        const failures = await inspectFailures(options, call);
+        return [...served, ...storeResults, ...failures, ...checkUnsupported(options)];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [findings.fromError('unknown', error)];
@@ -92,7 +92,7 @@ async function inspectServed(api: KubernetesApi, call: Call): Promise<readonly F
 }
 
 async function inspectFailures(
-  { failures, awaitingValues }: SecretsInspection,
+  { failures, awaitingValues }: ExternalSecretsCheckOptions,
   call: Call,
 ): Promise<readonly Finding[]> {
   try {
@@ -118,18 +118,18 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
     const names = group.map(formatObjectName);
     const fails =
       names.length === 1 ? 'an ExternalSecret fails' : `${count(names.length, 'ExternalSecret')} fail`;
-    return findings.warning(`${fails}: ${says}`, listSome(names), repairOf(group));
+    return findings.warning(`${fails}: ${says}`, listSome(names), suggestFix(group));
   });
 }
 
-function repairOf([first]: readonly SyncFailure[]): Text {
+function suggestFix([first]: readonly SyncFailure[]): Text {
   if (first === undefined) return '';
   const name = formatObjectName(first);
   if (first.lacksValue) return ['Which key, and what to do: ', { code: `/secret status ${name}` }];
   return [`${first.fix === undefined ? '' : `${first.fix}. `}Then: `, { code: `/secret sync ${name}` }];
 }
 
-function checkUnsupported({ unsupportedReferences }: SecretsInspection): readonly Finding[] {
+function checkUnsupported({ unsupportedReferences }: ExternalSecretsCheckOptions): readonly Finding[] {
   const { references, names } = unsupportedReferences();
   if (references === 0) return [];
   return [

@@ -13,7 +13,7 @@ import { parsePath } from './names.ts';
  * Returns undefined unless the ExternalSecret reads the passwords of two roles, plus the metadata key that says which
  * one is active.
  */
-export function findTurns(
+export function findDualLogin(
   summary: SecretSummary,
   layoutOf: LayoutLookup,
   mount: string,
@@ -28,7 +28,7 @@ export function findTurns(
   // Threat: another key of the Secret always holds the same login, whose password a later rotation invalidates.
   const mayHaveOthers = summary.templateProperties === undefined || fields.some(({ key }) => key === '');
   if (mayHaveOthers) return { path, logins: [] };
-  const [one, other] = passwords.map((each) => loginInTurn(each, fields, choice));
+  const [one, other] = passwords.map((each) => evaluateSide(each, fields, choice));
   return { path, logins: one === undefined || other === undefined ? [] : [one, other] };
 }
 
@@ -53,13 +53,13 @@ function loginFields({ name, references }: SecretSummary, layoutOf: LayoutLookup
  * Evaluates the template with `active` set to this login's key. Returns undefined unless the Secret would then
  * demonstrably hold only this login.
  */
-function loginInTurn(
+function evaluateSide(
   { key, role }: LoginField,
   fields: readonly LoginField[],
   choice: SecretSummary['choice'],
 ): DualLoginSide | undefined {
   const active = choice?.by.secretKey ?? '';
-  const parts = choose(templateParts(choice?.templates.join('\n') ?? ''), active, key);
+  const parts = resolveConditionals(templateParts(choice?.templates.join('\n') ?? ''), active, key);
   const names = parts
     .filter((part) => part.includes('{{') && part !== `{{.${active}}}`)
     .map((part) => /^\{\{\.(\w+)(?: *\| *\w+)*\}\}$/.exec(part)?.[1]);
@@ -88,12 +88,12 @@ function templateParts(template: string): readonly string[] {
  * Replaces each `{{if eq .NAME "text"}}…{{else}}…{{end}}` with the branch that applies. Other conditionals are left
  * as they are.
  */
-function choose(parts: readonly string[], name: string, value: string): readonly string[] {
+function resolveConditionals(parts: readonly string[], name: string, value: string): readonly string[] {
   const start = parts.findIndex((part) => part.startsWith(`{{if eq .${name} "`));
   const other = parts.indexOf('{{else}}', start);
   const end = parts.indexOf('{{end}}', other);
   if (start < 0 || other < 0 || end < 0) return parts;
   const isChosen = parts[start] === `{{if eq .${name} "${value}"}}`;
   const side = isChosen ? parts.slice(start + 1, other) : parts.slice(other + 1, end);
-  return [...parts.slice(0, start), ...side, ...choose(parts.slice(end + 1), name, value)];
+  return [...parts.slice(0, start), ...side, ...resolveConditionals(parts.slice(end + 1), name, value)];
 }

@@ -22,11 +22,11 @@ export async function fetchWarnings(api: KubernetesApi, call: Call): Promise<Rea
   const all = new Map<string, Warning>();
   const fieldSelector = 'involvedObject.kind=ExternalSecret,type=Warning';
   const where = { kind: 'Event' } as const;
-  const asked = { verb: 'list', where, doing: 'reading why ExternalSecrets fail' } as const;
+  const request = { verb: 'list', where, doing: 'reading why ExternalSecrets fail' } as const;
   const fetch = (page: Readonly<Record<string, string>>) =>
-    api.get(where, asked.doing, call, { fieldSelector, ...page });
+    api.get(where, request.doing, call, { fieldSelector, ...page });
   let pages = 0;
-  for await (const page of listPages(asked, fetch)) {
+  for await (const page of listPages(request, fetch)) {
     for (const [uid, warning] of warningsByUid(page)) keepNewest(all, uid, warning);
     pages += 1;
     if (pages === maxPages) break;

@@ -2,13 +2,13 @@
 
 import { z } from 'zod';
 import {
-  bounded,
   boundedText,
   Conditions,
   intern,
   listOf,
   readyCondition,
   StringMap,
+  truncateText,
 } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
@@ -17,7 +17,7 @@ import { activeLogin } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import { generatedValuesOf } from './generated-values.ts';
 import {
-  makesKeys,
+  definesKeys,
   maxReferences,
   namesDecodedIn,
   namesRenamedIn,
@@ -168,7 +168,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     name: { namespace: intern(metadata.namespace) as Namespace, name: metadata.name },
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
-    mark: mark && bounded(mark),
+    mark: mark && truncateText(mark),
     store: defaultStore(spec, references),
     references,
     ...generatorsOf(spec),
@@ -336,7 +336,7 @@ function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Mani
   return {
     targetSecret: target.name ?? metadata.name,
     templateProperties,
-    isPlain: !isRenamed && !makesKeys(target.template),
+    isPlain: !isRenamed && !definesKeys(target.template),
     creationPolicy: intern(target.creationPolicy),
     immutable: target.immutable,
     matchedByReloader: annotations?.['reloader.stakater.com/match'] === 'true',

@@ -28,7 +28,7 @@ export function toFindSearch(reference: Reference & { readonly how: 'find' }, fo
  * Whether a `find` may read a path. Tags live in Vault's metadata and change, so a search by tags counts as one that
  * may read everything in its folder. A pattern that does not compile reads nothing: External Secrets fails on it.
  */
-export function mayFind(find: FindSearch, path: string): boolean {
+export function findMayMatch(find: FindSearch, path: string): boolean {
   const root = find.folder === '' ? '' : `${find.folder}/`;
   if (!path.startsWith(root)) return false;
   if (find.regexp === undefined) return true;

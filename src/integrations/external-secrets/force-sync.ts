@@ -1,7 +1,7 @@
 /** Forces an ExternalSecret to sync by annotating it. */
 
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
@@ -31,7 +31,7 @@ export async function forceSync(
       .filter((each) => each.by !== 'dynamic-role' && !regenerates.includes(each.name));
   const check = (object: unknown): void => {
     const secret = parseSecret(object);
-    if (secret === undefined) throw unexpectedAnswer({ verb: 'get', where: whereOf(name), doing });
+    if (secret === undefined) throw unexpectedResponse({ verb: 'get', where: whereOf(name), doing });
     const lost = lostBySync(secret);
     if (lost.length > 0) throw syncWouldRegenerate(doing, lost);
   };

@@ -4,7 +4,7 @@ import type { Probe } from '../../clients/kubernetes/probes.ts';
 import { maxProbes } from '../../clients/kubernetes/probes.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
 import { SecretIndex } from './secret-index.ts';
-import { whereOfStore } from './stores.ts';
+import { storeResource } from './stores.ts';
 
 /** Each probe changes only a refresh interval. */
 export function externalSecretsProbes(
@@ -21,5 +21,5 @@ export function externalSecretsProbes(
     .stores()
     .filter((store) => store.kind === kind)
     .slice(0, maxProbes)
-    .map((store) => ({ where: whereOfStore(store), body: { spec: { refreshInterval: 3_607 } } }));
+    .map((store) => ({ where: storeResource(store), body: { spec: { refreshInterval: 3_607 } } }));
 }

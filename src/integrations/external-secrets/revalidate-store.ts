@@ -1,11 +1,11 @@
 /** Asks External Secrets to validate a store again. */
 
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
-import { describeWhere } from '../../clients/kubernetes/resources.ts';
+import { describeResource } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
 import type { SyncContext } from './context.ts';
-import { whereOfStore } from './stores.ts';
+import { storeResource } from './stores.ts';
 
 export async function revalidateStore(
   { api, guard }: SyncContext,
@@ -13,8 +13,8 @@ export async function revalidateStore(
   mark: string,
   call: Call,
 ): Promise<void> {
-  const where = whereOfStore(store);
-  const doing = `asking External Secrets to look at ${describeWhere(where)} again`;
+  const where = storeResource(store);
+  const doing = `asking External Secrets to look at ${describeResource(where)} again`;
   await guard.require(store.kind, doing, call);
   await annotateOnce(api, { where, what: 'revalidate', mark, doing }, undefined, call);
 }

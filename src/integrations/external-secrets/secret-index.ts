@@ -9,7 +9,7 @@ import { credentialsPath } from '../../ports/vault.ts';
 import type { EngineLogin } from './engine-logins.ts';
 import { parseLogin } from './engine-logins.ts';
 import type { SecretSummary, StoreRef } from './external-secret.ts';
-import { mayFind } from './find.ts';
+import { findMayMatch } from './find.ts';
 import type { LayoutLookup } from './key-paths.ts';
 import type { SecretView } from './secret-view.ts';
 import { mayReferTo, viewSecret } from './secret-view.ts';
@@ -202,7 +202,7 @@ export class SecretIndex {
     this.#refresh();
     const keys = new Set(this.#byPath.get(path));
     for (const key of this.#withFind) {
-      if (this.#views.get(key)?.finds.some((find) => mayFind(find, path)) === true) keys.add(key);
+      if (this.#views.get(key)?.finds.some((find) => findMayMatch(find, path)) === true) keys.add(key);
     }
     return [...keys].flatMap((key) => this.#views.get(key)?.secret ?? []).toSorted(byName);
   }

@@ -4,17 +4,17 @@ import type { VaultPath } from '../../core/names.ts';
 import { trimSlashes } from '../../core/text.ts';
 import type { SecretRead, SyncedSecret } from '../../ports/secret-sync.ts';
 import { credentialsPath } from '../../ports/vault.ts';
-import { findTurns } from './dual-login.ts';
+import { findDualLogin } from './dual-login.ts';
 import type { EngineLogin } from './engine-logins.ts';
 import { readLogin } from './engine-logins.ts';
 import type { Reference, SecretSummary } from './external-secret.ts';
 import type { FindSearch } from './find.ts';
-import { mayFind, toFindSearch } from './find.ts';
+import { findMayMatch, toFindSearch } from './find.ts';
 import type { LayoutLookup, VaultLayout } from './key-paths.ts';
 import { rawPath } from './key-paths.ts';
 import { parsePath, parseProperty } from './names.ts';
 import type { StoreSummary } from './stores.ts';
-import { finalReason, unprovableReasons, unsyncableReason } from './sync-rules.ts';
+import { findUpdateBlocker, unprovableReasons, unsyncableReason } from './sync-rules.ts';
 
 /** An ExternalSecret as the port returns it, plus the data that is needed to find the readers of a path. */
 export interface SecretView {
@@ -47,10 +47,10 @@ export function viewSecret(
     else if (path === undefined) unsupportedPaths += 1;
   }
   if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
-  const dualLogin = findTurns(summary, layoutOf, mount);
+  const dualLogin = findDualLogin(summary, layoutOf, mount);
   return {
     secret: {
-      ...toExternalSecret(summary, reads, mount),
+      ...toSyncedSecret(summary, reads, mount),
       ...rolesOf(logins),
       ...(dualLogin && { dualLogin }),
       ...passwordDecoding(summary, layoutOf),
@@ -114,7 +114,7 @@ export function mayReferTo(
     if (raw === undefined) return false;
     // Another provider's `find` doesn't search Vault, and would match almost every path.
     return reference.how === 'find'
-      ? store?.isOtherProvider !== true && mayFind(toFindSearch(reference, raw), path)
+      ? store?.isOtherProvider !== true && findMayMatch(toFindSearch(reference, raw), path)
       : raw === path;
   });
 }
@@ -140,7 +140,7 @@ function toSecretRead(reference: Reference, path: VaultPath): SecretRead {
   };
 }
 
-function toExternalSecret(summary: SecretSummary, reads: readonly SecretRead[], mount: string): SyncedSecret {
+function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mount: string): SyncedSecret {
   const unsyncable = unsyncableReason(summary);
   return {
     namespace: summary.name.namespace,
@@ -160,7 +160,7 @@ function toExternalSecret(summary: SecretSummary, reads: readonly SecretRead[], 
     syncedResourceVersion: summary.syncedResourceVersion,
     owner: summary.owner,
     unsyncable,
-    final: finalReason(summary),
+    final: findUpdateBlocker(summary),
     unprovable: unprovableReasons(summary, reads, mount),
   };
 }

@@ -1,11 +1,11 @@
 /** Checks whether External Secrets may read outdated values from a Vault standby. */
 
-import { describeWhere } from '../../clients/kubernetes/resources.ts';
+import { describeResource } from '../../clients/kubernetes/resources.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
 import type { Replica } from '../../ports/vault.ts';
 import type { StoreSummary } from './stores.ts';
-import { whereOfStore } from './stores.ts';
+import { storeResource } from './stores.ts';
 
 const findings = findingsFor('External Secrets');
 
@@ -16,7 +16,7 @@ export interface VaultClient {
 }
 
 export function vaultClientOf(store: StoreSummary): VaultClient {
-  return { what: describeWhere(whereOfStore(store)), server: store.vault?.server ?? '' };
+  return { what: describeResource(storeResource(store)), server: store.vault?.server ?? '' };
 }
 
 /**

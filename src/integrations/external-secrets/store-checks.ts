@@ -2,14 +2,14 @@
 
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import { describeWhere } from '../../clients/kubernetes/resources.ts';
+import { describeResource } from '../../clients/kubernetes/resources.ts';
 import type { Call } from '../../core/call.ts';
 import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { Replica } from '../../ports/vault.ts';
 import { checkStandbyReads, vaultClientOf } from './standby-reads.ts';
 import type { StoreSummary, VaultIdentity } from './stores.ts';
-import { layoutInOwnVault, pointsAtMount, readStore, whereOfStore } from './stores.ts';
+import { layoutInOwnVault, pointsAtMount, readStore, storeResource } from './stores.ts';
 
 const findings = findingsFor('External Secrets');
 
@@ -89,14 +89,14 @@ export function checkStores(
 
 function describeStore(store: InspectedStore): string {
   const { vault, auth } = store;
-  if (vault === undefined) return `${describeWhere(whereOfStore(store))} of another provider`;
+  if (vault === undefined) return `${describeResource(storeResource(store))} of another provider`;
   const login = auth === undefined ? '' : `, auth/${auth.mountPath}, role ${auth.role}`;
-  return `${describeWhere(whereOfStore(store))} at ${vault.server}, mount ${vault.path ?? 'in the keys'}${login}`;
+  return `${describeResource(storeResource(store))} at ${vault.server}, mount ${vault.path ?? 'in the keys'}${login}`;
 }
 
 function checkStore(store: InspectedStore, role: string | undefined): readonly Finding[] {
   const { ready, vault, auth } = store;
-  const name = describeWhere(whereOfStore(store));
+  const name = describeResource(storeResource(store));
   const fix = `Compare it with ${storeManifest}, and its role in Vault with manifests/vault/setup.sh.`;
   return [
     ready.status === 'True'

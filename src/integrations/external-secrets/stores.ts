@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { boundedText, Conditions, readyCondition } from '../../clients/kubernetes/fields.ts';
-import type { Where } from '../../clients/kubernetes/resources.ts';
+import type { ResourceRef } from '../../clients/kubernetes/resources.ts';
 import { Namespace, RoleName, VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import type { ReadyCondition, StoreName } from '../../ports/secret-sync.ts';
@@ -156,6 +156,6 @@ function normaliseAddress(text: string): string | undefined {
   return `${protocol}//${host}:${port}${trimEndSlashes(pathname)}`;
 }
 
-export function whereOfStore({ kind, namespace, name }: StoreName): Where {
+export function storeResource({ kind, namespace, name }: StoreName): ResourceRef {
   return { kind, name, namespace };
 }

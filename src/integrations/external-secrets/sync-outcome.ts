@@ -15,7 +15,7 @@ export interface Observation extends EventSummary {
 }
 
 /** The outcome if the status didn't reflect the forced sync in time, and no new failure was observed. */
-export function lateSync(latest: SecretSummary | undefined, stores: readonly Store[]): SyncOutcome {
+export function timedOutSync(latest: SecretSummary | undefined, stores: readonly Store[]): SyncOutcome {
   const { reason, message, status } = latest?.ready ?? { reason: '', message: '', status: 'Unknown' };
   const store = latest === undefined ? undefined : storeProblem(latest, stores);
   if (store !== undefined) return { state: 'late', reason, message: store };

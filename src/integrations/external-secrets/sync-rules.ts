@@ -25,7 +25,7 @@ export function unsyncableReason(summary: SecretSummary): string | undefined {
 }
 
 /** Why the Secret never changes again, whatever is written to Vault. */
-export function finalReason(summary: SecretSummary): UpdateBlocker | undefined {
+export function findUpdateBlocker(summary: SecretSummary): UpdateBlocker | undefined {
   const { refreshPolicy, refreshInterval, immutable, creationPolicy } = summary;
   if (creationPolicy === 'None')
     return { why: 'it makes no Secret', fix: 'set spec.target.creationPolicy to Owner' };

@@ -54,7 +54,7 @@ export function namesRenamedIn(
     });
 }
 
-export function makesKeys(template: SecretTemplate | undefined): boolean {
+export function definesKeys(template: SecretTemplate | undefined): boolean {
   return template !== undefined && Object.keys(template.data ?? {}).length + template.templateFrom.length > 0;
 }
 

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { annotateOnce } from '../../clients/kubernetes/annotate.ts';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { ownAnnotations, undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
@@ -187,7 +187,7 @@ export class ApplyWatch {
 
   #assertParsed<T>(kind: FluxKind, name: ObjectName, object: T | undefined): T {
     if (object !== undefined) return object;
-    throw unexpectedAnswer({ verb: 'get', where: { kind, ...name }, doing: describeRead(kind, name) });
+    throw unexpectedResponse({ verb: 'get', where: { kind, ...name }, doing: describeRead(kind, name) });
   }
 }
 

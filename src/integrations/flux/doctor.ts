@@ -17,38 +17,34 @@ import type { Kustomization } from './objects.ts';
 import type { FluxObjects, FluxReader } from './status.ts';
 import { readFluxStatus } from './status.ts';
 
-export interface FluxInspection extends FluxReader {
+export interface FluxCheckOptions extends FluxReader {
   /** The bot's own namespace. */
   readonly namespace: string;
 }
 
-const fluxFindings = findingsFor('Flux');
+const findings = findingsFor('Flux');
 
 /** Checks that Flux applies the bot and everything else, and that it doesn't revert the bot's annotations. */
-export function createFluxInspector(inspection: FluxInspection): DoctorCheck {
+export function createFluxCheck(options: FluxCheckOptions): DoctorCheck {
   return {
     area: 'Flux',
     async inspect(call) {
       try {
-        const status = await readFluxStatus(inspection, call);
+        const status = await readFluxStatus(options, call);
         if (status.state === 'not-installed') {
-          return [fluxFindings.ok('Flux is not installed', 'the API server knows no kustomizations')];
+          return [findings.ok('Flux is not installed', 'the API server knows no kustomizations')];
         }
         // The bot can't read OCIRepositories, so there is nothing to check for them.
         const sources = status.sources.filter(({ kind }) => kind === 'GitRepository');
         const objects = { ...status, sources };
         if (objects.kustomizations.length === 0) {
-          return [fluxFindings.ok('Flux applies nothing here', 'there is no Kustomization')];
+          return [findings.ok('Flux applies nothing here', 'there is no Kustomization')];
         }
-        const reverting = await checkRevertedAnnotations(inspection.send, call);
-        return [
-          ...checkOwnKustomization(objects, inspection.namespace),
-          ...checkOthers(objects),
-          ...reverting,
-        ];
+        const reverting = await checkRevertedAnnotations(options.send, call);
+        return [...checkOwnKustomization(objects, options.namespace), ...checkOthers(objects), ...reverting];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
-        return [fluxFindings.fromError('unknown', error)];
+        return [findings.fromError('unknown', error)];
       }
     },
   };
@@ -90,7 +86,7 @@ async function checkRevertedAnnotations(send: Send, call: Call): Promise<readonl
   const { items } = await listAll(send, 'ExternalSecret', read, call);
   if (items.length === 0) return [];
   return [
-    fluxFindings.warning(
+    findings.warning(
       `Flux sets ${ownAnnotations.sync} on ExternalSecrets, and takes the bot's back`,
       listSome(items),
       `Remove the annotation ${ownAnnotations.sync} from those files in Git.`,
@@ -111,7 +107,7 @@ function checkOwnKustomization(objects: FluxObjects, namespace: string): readonl
     .find((each) => each !== undefined);
   if (own === undefined) {
     const evidence = `no inventory has HelmRelease or Deployment ${namespace}/chatelaine in it`;
-    return [fluxFindings.unknown('which Kustomization applies the bot itself', evidence)];
+    return [findings.unknown('which Kustomization applies the bot itself', evidence)];
   }
   const what = `Kustomization ${formatObjectName(own)}, which applies the bot,`;
   const source = objects.sources.find(
@@ -125,16 +121,14 @@ function checkOwnKustomization(objects: FluxObjects, namespace: string): readonl
       ? []
       : [notReadyFinding(`the source of ${what.slice(0, -1)} is not Ready`, source)]),
   ];
-  return problems.length > 0
-    ? problems
-    : [fluxFindings.ok(`${what} is Ready`, own.applied ?? own.ready.reason)];
+  return problems.length > 0 ? problems : [findings.ok(`${what} is Ready`, own.applied ?? own.ready.reason)];
 }
 
 type Suspended = ObjectName & { readonly kind: 'kustomization' | 'gitrepository' };
 
 function suspendedFinding(objects: readonly [Suspended, ...Suspended[]], what: string): Finding {
   const [first] = objects;
-  return fluxFindings.warning(what, listSome(objects.map(formatObjectName)), [
+  return findings.warning(what, listSome(objects.map(formatObjectName)), [
     'What is merged there is not applied until somebody resumes it: ',
     { code: resumeCommand(first.kind, first) },
   ]);
@@ -146,7 +140,7 @@ type FluxObject = Pick<Kustomization, 'namespace' | 'name' | 'ready'>;
 
 function notReadyFinding(what: string, { ready, namespace, name }: FluxObject): Finding {
   const message = ready.message === '' ? 'it says nothing yet' : ready.message;
-  return fluxFindings.warning(what, `${namespace}/${name}: ${message}`, [listCommand]);
+  return findings.warning(what, `${namespace}/${name}: ${message}`, [listCommand]);
 }
 
 function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding[] {
@@ -167,7 +161,7 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
     ...(failing.length === 0
       ? []
       : [
-          fluxFindings.warning(
+          findings.warning(
             'objects of Flux fail: what is merged may not be applied',
             listSome(failing.map((each) => `${formatObjectName(each)} (${each.ready.reason})`)),
             [listCommand],
@@ -176,7 +170,7 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
     ...(unencrypted.length === 0
       ? []
       : [
-          fluxFindings.warning(
+          findings.warning(
             'Kustomizations apply Secrets and have no decryption: their values may be in Git in clear',
             listSome(namesOf(unencrypted)),
             'Encrypt those files with SOPS, and set spec.decryption with provider sops and the Secret of the age key.',
@@ -186,5 +180,5 @@ function checkOthers({ kustomizations, sources }: FluxObjects): readonly Finding
   if (found.length > 0) return found;
   const decrypting = kustomizations.filter(({ decryption }) => decryption !== undefined);
   const evidence = `${kustomizations.length} Kustomizations, ${decrypting.length} with decryption; ${sources.length} GitRepositories`;
-  return [fluxFindings.ok('Flux applies what is in Git', evidence)];
+  return [findings.ok('Flux applies what is in Git', evidence)];
 }

@@ -8,7 +8,7 @@ import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
 import { oneLine } from '../../core/text.ts';
 import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
-import { safeReadyCondition } from './failures.ts';
+import { safeReadyCondition } from './explain-failure.ts';
 
 export interface Kustomization extends ObjectName {
   readonly uid: string;

@@ -2,12 +2,12 @@
 
 import { z } from 'zod';
 import { ownAnnotations } from '../../clients/kubernetes/api.ts';
-import { bounded, boundedText, Conditions, listOf } from '../../clients/kubernetes/fields.ts';
+import { boundedText, Conditions, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration, shortDuration } from '../../core/time.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import type { ReconciledKind, RolloutBaseline, RolloutOutcome } from '../../ports/workloads.ts';
-import { safeReadyCondition } from './failures.ts';
+import { safeReadyCondition } from './explain-failure.ts';
 
 /*
  * A Kustomization substitutes values through spec.postBuild.substituteFrom, and a HelmRelease through
@@ -15,7 +15,7 @@ import { safeReadyCondition } from './failures.ts';
  * reconcile.
  */
 
-/** What is cached of one. */
+/** The cached part of a Kustomization or HelmRelease. */
 export interface FluxConsumer {
   readonly uid: string;
   readonly resourceVersion: string;
@@ -36,7 +36,7 @@ export interface FluxConsumer {
 export interface FluxProgress {
   readonly suspended: boolean;
   /** Whether Flux has handled the last request, with a reconcile that started after it. */
-  readonly isAnswered: boolean;
+  readonly isHandled: boolean;
   /** The digest of the values that a HelmRelease was last installed with, successfully or not. */
   readonly values?: string;
   /**
@@ -97,11 +97,11 @@ const Manifest = z.object({
 
 type Manifest = z.infer<typeof Manifest>;
 
-/** Throws a ZodError for anything else. */
+/** Throws a ZodError if the object can't be parsed. */
 export function readFluxConsumer(kind: ReconciledKind, object: unknown): FluxConsumer {
   const manifest = Manifest.parse(object);
   const { annotations, ...identity } = manifest.metadata;
-  const mark = bounded(annotations?.[ownAnnotations.reconcile] ?? '') || undefined;
+  const mark = truncateText(annotations?.[ownAnnotations.reconcile] ?? '') || undefined;
   return {
     ...identity,
     secrets: kind === 'Kustomization' ? substituteFromSecrets(manifest) : valuesFromSecrets(manifest),
@@ -132,7 +132,7 @@ function progressOf(
     metadata,
     conditions,
   );
-  // After a failure it is said to be at work, too: until the next try.
+  // Flux also reports Reconciling between a failure and its retry, so the condition counts only while Ready is True.
   const isReconciling =
     ready.status === 'True' &&
     conditions.some((each) => each.type === 'Reconciling' && each.status === 'True');
@@ -141,7 +141,7 @@ function progressOf(
   const succeededAt = kind === 'Kustomization' ? ready.since : history[0]?.lastDeployed;
   return {
     suspended: spec.suspend === true,
-    isAnswered: mark !== undefined && lastHandledReconcileAt === mark,
+    isHandled: mark !== undefined && lastHandledReconcileAt === mark,
     values: lastAttemptedConfigDigest,
     ready: isReconciling ? { ...ready, status: 'Unknown' } : ready,
     succeededAt: ready.status === 'True' ? succeededAt : undefined,
@@ -158,10 +158,10 @@ export function evaluateReconciliation(
   { workload, values }: Pick<RolloutBaseline, 'workload' | 'values'>,
   progress: FluxProgress,
 ): RolloutOutcome | undefined {
-  const { suspended, isAnswered, ready } = progress;
-  // Suspended, it answers with Ready=True, and applies nothing.
+  const { suspended, isHandled, ready } = progress;
+  // A suspended object acknowledges the request with Ready=True, but applies nothing.
   if (suspended) return { state: 'failed', reason: 'it is suspended', message: suspendedMessage };
-  const hasNewValues = workload.kind === 'Kustomization' ? isAnswered : progress.values !== values;
+  const hasNewValues = workload.kind === 'Kustomization' ? isHandled : progress.values !== values;
   if (!hasNewValues || ready.status === 'Unknown' || ready.reason === waitingReason) return undefined;
   if (ready.status === 'True') return { state: 'ready', replicas: 0 };
   return { state: 'failed', reason: 'Flux could not apply it', message: ready.message.replaceAll('`', '') };
@@ -171,7 +171,7 @@ export const suspendedMessage = 'Flux applies nothing until somebody resumes it'
 
 const waitingReason = 'DependencyNotReady';
 
-/** What is said if that took too long. */
+/** The outcome if Flux didn't finish in time. */
 export function lateReconciliation(progress: FluxProgress | undefined): RolloutOutcome {
   const message =
     progress?.ready.reason === waitingReason

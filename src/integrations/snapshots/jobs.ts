@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import { Conditions, listOf } from '../../clients/kubernetes/fields.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import type { ObjectName } from '../../core/names.ts';
@@ -52,7 +52,7 @@ export async function findCronJob(
   if (answer === undefined) return undefined;
   const read = SnapshotCronJob.safeParse(answer);
   if (read.success) return read.data;
-  throw unexpectedAnswer({ verb: 'get', where, doing });
+  throw unexpectedResponse({ verb: 'get', where, doing });
 }
 
 /** The Job that the CronJob would create, with a name that depends only on the mark. */
@@ -158,5 +158,5 @@ export async function listJobs(
   const doing = `looking at the Jobs in ${cronJob.namespace}`;
   const read = JobList.safeParse(await api.get(where, doing, call, { limit: maxJobs }));
   if (read.success) return read.data.items;
-  throw unexpectedAnswer({ verb: 'list', where, doing });
+  throw unexpectedResponse({ verb: 'list', where, doing });
 }

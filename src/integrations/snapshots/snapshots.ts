@@ -1,6 +1,6 @@
 /** Implements the Snapshots port. */
 
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { formatObjectName } from '../../core/names.ts';
@@ -34,14 +34,14 @@ export function createSnapshots(context: SnapshotContext): Snapshots {
       const doing = `asking for a snapshot by ${formatObjectName(context.cronJob)}`;
       await guard.require(doing, call);
       const cronJob = await findCronJob(context, call);
-      if (cronJob === undefined) throw noCronJobFault(context, doing);
+      if (cronJob === undefined) throw noCronJobError(context, doing);
       return createJob(context, cronJob, mark, call);
     },
     awaitEnd: (ticket, call) => awaitJob(context, ticket, call),
   };
 }
 
-function noCronJobFault({ cronJob }: SnapshotContext, doing: string): ChatelaineError {
+function noCronJobError({ cronJob }: SnapshotContext, doing: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-missing',
     doing,
@@ -67,7 +67,7 @@ async function createJob(
   const created = await api
     .createJob({ kind: 'Job', namespace }, body, call)
     .catch(async (error: unknown) => {
-      if (isKnownError(error, 'kubernetes-denied')) throw deniedOrQuotaFault(error, namespace);
+      if (isKnownError(error, 'kubernetes-denied')) throw deniedOrQuotaError(error, namespace);
       if (!isKnownError(error, 'kubernetes-conflict')) throw error;
       return api.get(
         { kind: 'Job', namespace, name: body.metadata.name },
@@ -79,11 +79,11 @@ async function createJob(
   if (job !== undefined && isOwnedBy(job, cronJob.metadata.uid)) {
     return { job: job.metadata.name, uid: job.metadata.uid };
   }
-  throw unexpectedAnswer({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'making a Job' });
+  throw unexpectedResponse({ verb: 'create', where: { kind: 'Job', namespace }, doing: 'making a Job' });
 }
 
 /** The API server returns 403 both for a missing permission and for an exhausted quota. */
-function deniedOrQuotaFault({ doing, wrong }: ChatelaineError, namespace: string): ChatelaineError {
+function deniedOrQuotaError({ doing, wrong }: ChatelaineError, namespace: string): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-denied',
     doing,

@@ -2,7 +2,7 @@
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { ChangeWaiter, ignoreUnreachable } from '../../clients/kubernetes/changes.ts';
-import { unexpectedAnswer } from '../../clients/kubernetes/errors.ts';
+import { unexpectedResponse } from '../../clients/kubernetes/errors.ts';
 import type { Call } from '../../core/call.ts';
 import { isTimeout } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
@@ -10,7 +10,7 @@ import type { RolloutBaseline, RolloutOutcome, WorkloadName } from '../../ports/
 import { isReconciled } from '../../ports/workloads.ts';
 import { evaluateReconciliation, lateReconciliation } from '../flux/secret-consumers.ts';
 import type { RolloutContext } from './context.ts';
-import { evaluateRollout, lateRollout } from './rollout-outcome.ts';
+import { evaluateRollout, timedOutRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
 import { readWorkload } from './workload.ts';
 
@@ -22,21 +22,21 @@ export async function watchRollout(
 ): Promise<RolloutBaseline> {
   const { kind, namespace, name } = workload;
   const { uid, rollout, flux } = await fetchWorkload(api, workload, call);
-  const ticket = { workload: { kind, namespace, name }, uid };
+  const baseline = { workload: { kind, namespace, name }, uid };
   return flux === undefined
-    ? { ...ticket, generation: rollout.generation + 1 }
-    : { ...ticket, generation: rollout.generation, values: flux.values };
+    ? { ...baseline, generation: rollout.generation + 1 }
+    : { ...baseline, generation: rollout.generation, values: flux.values };
 }
 
 export async function awaitRollout(
   context: RolloutContext,
-  ticket: RolloutBaseline,
+  baseline: RolloutBaseline,
   call: Call,
 ): Promise<RolloutOutcome> {
-  const { workload } = ticket;
+  const { workload } = baseline;
   const waiter = new ChangeWaiter(context.changes, workload.kind, workload, context.clock);
   try {
-    return await new RolloutWatch(context, ticket, call).run(waiter);
+    return await new RolloutWatch(context, baseline, call).run(waiter);
   } finally {
     waiter.close();
   }
@@ -44,14 +44,14 @@ export async function awaitRollout(
 
 class RolloutWatch {
   readonly #context: RolloutContext;
-  readonly #ticket: RolloutBaseline;
+  readonly #baseline: RolloutBaseline;
   readonly #call: Call;
   #workload: WorkloadSummary | undefined;
   #lastReadAt: number;
 
-  constructor(context: RolloutContext, ticket: RolloutBaseline, call: Call) {
+  constructor(context: RolloutContext, baseline: RolloutBaseline, call: Call) {
     this.#context = context;
-    this.#ticket = ticket;
+    this.#baseline = baseline;
     this.#call = call;
     this.#lastReadAt = context.clock.monotonic();
   }
@@ -68,9 +68,9 @@ class RolloutWatch {
       );
     }
     if (!isTimeout(signal)) throw signal.reason;
-    return isReconciled(this.#ticket.workload.kind)
+    return isReconciled(this.#baseline.workload.kind)
       ? lateReconciliation(this.#workload?.flux)
-      : lateRollout(this.#workload?.rollout, this.#ticket.generation);
+      : timedOutRollout(this.#workload?.rollout, this.#baseline.generation);
   }
 
   /**
@@ -78,7 +78,7 @@ class RolloutWatch {
    * no field that would show this, so it is always read from the API server.
    */
   #updateFromCache(): void {
-    const { workload, uid, mark } = this.#ticket;
+    const { workload, uid, mark } = this.#baseline;
     if (workload.kind === 'HelmRelease') return;
     const cached = this.#context.index.summary(workload);
     if (cached?.uid !== uid || (mark !== undefined && cached.mark !== mark)) return;
@@ -87,22 +87,22 @@ class RolloutWatch {
   }
 
   #evaluate(): RolloutOutcome | undefined {
-    const { workload, generation } = this.#ticket;
+    const { workload, generation } = this.#baseline;
     if (this.#workload === undefined) return undefined;
     const { rollout, flux } = this.#workload;
     return flux === undefined
       ? evaluateRollout(workload.kind, rollout, generation)
-      : evaluateReconciliation(this.#ticket, flux);
+      : evaluateReconciliation(this.#baseline, flux);
   }
 
   /** Polls occasionally, in case the watch is broken. */
   async #readIfDue(): Promise<RolloutOutcome | undefined> {
     const { api, clock, fallbackPollMs } = this.#context;
     if (clock.monotonic() - this.#lastReadAt < fallbackPollMs) return undefined;
-    const read = await fetchWorkload(api, this.#ticket.workload, this.#call).catch(ignoreUnreachable);
+    const read = await fetchWorkload(api, this.#baseline.workload, this.#call).catch(ignoreUnreachable);
     this.#lastReadAt = clock.monotonic();
     if (read === undefined) return undefined;
-    if (read === 'gone' || read.uid !== this.#ticket.uid) return { state: 'gone' };
+    if (read === 'gone' || read.uid !== this.#baseline.uid) return { state: 'gone' };
     this.#workload = read;
     return this.#evaluate();
   }
@@ -120,6 +120,6 @@ async function fetchWorkload(
   try {
     return readWorkload(kind, object);
   } catch {
-    throw unexpectedAnswer({ verb: 'get', where, doing });
+    throw unexpectedResponse({ verb: 'get', where, doing });
   }
 }

@@ -1,7 +1,7 @@
 /** Predicts whether Reloader restarts a workload when a Secret changes. */
 
 import { RE2JS } from 're2js';
-import { bounded } from '../../clients/kubernetes/fields.ts';
+import { truncateText } from '../../clients/kubernetes/fields.ts';
 
 /** What a workload's annotations ask Reloader (stakater/Reloader) to do when a Secret changes. */
 export interface ReloaderSettings {
@@ -56,7 +56,7 @@ const maxListed = 200;
 function splitList(text: string | undefined): readonly string[] {
   return (text ?? '')
     .split(',', maxListed)
-    .map((each) => bounded(each.trim()))
+    .map((each) => truncateText(each.trim()))
     .filter((each) => each !== '');
 }
 

@@ -5,7 +5,7 @@ import type { RolloutOutcome, WorkloadKind } from '../../ports/workloads.ts';
 import type { RolloutStatus } from './workload.ts';
 
 /** The outcome of a rollout that didn't finish in time. */
-export function lateRollout(rollout: RolloutStatus | undefined, minGeneration: number): RolloutOutcome {
+export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneration: number): RolloutOutcome {
   if (rollout === undefined) return { state: 'late', ready: 0, wanted: 0, message: 'it was not seen' };
   const { desired, ready, updated } = rollout;
   if (rollout.generation < minGeneration) {

@@ -13,13 +13,13 @@ import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { isRestartedByReloader } from './reloader.ts';
 import type { WorkloadSummary } from './workload.ts';
 
-function upgradedWithin(progress: FluxProgress | undefined): string {
+function describeNextUpgrade(progress: FluxProgress | undefined): string {
   const within = progress?.interval === undefined ? '' : `, within ${progress.interval}`;
   return `Flux upgrades it in its own time${within}`;
 }
 
 /** Looks up the annotations and labels with which a Secret asks for its users to be updated. */
-export interface SecretMarks {
+export interface SecretTriggers {
   /** Whether the Secret has the annotation that Reloader searches for. */
   matchedByReloader(namespace: Namespace, secret: ResourceName): boolean;
   /** Whether the Secret has the label that makes Flux reconcile its users as soon as it changes. */
@@ -36,10 +36,10 @@ export class WorkloadIndex {
   readonly #byAccount = new MultiMap();
   readonly #accountsBySecret = new MultiMap();
   readonly #accounts = new Map<string, PullAccount>();
-  readonly #secrets: SecretMarks;
+  readonly #secrets: SecretTriggers;
   readonly #clock: Pick<Clock, 'now'>;
 
-  constructor(secrets: SecretMarks, clock: Pick<Clock, 'now'> = systemClock) {
+  constructor(secrets: SecretTriggers, clock: Pick<Clock, 'now'> = systemClock) {
     this.#secrets = secrets;
     this.#clock = clock;
   }
@@ -133,7 +133,7 @@ export class WorkloadIndex {
     if (kind === 'HelmRelease') {
       return this.#secrets.watchedByFlux(namespace, secret)
         ? { who: 'flux' }
-        : { who: 'no', why: upgradedWithin(summary.flux) };
+        : { who: 'no', why: describeNextUpgrade(summary.flux) };
     }
     const uses = [...(summary.uses.get(secret) ?? [])];
     const mounted = uses.some((use) => use !== 'image pull');
@@ -155,10 +155,11 @@ function keysOf({ keys }: WorkloadSummary, secret: ResourceName): Pick<Workload,
  */
 function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: number): string | undefined {
   const intervalMs = parseDuration(flux?.interval ?? '');
-  const isLookedAt = workload.kind === 'HelmRelease' && flux?.suspended === false && intervalMs > 0;
-  if (!isLookedAt || rolledOutAt === undefined) return rolledOutAt;
-  const looked = now - intervalMs * (1 + jitter);
-  return looked > Date.parse(rolledOutAt) ? new Date(looked).toISOString() : rolledOutAt;
+  const isReconciledRegularly =
+    workload.kind === 'HelmRelease' && flux?.suspended === false && intervalMs > 0;
+  if (!isReconciledRegularly || rolledOutAt === undefined) return rolledOutAt;
+  const lastReconcileAt = now - intervalMs * (1 + jitter);
+  return lastReconcileAt > Date.parse(rolledOutAt) ? new Date(lastReconcileAt).toISOString() : rolledOutAt;
 }
 
 /** The fraction of an interval to allow for Flux's jitter and for the time that a reconcile takes. */
@@ -166,7 +167,7 @@ const jitter = 0.1;
 
 /** A Flux object's annotation counts only if Flux has handled that request successfully. */
 function markOf({ mark, flux }: WorkloadSummary): string | undefined {
-  return flux === undefined || (flux.isAnswered && flux.ready.status === 'True') ? mark : undefined;
+  return flux === undefined || (flux.isHandled && flux.ready.status === 'True') ? mark : undefined;
 }
 
 /** A ServiceAccount with the Secrets that its pods use to pull images. */

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { restartAnnotation } from '../../clients/kubernetes/api.ts';
-import { bounded, boundedText, intern, listOf } from '../../clients/kubernetes/fields.ts';
+import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import type { ReconciledKind, SecretUse, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
 import { isReconciled } from '../../ports/workloads.ts';
@@ -118,7 +118,7 @@ type Manifest = z.infer<typeof Manifest>;
 
 /** Throws a ZodError for anything but a workload. */
 export function readWorkload(kind: WorkloadKind, object: unknown): WorkloadSummary {
-  return isReconciled(kind) ? summariseFluxUser(kind, object) : summarisePods(kind, object);
+  return isReconciled(kind) ? summariseFluxConsumer(kind, object) : summarisePods(kind, object);
 }
 
 function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
@@ -132,7 +132,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
       ? 'reads the new value at its next run'
       : findNotRestartedReason(kind, spec, rollout.desired);
   const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
-  const mark = bounded(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
+  const mark = truncateText(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
   return {
     workload: { kind, namespace: metadata.namespace, name: metadata.name },
     uid: metadata.uid,
@@ -158,7 +158,7 @@ function creationOf(kind: WorkloadKind, { metadata }: Manifest): Pick<WorkloadSu
   return kind === 'StatefulSet' || kind === 'DaemonSet' ? { createdAt: metadata.creationTimestamp } : {};
 }
 
-function summariseFluxUser(kind: ReconciledKind, object: unknown): WorkloadSummary {
+function summariseFluxConsumer(kind: ReconciledKind, object: unknown): WorkloadSummary {
   const { namespace, name, uid, resourceVersion, generation, secrets, mark, progress } = readFluxConsumer(
     kind,
     object,

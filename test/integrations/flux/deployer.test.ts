@@ -3,7 +3,6 @@ import type { Manifest } from '../../../playground/kubernetes/api/kube-object.ts
 import type { GitTree, ReadTree } from '../../../playground/kubernetes/flux/build.ts';
 import type { KubernetesApi } from '../../../src/clients/kubernetes/api.ts';
 import { CommitId, RepositoryName } from '../../../src/core/names.ts';
-import type { PolicyGuard } from '../../../src/integrations/admission/policy-guard.ts';
 import { createFluxDeployer } from '../../../src/integrations/flux/deployer.ts';
 import { fluxDeployments } from '../../../src/integrations/flux/deployments.ts';
 import { readGitSource, readKustomization } from '../../../src/integrations/flux/objects.ts';
@@ -320,7 +319,7 @@ test('what fails after its source has recovered is given its own time to retry',
   };
   const flux = createFluxDeployer({
     api: { get: async ({ kind }: { kind: string }) => objects[kind]?.() } as unknown as KubernetesApi,
-    guard: { require: async () => undefined } as unknown as PolicyGuard,
+    guard: { require: async () => undefined },
     send: undefined as never,
     clock,
     failureGraceMs: 8_000,

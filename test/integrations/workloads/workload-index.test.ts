@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { Namespace, ResourceName } from '../../../src/core/names.ts';
-import { evaluateRollout, lateRollout } from '../../../src/integrations/workloads/rollout-outcome.ts';
+import { evaluateRollout, timedOutRollout } from '../../../src/integrations/workloads/rollout-outcome.ts';
 import type { RolloutStatus } from '../../../src/integrations/workloads/workload.ts';
 import { readWorkload } from '../../../src/integrations/workloads/workload.ts';
 import { readServiceAccount, WorkloadIndex } from '../../../src/integrations/workloads/workload-index.ts';
@@ -235,7 +235,7 @@ describe('a rollout', () => {
     ['has two revisions', 'StatefulSet', { revisionsDiffer: true }],
   ])('that %s continues', (_words, kind, change) => {
     expect(evaluateRollout(kind, { ...done, ...change }, 3)).toBeUndefined();
-    expect(lateRollout({ ...done, ...change }, 3).state).toBe('late');
+    expect(timedOutRollout({ ...done, ...change }, 3).state).toBe('late');
   });
 
   test('has failed when its own deadline has passed', () => {
@@ -254,7 +254,7 @@ describe('a rollout', () => {
       numberReady: 2,
       numberAvailable: 2,
     };
-    expect(lateRollout(workload('DaemonSet', 'agent', { status }).rollout, 2)).toMatchObject({
+    expect(timedOutRollout(workload('DaemonSet', 'agent', { status }).rollout, 2)).toMatchObject({
       ready: 0,
       wanted: 3,
       message: '1 of 3 pods replaced, 2 old ones still run',
@@ -262,8 +262,8 @@ describe('a rollout', () => {
   });
 
   test('that has not begun is distinguished from a slow one', () => {
-    expect(lateRollout({ ...done, generation: 2 }, 3)).toMatchObject({ message: 'no rollout has begun' });
-    expect(lateRollout({ ...done, updated: 1, available: 1 }, 3)).toMatchObject({
+    expect(timedOutRollout({ ...done, generation: 2 }, 3)).toMatchObject({ message: 'no rollout has begun' });
+    expect(timedOutRollout({ ...done, updated: 1, available: 1 }, 3)).toMatchObject({
       ready: 1,
       wanted: 2,
       message: '1 of 2 pods replaced, 1 old one still runs',

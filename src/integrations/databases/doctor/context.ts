@@ -16,7 +16,7 @@ import type {
 import type { Workload } from '../../../ports/workloads.ts';
 import type { VaultIdentity } from '../../external-secrets/stores.ts';
 
-export interface DatabasesInspection {
+export interface DatabasesCheckOptions {
   readonly api: KubernetesApi;
   readonly send: Send;
   readonly vault: VaultIdentity;
@@ -39,7 +39,7 @@ export const findings = findingsFor('Databases');
  * Returns the fallback on a known error. Other checks already report the cause: the API server, Vault or a missing
  * permission.
  */
-export async function orIfUnseen<Seen>(
+export async function withFallback<Seen>(
   seen: Promise<Seen>,
   otherwise: Seen,
   { signal }: Call,

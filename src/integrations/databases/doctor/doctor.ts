@@ -4,39 +4,39 @@ import type { DoctorCheck } from '../../../ports/doctor.ts';
 import type { VaultClient } from '../../external-secrets/standby-reads.ts';
 import { checkStandbyReads } from '../../external-secrets/standby-reads.ts';
 import { listOperatedUsers } from '../operated-users.ts';
-import type { DatabasesInspection } from './context.ts';
-import { orIfUnseen } from './context.ts';
-import { checkEndedAtOnce, checkLives, checkTokens, findShortLived } from './dynamic-roles.ts';
+import type { DatabasesCheckOptions } from './context.ts';
+import { withFallback } from './context.ts';
+import { checkLifetimes, checkRevokedOnRead, checkTokens, findShortLived } from './dynamic-roles.ts';
 import type { Login } from './logins.ts';
 import { findLogins } from './logins.ts';
-import { checkRenewed, checkRotated, findForgotten } from './stale-workloads.ts';
-import { checkTtl, checkTwoMasters, readRoles } from './static-roles.ts';
+import { checkStaleAfterExpiry, checkStaleAfterRotation, findStaleWorkloads } from './stale-workloads.ts';
+import { checkPasswordSetTwice, checkTtl, readRoles } from './static-roles.ts';
 
 /**
  * Checks the credentials that External Secrets reads from the Vault database engine, for anything that would revoke
  * them while an app still uses them. Reports nothing if no such credentials are read.
  */
-export function createDatabasesInspector(inspection: DatabasesInspection): DoctorCheck {
+export function createDatabasesCheck(options: DatabasesCheckOptions): DoctorCheck {
   return {
     area: 'Databases',
     async inspect(call) {
-      const replicas = await inspection.replicas(call);
-      const logins = await findLogins(inspection, replicas, call);
+      const replicas = await options.replicas(call);
+      const logins = await findLogins(options, replicas, call);
       if (logins.length === 0) return [];
-      const [roles, shortLived, users, forgotten] = await Promise.all([
-        readRoles(inspection, logins, call),
-        findShortLived(inspection, logins, call),
-        orIfUnseen(listOperatedUsers(inspection.api, call), [], call),
-        findForgotten(inspection, logins, call),
+      const [roles, shortLived, users, stale] = await Promise.all([
+        readRoles(options, logins, call),
+        findShortLived(options, logins, call),
+        withFallback(listOperatedUsers(options.api, call), [], call),
+        findStaleWorkloads(options, logins, call),
       ]);
       return [
-        ...checkTwoMasters(roles, users),
-        ...checkEndedAtOnce(logins),
-        ...checkLives(shortLived),
+        ...checkPasswordSetTwice(roles, users),
+        ...checkRevokedOnRead(logins),
+        ...checkLifetimes(shortLived),
         ...checkTokens(logins.filter((login) => !shortLived.some((each) => each.login === login))),
         ...checkTtl(logins),
-        ...checkRotated(forgotten, roles),
-        ...checkRenewed(forgotten),
+        ...checkStaleAfterRotation(stale, roles),
+        ...checkStaleAfterExpiry(stale),
         ...checkStandbyReads(clientsOf(logins), replicas),
       ];
     },

@@ -6,8 +6,8 @@ import type { Text } from '../../../core/card.ts';
 import { formatObjectName } from '../../../core/names.ts';
 import type { Finding } from '../../../ports/doctor.ts';
 import { listSome } from '../../../ports/doctor.ts';
-import type { DatabasesInspection } from './context.ts';
-import { findings, maxRoles, orIfUnseen } from './context.ts';
+import type { DatabasesCheckOptions } from './context.ts';
+import { findings, maxRoles, withFallback } from './context.ts';
 import type { Login } from './logins.ts';
 import { describeLogins, refreshMs } from './logins.ts';
 
@@ -15,7 +15,7 @@ import { describeLogins, refreshMs } from './logins.ts';
  * After each read through a store, External Secrets revokes its token, and Vault drops the user that the token
  * created. The ExternalSecret stays Ready.
  */
-export function checkEndedAtOnce(logins: readonly Login[]): readonly Finding[] {
+export function checkRevokedOnRead(logins: readonly Login[]): readonly Finding[] {
   const ended = logins.filter(({ kind, through }) => kind === 'dynamic' && !through.isGenerator);
   const [first] = ended;
   if (first === undefined) return [];
@@ -39,7 +39,7 @@ interface ShortLived {
 }
 
 export async function findShortLived(
-  { dynamicRole }: DatabasesInspection,
+  { dynamicRole }: DatabasesCheckOptions,
   logins: readonly Login[],
   call: Call,
 ): Promise<readonly ShortLived[]> {
@@ -48,7 +48,7 @@ export async function findShortLived(
   const found = await Promise.all(
     made.slice(0, maxRoles).map((login) =>
       limit(async () => {
-        const { longestMs } = (await orIfUnseen(dynamicRole(login.role, call), undefined, call)) ?? {};
+        const { longestMs } = (await withFallback(dynamicRole(login.role, call), undefined, call)) ?? {};
         const nextMs = refreshMs(login.reader);
         const isShort = longestMs !== undefined && nextMs !== undefined && longestMs <= nextMs;
         return isShort ? { login, longestMs } : undefined;
@@ -58,7 +58,7 @@ export async function findShortLived(
   return found.filter((each) => each !== undefined);
 }
 
-export function checkLives(shortLived: readonly ShortLived[]): readonly Finding[] {
+export function checkLifetimes(shortLived: readonly ShortLived[]): readonly Finding[] {
   const [first] = shortLived;
   if (first === undefined) return [];
   const evidence = shortLived.map(
@@ -94,11 +94,11 @@ export function checkTokens(logins: readonly Login[]): readonly Finding[] {
             ],
           ),
         ]),
-    ...(again.length === 0 ? [] : [unseenTokens(again)]),
+    ...(again.length === 0 ? [] : [unknownTokenLifetime(again)]),
   ];
 }
 
-function unseenTokens(logins: readonly Login[]): Finding {
+function unknownTokenLifetime(logins: readonly Login[]): Finding {
   const longestFirst = logins.toSorted((a, b) => (refreshMs(b.reader) ?? 0) - (refreshMs(a.reader) ?? 0));
   const evidence = longestFirst.map(({ reader, through }) => {
     const by = through.auth === undefined ? through.what : `Vault’s role ${through.auth.role}`;
@@ -107,11 +107,11 @@ function unseenTokens(logins: readonly Login[]): Finding {
   return findings.unknown(
     'whether database users live until the next ones are read',
     listSome([...new Set(evidence)]),
-    lengthenToken(longestFirst),
+    fixTokenLifetime(longestFirst),
   );
 }
 
-function lengthenToken(logins: readonly Login[]): Text {
+function fixTokenLifetime(logins: readonly Login[]): Text {
   const first = logins.find(({ through }) => through.auth !== undefined);
   const { auth } = first?.through ?? {};
   if (auth === undefined) return 'The token of each generator has to live longer than that and a restart.';

@@ -21,25 +21,25 @@ import { readStores } from '../../external-secrets/store-checks.ts';
 import type { Generator, VaultIdentity } from '../../external-secrets/stores.ts';
 import { layoutInOwnVault, readGenerator } from '../../external-secrets/stores.ts';
 import { propertiesInTemplate, SecretTemplate } from '../../external-secrets/template.ts';
-import type { DatabasesInspection } from './context.ts';
-import { orIfUnseen } from './context.ts';
+import type { DatabasesCheckOptions } from './context.ts';
+import { withFallback } from './context.ts';
 
 /** The credentials that one ExternalSecret reads from one role. */
 export interface Login extends EngineLogin {
   readonly reader: SecretSummary;
-  readonly through: Through;
+  readonly through: LoginSource;
   /** Whether the Secret receives `ttl`, the time left until the next rotation. */
   readonly takesTtl: boolean;
 }
 
-interface Through extends VaultClient {
+interface LoginSource extends VaultClient {
   readonly isGenerator: boolean;
   /** A generator's Kubernetes auth settings, if it uses that method. */
   readonly auth?: InspectedStore['auth'];
 }
 
 export async function findLogins(
-  { api, send, vault }: DatabasesInspection,
+  { api, send, vault }: DatabasesCheckOptions,
   replicas: readonly Replica[],
   call: Call,
 ): Promise<readonly Login[]> {
@@ -61,7 +61,7 @@ export async function findLogins(
     };
     return (await listAll(send, 'ExternalSecret', read, call)).items.flat();
   };
-  return orIfUnseen(look(), [], call);
+  return withFallback(look(), [], call);
 }
 
 /** Lists the generators that read from the bot's Vault. */
@@ -79,7 +79,7 @@ async function listGenerators(
     }
   };
   const listed = listIfInstalled(send, 'VaultDynamicSecret', read, call);
-  return (await orIfUnseen(listed, undefined, call)) ?? [];
+  return (await withFallback(listed, undefined, call)) ?? [];
 }
 
 /** The parts of an ExternalSecret that its summary leaves out. */
@@ -112,13 +112,16 @@ function readLogins(object: unknown, sources: Sources): readonly Login[] {
   const generated = dataFrom.flatMap(({ sourceRef }) => {
     const { kind, name } = sourceRef?.generatorRef ?? {};
     return kind === 'VaultDynamicSecret' && name !== undefined
-      ? generatedLogin(name, reader, template, sources)
+      ? loginFromGenerator(name, reader, template, sources)
       : [];
   });
-  return [...generated, ...reader.references.flatMap((each) => storedLogin(each, reader, template, sources))];
+  return [
+    ...generated,
+    ...reader.references.flatMap((each) => loginFromStore(each, reader, template, sources)),
+  ];
 }
 
-function generatedLogin(
+function loginFromGenerator(
   name: string,
   reader: SecretSummary,
   template: Template,
@@ -134,7 +137,7 @@ function generatedLogin(
       ...login,
       reader,
       through: { what, server: vault.server, isGenerator: true, auth },
-      takesTtl: login.kind === 'static' && takes(template, 'ttl'),
+      takesTtl: login.kind === 'static' && templateDelivers(template, 'ttl'),
     },
   ];
 }
@@ -142,7 +145,7 @@ function generatedLogin(
 /** The usual names of KV mounts. Such a mount may have a folder named `creds`, but its values don't expire. */
 const kvMount = /^(?:kv|secret)/;
 
-function storedLogin(
+function loginFromStore(
   reference: Reference,
   reader: SecretSummary,
   template: Template,
@@ -163,19 +166,19 @@ function storedLogin(
       ...login,
       reader,
       through: { ...vaultClientOf(store), isGenerator: false },
-      takesTtl: login.kind === 'static' && bringsTtl(reference, template),
+      takesTtl: login.kind === 'static' && referenceDeliversTtl(reference, template),
     },
   ];
 }
 
-function bringsTtl(reference: Reference, template: Template): boolean {
-  if (reference.how === 'extract') return takes(template, 'ttl');
+function referenceDeliversTtl(reference: Reference, template: Template): boolean {
+  if (reference.how === 'extract') return templateDelivers(template, 'ttl');
   if (reference.how === 'find' || reference.property === undefined) return false;
-  return reference.property === 'ttl' && takes(template, reference.secretKey ?? '');
+  return reference.property === 'ttl' && templateDelivers(template, reference.secretKey ?? '');
 }
 
 /** Whether a property ends up in the Secret. Returns false with `templateFrom`, where that is unknown. */
-function takes(template: Template, property: string): boolean {
+function templateDelivers(template: Template, property: string): boolean {
   if (template !== undefined && template.templateFrom.length > 0) return false;
   return propertiesInTemplate(template)?.includes(property) ?? true;
 }

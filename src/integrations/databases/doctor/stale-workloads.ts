@@ -6,26 +6,26 @@ import type { Finding } from '../../../ports/doctor.ts';
 import { listSome } from '../../../ports/doctor.ts';
 import { credentialsPath } from '../../../ports/vault.ts';
 import type { Workload } from '../../../ports/workloads.ts';
-import type { DatabasesInspection } from './context.ts';
-import { findings, orIfUnseen } from './context.ts';
+import type { DatabasesCheckOptions } from './context.ts';
+import { findings, withFallback } from './context.ts';
 import type { Login } from './logins.ts';
 import { pathOf, refreshMs } from './logins.ts';
-import type { SeenRole } from './static-roles.ts';
+import type { StaticRoleDetails } from './static-roles.ts';
 
 /** A login, with a workload that keeps the old credentials when they change. */
-interface Forgotten extends Login {
+interface StaleWorkload extends Login {
   readonly workload: Workload;
 }
 
-export async function findForgotten(
-  { workloadsUsing }: DatabasesInspection,
+export async function findStaleWorkloads(
+  { workloadsUsing }: DatabasesCheckOptions,
   logins: readonly Login[],
   call: Call,
-): Promise<readonly Forgotten[]> {
+): Promise<readonly StaleWorkload[]> {
   const found = await Promise.all(
     logins.map(async (login) => {
       const { name, targetSecret } = login.reader;
-      const using = await orIfUnseen(workloadsUsing(name.namespace, targetSecret, call), [], call);
+      const using = await withFallback(workloadsUsing(name.namespace, targetSecret, call), [], call);
       return using.filter(keepsOldValue).map((workload) => ({ ...login, workload }));
     }),
   );
@@ -41,15 +41,15 @@ function keepsOldValue({ kind, uses, replicas, restartedBy }: Workload): boolean
 }
 
 /** Within a year, homelab apps are restarted for some other reason anyway. */
-const longMs = 365 * 24 * 3_600_000;
+const yearMs = 365 * 24 * 3_600_000;
 
-export function checkRotated(
-  forgotten: readonly Forgotten[],
-  roles: readonly SeenRole[],
+export function checkStaleAfterRotation(
+  stale: readonly StaleWorkload[],
+  roles: readonly StaticRoleDetails[],
 ): readonly Finding[] {
-  const soon = forgotten.flatMap((login) => {
+  const soon = stale.flatMap((login) => {
     const seen = roles.find(({ role }) => credentialsPath(role) === credentialsPath(login.role));
-    if (login.kind === 'dynamic' || seen === undefined || (seen.periodMs ?? 0) >= longMs) return [];
+    if (login.kind === 'dynamic' || seen === undefined || (seen.periodMs ?? 0) >= yearMs) return [];
     const { path, user, periodMs } = seen;
     const when = periodMs === undefined ? 'rotation_schedule' : `rotation_period ${periodMs / 1000}s`;
     return [{ ...login, path, user, says: `${describeWorkload(login)}: ${path} has ${when}` }];
@@ -62,22 +62,22 @@ export function checkRotated(
       listSome([...new Set(soon.map(({ says }) => says))]),
       [
         'For each: ',
-        { code: `bao write ${first.path} username=${shellWord(first.user)} rotation_period=8760h` },
+        { code: `bao write ${first.path} username=${shellQuote(first.user)} rotation_period=8760h` },
         '. For a new one, ',
         { code: `/secret rotate ${formatObjectName(first.reader.name)}` },
         ' restarts the app, too. Or ',
-        ...byReloader(first),
+        ...suggestReloader(first),
       ],
     ),
   ];
 }
 
 /** Threat: a database username that runs code in the shell of the person who pastes the command. */
-function shellWord(text: string): string {
+function shellQuote(text: string): string {
   return /^[\w.@-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }
 
-export function checkRenewed(forgotten: readonly Forgotten[]): readonly Finding[] {
+export function checkStaleAfterExpiry(forgotten: readonly StaleWorkload[]): readonly Finding[] {
   const ending = forgotten.filter(
     ({ kind, through, reader }) =>
       kind === 'dynamic' && through.isGenerator && refreshMs(reader) !== undefined,
@@ -90,16 +90,16 @@ export function checkRenewed(forgotten: readonly Forgotten[]): readonly Finding[
       listSome([
         ...new Set(ending.map((each) => `${describeWorkload(each)}: ${pathOf(each.role, each.kind)}`)),
       ]),
-      ['For each, ', ...byReloader(first)],
+      ['For each, ', ...suggestReloader(first)],
     ),
   ];
 }
 
-function describeWorkload({ workload }: Forgotten): string {
+function describeWorkload({ workload }: StaleWorkload): string {
   return `${workload.kind} ${formatObjectName(workload)}`;
 }
 
-function byReloader(login: Forgotten) {
+function suggestReloader(login: StaleWorkload) {
   return [
     'have Reloader restart it: ',
     { code: 'reloader.stakater.com/auto: "true"' },

@@ -9,29 +9,29 @@ import { listSome } from '../../../ports/doctor.ts';
 import type { StaticRole, StaticRoleStatus } from '../../../ports/vault.ts';
 import { credentialsPath } from '../../../ports/vault.ts';
 import type { OperatedUser } from '../operated-users.ts';
-import type { DatabasesInspection } from './context.ts';
-import { findings, maxRoles, orIfUnseen } from './context.ts';
+import type { DatabasesCheckOptions } from './context.ts';
+import { findings, maxRoles, withFallback } from './context.ts';
 import type { Login } from './logins.ts';
 import { describeLogins } from './logins.ts';
 
 /** A static role with its settings in Vault. */
-export interface SeenRole extends StaticRoleStatus {
+export interface StaticRoleDetails extends StaticRoleStatus {
   readonly role: StaticRole;
   readonly path: string;
 }
 
 export async function readRoles(
-  { staticRole }: DatabasesInspection,
+  { staticRole }: DatabasesCheckOptions,
   logins: readonly Login[],
   call: Call,
-): Promise<readonly SeenRole[]> {
+): Promise<readonly StaticRoleDetails[]> {
   const ofVault = logins.filter(({ kind }) => kind === 'static').map(({ role }) => role);
   const roles = [...new Map(ofVault.map((role) => [credentialsPath(role), role])).values()];
   const limit = pLimit(6);
   const seen = await Promise.all(
     roles.slice(0, maxRoles).map((role) =>
       limit(async () => {
-        const status = await orIfUnseen(staticRole(role, call), undefined, call);
+        const status = await withFallback(staticRole(role, call), undefined, call);
         return status && { ...status, role, path: `${role.mount}/static-roles/${role.name}` };
       }),
     ),
@@ -44,8 +44,8 @@ export async function readRoles(
  * next reconcile it restores its own, and Vault keeps serving the invalid one. CloudNativePG reconciles when its
  * Cluster changes or PostgreSQL starts; mariadb-operator every ten hours.
  */
-export function checkTwoMasters(
-  roles: readonly SeenRole[],
+export function checkPasswordSetTwice(
+  roles: readonly StaticRoleDetails[],
   users: readonly OperatedUser[],
 ): readonly Finding[] {
   return roles.flatMap(({ user, path }) => {
@@ -57,13 +57,13 @@ export function checkTwoMasters(
       findings.warning(
         `Vault and ${first.operator} both set the password of ${user}: its app is locked out when ${first.operator} puts its own back`,
         `${path}, ${listSome([...new Set(where)])}; whether on one server can’t be seen from here`,
-        separate(first, path),
+        fixPasswordSetTwice(first, path),
       ),
     ];
   });
 }
 
-function separate({ kind, namespace, name, user, isOwner }: OperatedUser, path: string): Text {
+function fixPasswordSetTwice({ kind, namespace, name, user, isOwner }: OperatedUser, path: string): Text {
   const object = `${kind} ${namespace}/${name}`;
   if (isOwner) {
     return [

@@ -1,3 +1,5 @@
+/** `secret adopt`: opens a pull request that lets one rotation update both an app and its database. */
+
 import { z } from 'zod';
 import { PropertyName } from '../../src/core/names.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
@@ -6,7 +8,6 @@ import { planAdoption } from '../../src/proposals/plan-adoption.ts';
 import { planDualLogin } from '../../src/proposals/plan-dual-login.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 
-/** Proposes what a database's password lacks to be rotated on both sides at once. */
 export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `The password of ${target} was not adopted`,

@@ -1,3 +1,5 @@
+/** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
+
 import { z } from 'zod';
 import type { Answer, Card } from '../../src/core/card.ts';
 import type { ChatelaineError } from '../../src/core/errors.ts';
@@ -48,14 +50,13 @@ const kindMeanings: Record<ValueSourceKind, string> = {
   typed: 'what only you have: you get a one-time page for it, never Slack',
 };
 
-/** A certificate has no properties, and no value that the bot could generate. */
+/** A certificate has no keys or values for the bot to generate. */
 const categoriesWithValues = [
   'bootstrap',
   'infrastructure',
   'application',
 ] as const satisfies readonly Category[];
 
-/** Puts the values into Vault, and what reads them into Git, where a second person approves it. */
 export const newSecret = defineCommand({
   name: 'secret new',
   notDone: (target) => `${target} was not proposed`,
@@ -190,14 +191,15 @@ export const newSecret = defineCommand({
     const secret = secretToExtend(context, request);
     try {
       if (secret !== undefined) return await addToExisting(context, request, secret);
-      // Encrypted in the pull request, so needed now. All others are asked for after the merge.
+      // A bootstrap secret's values are encrypted into the pull request, so they are needed now. Other values are
+      // entered after the merge.
       if (category === 'bootstrap' && userProvidedNames(request.sources).length > 0)
         return await askForValues(context, request);
       return { operationCard: await startProposal(context, await planNewSecret(context, request)) };
     } catch (error) {
       if (isKnownError(error, 'path-unclear')) return { card: choosePathCard(error, args) };
       if (category !== 'bootstrap' || !isKnownError(error, 'manifest-exists')) throw error;
-      // If it is an existing encrypted file, a person edits it.
+      // The bot can't change an existing encrypted file, so the requester edits it.
       const edit = await planEdit(context, { target, properties: propertyNames(request.sources), reason });
       if (edit === undefined) throw error;
       return { operationCard: await startProposal(context, edit) };
@@ -211,7 +213,7 @@ type NewSecretArguments = Readonly<Record<string, string | number | readonly str
   readonly reason?: string | undefined;
 };
 
-/** Each answer is the same command with one of the paths. */
+/** Each button repeats the command with one of the paths. */
 function choosePathCard(
   { candidates = [], wrong }: ChatelaineError,
   { target, properties, reason, ...flags }: NewSecretArguments,
@@ -219,7 +221,7 @@ function choosePathCard(
   const flagWords = Object.entries<NewSecretArguments[string]>({ ...flags, path: undefined }).flatMap(
     ([name, value]) => [value].flat().flatMap((each) => (each === undefined ? [] : [`--${name} ${each}`])),
   );
-  // It takes every word up to the next flag, so it comes last, and holds none.
+  // `--reason` consumes every word up to the next flag. So it comes last, with quotes and leading dashes removed.
   const text = (reason ?? '').replace(/["“”„]|(?<=^|\s)[-–—]+(?=\p{L})/gu, '');
   const why = text === '' ? [] : [`--reason ${text}`];
   const words = [target, ...properties, ...flagWords];
@@ -234,7 +236,7 @@ function choosePathCard(
   };
 }
 
-/** Adds properties to an existing secret. Their values follow after the merge, or now if Git already has everything. */
+/** Adds keys to an existing secret. Their values are written after the merge, or now if Git already has the keys. */
 async function addToExisting(
   context: CommandContext,
   request: NewSecretRequest,

@@ -1,3 +1,5 @@
+/** `secret remove`: opens a pull request that removes a secret or some of its keys. */
+
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import { formatObjectName, PropertyName, VaultPath } from '../../src/core/names.ts';
@@ -7,7 +9,6 @@ import { planRemoval, type Removal } from '../../src/proposals/plan-removal.ts';
 import { proposalSubject } from '../../src/proposals/proposal.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 
-/** Removes a secret from Git by a pull request, and after the merge deletes from Vault what only it used. */
 export const remove = defineCommand({
   name: 'secret remove',
   aliases: ['delete', 'rm'],
@@ -43,7 +44,7 @@ export const remove = defineCommand({
       description: 'propose it; without this it is only shown what would change',
       isAskedLater: true,
     }),
-    // Threat: properties after the reason become part of it, and without any the whole secret is removed.
+    // Threat: keys typed after the reason become part of it, and a command without keys removes the whole secret.
     reason: reasonArgument('why, for who reviews it', false),
   }),
   positional: ['target', 'properties'],

@@ -3,13 +3,13 @@
 import type { RepositoryName } from './names.ts';
 import { trimSlashes } from './text.ts';
 
-/** Whether two addresses name the same repository, regardless of protocol, user and ending. */
+/** Whether two URLs name the same repository, ignoring the protocol, the user and a `.git` suffix. */
 export function isSameRepository(one: string, other: string): boolean {
   const [a, b] = [repositoryKey(one), repositoryKey(other)];
   return a !== undefined && a === b;
 }
 
-/** Whether an address is that of `owner/name`, on any host: Flux may know the host by another name. */
+/** Whether a URL names `owner/name` on any host. The deployer may reach the Git host under another name. */
 export function hasRepositoryName(address: string, name: RepositoryName): boolean {
   return repositoryKey(address)?.endsWith(`/${name.toLowerCase()}`) === true;
 }
@@ -20,12 +20,12 @@ function repositoryKey(address: string): string | undefined {
   if (short !== null) return normalised(short[1] ?? '', short[2] ?? '');
   if (!URL.canParse(address)) return undefined;
   const { protocol, hostname, port, pathname } = new URL(address);
-  // Over SSH the port doesn't matter; over HTTP another port is another server.
+  // The port is ignored for SSH. For HTTP, another port means another server.
   const isWeb = protocol === 'https:' || protocol === 'http:';
   return normalised(isWeb && port !== '' ? `${hostname}:${port}` : hostname, pathname);
 }
 
-/** Hosts ignore case in names; trailing slashes and `.git` are only another spelling. */
+/** Git hosts ignore case, trailing slashes and a `.git` suffix. */
 function normalised(host: string, path: string): string {
   const trimmed = trimSlashes(path).replace(/\.git$/, '');
   return `${host}/${trimmed}`.toLowerCase();

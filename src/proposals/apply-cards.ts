@@ -25,10 +25,10 @@ export function applyCard(state: ApplyState, status: OperationStatus): Card {
 
 function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['fault']>): Card {
   const { path, write } = state;
-  // A pair whose private half was never written is nowhere: nobody may install its public half.
+  // If the private key was never written, it is lost. Hide the public key, so that nobody installs it.
   const isWritten = path === undefined || (write !== undefined && write.state !== 'waiting');
   const progress = isWritten ? state.progress : { ...state.progress, keys: undefined };
-  // A conflict means that Vault has a value: somebody else wrote it.
+  // A conflict means that someone else wrote a value to Vault.
   const hasConflict = fault.code === 'vault-conflict';
   return proposalCard(progress, {
     state: 'warning',
@@ -44,7 +44,7 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
   });
 }
 
-/** `media/jellyseerr is merged, but not live`; what was to be removed is still there. */
+/** `media/jellyseerr is merged, but not live`, or for a removal `… is not removed yet`. */
 function unfinishedTitle(progress: ProposalProgress): string {
   const subject = changedSubject(progress);
   return progress.change === 'remove'
@@ -52,7 +52,7 @@ function unfinishedTitle(progress: ProposalProgress): string {
     : `${subject} ${verbFor(progress, 'is', 'are')} merged, but not live`;
 }
 
-/** Which values Vault lacks, and how it gets them. */
+/** Lists the values that Vault is missing, with the command that provides them. */
 function missingValueLines({ progress, sources, write, missing = [] }: ApplyState): readonly Text[] {
   const isWritten = write !== undefined && isWriteFinished(write);
   const generated = isWritten ? [] : propertyNames(generatedSources(sources));
@@ -73,7 +73,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
   ];
 }
 
-/** The status of a bootstrap secret shows nothing but that Flux has it. */
+/** A bootstrap secret gets no Status button, because its status only shows that the deployer has applied it. */
 function actionsOf({ change, kind, target, properties, live }: ProposalProgress): readonly Action[] {
   if (change === 'adopt' && live?.state === 'done')
     return [{ label: 'Rotate', command: `secret rotate ${target} ${properties.join(' ')}` }];
@@ -122,10 +122,10 @@ function unconfirmedWriteLines({ written, where, target }: ProposalProgress): re
   ];
 }
 
-/** More properties are read all at once. */
+/** With more keys than this, the card suggests `envFrom` instead of one snippet per key. */
 const maxKeysShown = 3;
 
-/** How an app uses a new value: the part of a container's `env` that everybody has to write next. */
+/** Shows the `env` snippet that an app needs to use the new value. */
 function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
   const { change, kind, properties, secret } = progress;
   const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
@@ -156,7 +156,7 @@ function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly 
   ];
 }
 
-/** What a person does with a file that Flux has nothing to do with; undefined if it has. */
+/** Explains how to apply a file that the deployer doesn't manage. Returns undefined for other files. */
 function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | undefined {
   const { kind, path } = object;
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
@@ -169,7 +169,7 @@ function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | u
   return [['Flux doesn’t apply this file. Whoever has the age key does: ', { code: applyCommand(path) }]];
 }
 
-/** For a shell: a path of the repository holds nothing that it interprets. */
+/** The path needs no quoting, because repository paths can't contain shell metacharacters. */
 function applyCommand(path: string): string {
   return `sops decrypt ${path} | kubectl apply --server-side -f -`;
 }

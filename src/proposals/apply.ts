@@ -1,3 +1,5 @@
+/** The operation that takes a merged proposal live. */
+
 import type { Card } from '../core/card.ts';
 import { replyFor } from '../core/card.ts';
 import type { VaultPath } from '../core/names.ts';
@@ -25,8 +27,8 @@ export interface ApplyOptions {
 }
 
 /**
- * Brings a merged proposal into the cluster, and waits until it is live. Its values are generated and written first, because
- * the cluster reads them as soon as Flux applies the change. Safe to repeat.
+ * Values are generated and written first, because the cluster reads them as soon as the deployer applies the change.
+ * Safe to repeat.
  */
 export function applyOperation({ random, gitops }: ApplyOptions): Operation {
   return defineOperation({
@@ -35,7 +37,7 @@ export function applyOperation({ random, gitops }: ApplyOptions): Operation {
     card: applyCard,
     check: checkProposer,
     touches: touchedByProposal,
-    // What was merged before it was requested is applied at once.
+    // Without a pull request the change is applied right away, so the requester needs no notification.
     repliesAtEnd: ({ progress }, { actor, card }) =>
       progress.proposal === undefined ? [] : [replyFor(actor, card)],
     steps: [
@@ -48,7 +50,7 @@ export function applyOperation({ random, gitops }: ApplyOptions): Operation {
   });
 }
 
-/** What is left to do in Vault once the change is live. */
+/** Once the change is live, soft-deletes a removed path or marks the written version as verified. */
 async function finishInVault(
   context: StepContext<ApplyState>,
   gitops: ProposalServices | undefined,
@@ -63,7 +65,7 @@ async function finishInVault(
   }
 }
 
-/** An existing path may have other readers, which were not checked. */
+/** An existing path may have other ExternalSecrets, which this operation did not check. */
 function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
@@ -76,12 +78,12 @@ type ApplyRequest = Pick<
 >;
 
 /**
- * Continues with properties for an existing secret that the base branch already has: they were approved and merged
- * earlier, but Vault still lacks their values. Nothing is proposed. Returns the last card, or undefined if another
- * replica handles the same request. Throws bad-argument if only a person has what is missing.
+ * Applies keys that were approved and merged earlier, but still have no values in Vault. No pull request is opened.
+ * Returns the final card, or undefined if another bot pod is handling the request. Throws bad-argument if a person
+ * must enter a missing value.
  *
- * Threat: nobody approves this request, and who could propose it may have merged an ExternalSecret that reads a path of
- * others. So it takes the right that writes at once.
+ * Threat: nobody approves this request, and a user with `propose` may have merged an ExternalSecret that reads
+ * someone else's path. So it requires `rotate`, which already allows writing without approval.
  */
 export async function startApply(request: ApplyRequest, planned: ProposeState): Promise<Card | undefined> {
   const { operations, actor, requestId, replyTo, settings, permissions, gitops, call } = request;

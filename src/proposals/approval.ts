@@ -1,3 +1,5 @@
+/** The second-person rule: decides whether someone other than the requester has approved a pull request. */
+
 import type { Call } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Actor, CommitId, RepoPath } from '../core/names.ts';
@@ -7,10 +9,10 @@ import { approvalContext } from '../ports/git-host.ts';
 import type { StepProgress } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 
-/** What is said of a proposal that nobody has reviewed yet. */
+/** The status text of a pull request that has no reviews yet. */
 export const notReviewed = 'waits for the approval of somebody other than who asked';
 
-/** The approval of a proposal that nobody has looked at yet: there is none to wait for where the merge is the approval. */
+/** The approval step of a new pull request. It is skipped if merging counts as approval. */
 export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
   return approval === 'anybody'
     ? { state: 'skipped', words: 'the merge is the approval' }
@@ -30,13 +32,13 @@ interface ApprovalSource extends Pick<Approval, 'requester' | 'people'> {
   readonly proposal: Proposal;
   /** The commit that the bot pushed; absent if a person pushed it. */
   readonly pushed?: CommitId | undefined;
-  /** What it changes. */
+  /** The file that the proposal changes. */
   readonly file: RepoPath;
 }
 
 /**
- * Who has approved a proposal's newest commit; of a merged one, the commit that was merged, whatever the merge method.
- * Throws what the port throws.
+ * Reads the approval of a pull request's head commit. For a merged pull request, that is the commit that was merged,
+ * whatever the merge method. Throws the Git host's errors.
  */
 export async function readApproval(
   host: Pick<GitHost, 'info' | 'reviews' | 'commentedApprovals' | 'readFile'>,
@@ -45,8 +47,8 @@ export async function readApproval(
 ): Promise<NewStatus> {
   const { proposal, requester, people } = source;
   const { bot } = await host.info(call);
-  // The reviews are read after the head: a push in between makes an approval belong to an earlier commit, never to a
-  // later one.
+  // The reviews are read after the head commit. A push in between can then only make an approval count for an earlier
+  // commit, never for a later one.
   const reviews = await host.reviews(proposal.number, call);
   const later =
     proposal.state === 'merged'
@@ -65,10 +67,14 @@ export async function readApproval(
 }
 
 /**
- * Who merges a proposal approves it. Threats: with auto-merge somebody can push another commit between their click and the
- * merge, so it counts only for the very commit that the bot had pushed. And hosts call a proposal merged as soon as the base
- * has its commits: somebody can put them, and their revert, into a harmless pull request for others to merge. So the merge
- * must have left the file as it was proposed. Where another merge has changed the same file, people approve it themselves.
+ * Counts merging as an approval by the person who merged.
+ *
+ * Threat: with auto-merge, someone can push another commit between the click and the merge. So a merge counts only
+ * for the exact commit that the bot pushed.
+ *
+ * Threat: Git hosts report a pull request as merged once the base branch contains its commits. Someone can hide those
+ * commits, followed by their revert, in a harmless pull request that another person merges. So the merge must leave
+ * the file exactly as proposed. If another merge changed the same file, people must approve explicitly.
  */
 async function approvalByMerge(
   host: Pick<GitHost, 'info' | 'readFile'>,
@@ -77,7 +83,7 @@ async function approvalByMerge(
 ): Promise<readonly Review[]> {
   const { head, mergedBy, mergeCommit, endedAt, updatedAt } = proposal;
   if (mergedBy === undefined || mergeCommit === undefined || head !== pushed) return [];
-  // A merge queue merges in its own name, whoever has sent the proposal there.
+  // A merge queue merges under its own name, which hides who queued the pull request.
   if (mergedBy.endsWith('[bot]')) return [];
   const { host: kind, isMergerGuessed } = await host.info(call);
   // GitHub's own merges always make a new commit.
@@ -90,8 +96,8 @@ async function approvalByMerge(
 }
 
 /**
- * Shows the approval as the commit status `chatelaine/second-person`. It is information for reviewers: what counts is what
- * `readApproval` says after the merge. So nothing depends on whether it can be set.
+ * Publishes the approval as the commit status `chatelaine/second-person`. The status only informs reviewers:
+ * `readApproval` decides after the merge. So a failure to set it is ignored.
  */
 export async function showApproval(
   host: Pick<GitHost, 'setStatus'>,
@@ -105,10 +111,10 @@ export async function showApproval(
 }
 
 /**
- * The status `chatelaine/second-person` of a proposal's newest commit: success only if an account that belongs to
- * somebody other than the requester has approved that very commit. Accounts that the configuration assigns to nobody
- * don't count, and neither do the bot's and the author's. Who typed in a terminal is not known: then two different
- * people have to approve, since at least one of them is somebody else.
+ * Computes the `chatelaine/second-person` status of a pull request's head commit. It succeeds only if someone other
+ * than the requester has approved that exact commit. The bot's account, the author's account and accounts missing
+ * from `git.people` don't count. A requester at a terminal is anonymous, so two different people must approve: at
+ * least one of them is not the requester.
  */
 export function evaluateApproval(approval: Approval): NewStatus {
   const peopleNeeded = approval.requester.surface === 'terminal' ? 2 : 1;
@@ -130,8 +136,8 @@ export function evaluateApproval(approval: Approval): NewStatus {
 }
 
 /**
- * The newest verdict of each account. A comment doesn't withdraw an approval; a dismissal does. Reviews with the same
- * time keep the order in which the host lists them.
+ * Returns each account's latest verdict. A dismissal withdraws an approval, but a comment doesn't. Reviews with the
+ * same timestamp keep the Git host's order.
  */
 function latestReviews(reviews: readonly Review[]): readonly Review[] {
   const latest = new Map<string, Review>();
@@ -144,7 +150,7 @@ function latestReviews(reviews: readonly Review[]): readonly Review[] {
 interface AccountOwners {
   /** People other than the requester who own the account; empty if it doesn't count. */
   readonly owners: readonly string[];
-  /** Why it doesn't count. */
+  /** Why the account doesn't count. */
   readonly reason: string;
 }
 
@@ -157,9 +163,7 @@ function ownersOfAccount(login: string, { people, requester, bot, proposal }: Ap
   return { owners: owners.map(([id]) => id), reason: '' };
 }
 
-/**
- * Whether the owners are certain to include this many different people. An account that two people share counts as one.
- */
+/** Whether the accounts certainly belong to this many different people. A shared account counts as one person. */
 function haveEnoughPeople(owners: readonly (readonly string[])[], peopleNeeded: number): boolean {
   if (peopleNeeded === 1) return owners.length > 0;
   return owners.some((one, index) =>

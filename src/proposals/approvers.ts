@@ -5,12 +5,12 @@ import { isSameLogin } from '../core/names.ts';
 import type { ProposalProgress } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 
-/** A card mentions at most so many people. */
+/** The maximum number of people that a card mentions. */
 const maxMentioned = 3;
 
 /**
- * Who can approve what this person asks for: up to three Slack user ids, or the name of a group that has no others. Undefined
- * where nobody has to, or where they are more and no group has them.
+ * Returns up to three Slack user IDs, or else the name of a group in which everyone but the requester can approve.
+ * Returns undefined if no approval is required, or if there are more approvers and no such group.
  */
 export function findApprovers(
   { approval, people, groups = {} }: Pick<ProposalServices, 'approval' | 'people' | 'groups'>,
@@ -32,7 +32,7 @@ export function findApprovers(
 
 const maxGroupName = 100;
 
-/** The accounts on the Git host of the people whom a card names as approvers. */
+/** Returns the Git host logins of the approvers that the card mentions. */
 export function findReviewers(
   { people }: Pick<ProposalServices, 'people'>,
   { approvers }: Pick<ProposalProgress, 'approvers'>,

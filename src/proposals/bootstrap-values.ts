@@ -20,8 +20,8 @@ import { startProposal } from './propose.ts';
 import type { ProposalContext } from './services.ts';
 
 /**
- * Asks for the values of a bootstrap secret by a one-time page: they are encrypted in the pull request itself. Nothing is
- * begun before they were entered, so a link that is never used leaves nothing.
+ * A bootstrap secret's values are encrypted into the pull request, so they are needed before it is opened. Nothing
+ * starts until they are entered, so an unused link leaves nothing behind.
  */
 export async function askForValues(
   context: ProposalContext & { readonly valueRequests?: ValueRequests },
@@ -63,8 +63,8 @@ export interface BootstrapValueOptions extends Omit<PlanningContext, 'actor' | '
 }
 
 /**
- * Handles the values that a person entered for a bootstrap secret: plans again, on the repository as it is now, encrypts
- * them before anything else, and starts the proposal. Checks the right again.
+ * Handles the submitted page. It checks the permission again, plans against the current repository, and encrypts the
+ * values before it starts the proposal.
  */
 export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHandler {
   const { operations, gitops } = options;
@@ -85,7 +85,7 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
   };
 }
 
-/** The encrypted text is in Git or it isn't: there is no write in between. */
+/** Nothing is written to Vault, so an open pull request counts as success. */
 function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnType<typeof outcomeOfCard> {
   if (card?.state !== 'waiting') return outcomeOfCard(card, answered);
   return writtenOutcome(`${answered.subject} is proposed, encrypted for the cluster`, answered);

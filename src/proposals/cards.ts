@@ -1,3 +1,5 @@
+/** The parts that all proposal cards share. */
+
 import type { Card, Field, Link, Step, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { nameOrCount, plural } from '../core/text.ts';
@@ -6,10 +8,7 @@ import type { ProposalProgress, StepProgress } from './proposal.ts';
 
 type CardContent = Pick<Card, 'state' | 'title' | 'lines' | 'fields' | 'actions'>;
 
-/**
- * The card of a proposal at any moment: the content that is particular to the moment, and the steps that all moments
- * share.
- */
+/** Adds the proposal's steps, notes, details and link to the content of one card. */
 export function proposalCard(progress: ProposalProgress, content: CardContent): Card {
   return {
     ...content,
@@ -25,7 +24,7 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
   };
 }
 
-/** What would happen, so that a removal never reads like an addition: `Remove media/sonarr`. */
+/** Describes the change, so that a removal can't be mistaken for an addition: `Remove media/sonarr`. */
 export function describeProposed(progress: ProposalProgress): string {
   const { change, kind, target, properties } = progress;
   const names = nameOrCount(properties, 'value');
@@ -45,14 +44,14 @@ export function describeProposed(progress: ProposalProgress): string {
   }
 }
 
-/** What it is about once it has happened: `media/sonarr`, `api-key of media/jellyfin`. */
+/** The subject of a sentence about the change: `media/sonarr`, `api-key of media/jellyfin`. */
 export function changedSubject({ change, target, properties }: ProposalProgress): string {
   return change === 'new' || properties.length === 0
     ? target
     : `${nameOrCount(properties, 'value')} of ${target}`;
 }
 
-/** The form of a verb that agrees with the subject: `is` or `are`. */
+/** Picks the verb form that agrees with `changedSubject`, such as `is` or `are`. */
 export function verbFor({ change, properties }: ProposalProgress, one: string, several: string): string {
   return plural(change === 'new' ? 1 : properties.length, one, several);
 }
@@ -71,7 +70,7 @@ export function describeUndone(progress: ProposalProgress): string {
   return `${changedSubject(progress)} ${verbFor(progress, 'was', 'were')} not ${participles[progress.change]}`;
 }
 
-/** Public keys that were generated, and where they belong. */
+/** Shows the generated public keys, with a hint on where to install them. */
 function publicKeyFields({ keys = [] }: ProposalProgress): readonly Field[] {
   return keys.map(({ name, text, usage }) => ({
     label: `Public key (${name})`,
@@ -92,12 +91,12 @@ function proposalSteps(progress: ProposalProgress): readonly Step[] {
   );
 }
 
-/** The words of a step as a line. */
+/** Formats a step's text as a sentence. */
 export function describeStep({ words }: StepProgress): Text {
   return formatWords(sentence(words));
 }
 
-/** Something that was merged before it was requested needs no pull request. */
+/** A change that was merged before this request needs no pull request. */
 function openStep({ proposal, merged }: ProposalProgress): StepProgress | undefined {
   if (proposal !== undefined) return { state: 'done', words: `pull request #${proposal.number} opened` };
   return merged === undefined ? waitingStep('open a pull request') : undefined;
@@ -125,7 +124,10 @@ export function pullRequestLinks({ proposal }: ProposalProgress): readonly Link[
     : [{ label: `Open pull request #${proposal.number}`, url: proposal.url }];
 }
 
-/** Who can approve it, and from the first moment: Slack notifies only of what a message had when it was posted. */
+/**
+ * Names the approvers. The first version of the message must include them, because Slack doesn't notify people who
+ * are mentioned in an edit.
+ */
 export function approverLines({ approvers, approval }: ProposalProgress): readonly Text[] {
   if (approval?.state === 'skipped') return ['Merging it approves it.'];
   if (Array.isArray(approvers) && approvers.length === 0)
@@ -148,7 +150,7 @@ export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Te
   ]);
 }
 
-/** What a person runs to remove all that is left of a path; the bot has no right to. `where`: `kv/media/jellyfin`. */
+/** The command that permanently deletes a path such as `kv/media/jellyfin`. The bot has no permission to do that. */
 export function destroyCommand(where: string): string {
   const [mount = '', ...path] = where.split('/');
   return `bao kv metadata delete -mount=${mount} ${path.join('/')}`;

@@ -1,4 +1,14 @@
-/** Checks a new object against what already exists in the cluster. */
+/**
+ * Checks a new object against what already exists in the cluster.
+ *
+ * The repository alone is not enough: in public repositories, nine in ten encrypted Secrets are not in the directory
+ * that their name suggests.
+ *
+ * Threat: an object in a missing namespace stops its Flux Kustomization from applying anything.
+ *
+ * Threat: if two Kustomizations apply the same Secret, it loses the first one's keys, and they keep overwriting each
+ * other.
+ */
 
 import { ChatelaineError } from '../core/errors.ts';
 import type { Namespace, ObjectName, ResourceName } from '../core/names.ts';
@@ -14,20 +24,12 @@ import type {
 import { appliedObject } from './manifests/manifests.ts';
 import type { ProposalContext, ProposalServices } from './services.ts';
 
-/*
- * What a new object would collide with in the cluster, whoever made that and wherever it is in Git. The repository alone
- * doesn't show it: nine of ten encrypted Secrets of public repositories aren't where their name would put them.
- *
- * Threats: an object in a namespace that doesn't exist stops its Kustomization of Flux, and nothing else of it is applied.
- * A Secret that two Kustomizations apply loses the keys of the first, and they overwrite each other from then on.
- */
-
 type CollisionContext = Pick<
   ProposalContext,
   'actor' | 'call' | 'permissions' | 'cluster' | 'secretSync' | 'workloads' | 'certificates'
 >;
 
-/** One that the repository is about to create counts as well. Throws manifest-refused. */
+/** Also accepts a namespace that the repository is about to create. Throws manifest-refused. */
 export async function assertNamespaceExists(
   { actor, call, permissions, cluster }: CollisionContext,
   { manifests }: Pick<ProposalServices, 'manifests'>,
@@ -54,7 +56,7 @@ export async function assertNamespaceExists(
   });
 }
 
-/** Talos makes its own secrets, and Kubernetes doesn't know them. */
+/** Talos secrets are not Kubernetes Secrets, and talhelper generates them. */
 function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
   const file = `${namespace}/${name}.sops.yaml`;
   return new ChatelaineError({
@@ -66,7 +68,7 @@ function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
   });
 }
 
-/** Names that a person may have meant: a typo or two away, or with the same beginning, as `games` for `gaming`. */
+/** Suggests names that differ by a typo or two, or that start alike, such as `games` for `gaming`. */
 function similarNames(typed: string, names: readonly string[]): readonly string[] {
   const beginning = typed.slice(0, 3);
   const closest = closestMatch(typed, names);
@@ -76,7 +78,7 @@ function similarNames(typed: string, names: readonly string[]): readonly string[
   return [...(closest === undefined ? [] : [closest]), ...others].slice(0, 3);
 }
 
-/** Whether an encrypted file has a Secret already, also one that Flux doesn't apply. Throws manifest-exists. */
+/** Throws manifest-exists if an encrypted file already defines the Secret, even one that the deployer doesn't apply. */
 export async function assertNoFileDefinesSecret(
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
@@ -86,7 +88,7 @@ export async function assertNoFileDefinesSecret(
   if (found !== undefined) throw alreadyExists(`${found.path} has it already`, { kind: 'Secret', target });
 }
 
-/** Whether the cluster has an object of this name already. Throws manifest-exists. */
+/** Throws manifest-exists if the cluster already has an object with this kind and name. */
 export async function assertNameIsFree(
   context: CollisionContext,
   snapshot: RepositorySnapshot,
@@ -122,9 +124,10 @@ function secretOwners(
 }
 
 /**
- * Whether the Secret that a planned object would make is there already. Throws manifest-exists.
- * Threat: the age key or the deploy key of Flux, which somebody made by hand when they set up the cluster. With another one
- * in its place Flux applies nothing any more, the way back included.
+ * Throws manifest-exists if the Secret that the planned object would create already exists.
+ *
+ * Threat: someone replaces Flux's age key or deploy key, which was created by hand when the cluster was set up. Flux
+ * then can't apply anything, including the revert.
  */
 export async function assertSecretIsFree(
   context: CollisionContext,
@@ -139,7 +142,7 @@ export async function assertSecretIsFree(
   throw alreadyExists(`the Secret ${namespace}/${secret} is there already: ${reason}`, { kind, target });
 }
 
-/** Kinds that make Secrets, as Flux's inventories name them, and what they append to their own name. */
+/** Kinds that create Secrets, with the suffixes that they append to their own name to name them. */
 const secretKinds: readonly {
   readonly kind: string;
   readonly group: string;
@@ -184,9 +187,11 @@ async function ownerOfSecret(
 }
 
 /**
- * A Secret that somebody made by hand, or a chart did, can't be looked for: the bot may read none. But pods that run with
- * it show that it is there. Threat: External Secrets empties a Secret that it takes over, Flux replaces what has the same name
- * in it, and nobody has its values then.
+ * Warns if pods already run with the Secret. The bot can't read Secrets, so running pods are the only evidence of one
+ * that a person or a chart created.
+ *
+ * Threat: External Secrets empties a Secret that it takes over, and Flux overwrites keys with the same name. The old
+ * values are then lost.
  */
 export function overwriteWarnings(
   { cluster, workloads }: Pick<CollisionContext, 'cluster' | 'workloads'>,

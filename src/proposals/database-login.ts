@@ -1,3 +1,5 @@
+/** Plans the changes that let a database operator set a user's password from a Secret. */
+
 import { z } from 'zod';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
@@ -14,9 +16,10 @@ import { withPlanned } from './repository.ts';
 import type { ProposalContext } from './services.ts';
 import { requireProposalServices } from './services.ts';
 
-/* How a password in Vault becomes that of a database's user: its operator takes it from a Secret. */
-
-/** One that CloudNativePG may manage. Threat: it refuses a Cluster with a reserved one, and Flux applies nothing beside that. */
+/**
+ * A user name that CloudNativePG can manage. Threat: CloudNativePG rejects a Cluster with a reserved name, which
+ * stops Flux from applying the other objects in its Kustomization.
+ */
 export const PostgresUser = z
   .string()
   .regex(
@@ -24,11 +27,11 @@ export const PostgresUser = z
     'is no name for a user of PostgreSQL',
   );
 
-/** Who logs in to a database, and with what. */
+/** A database user, and the location of its password. */
 export interface Login {
   readonly database: Database;
   readonly user: string;
-  /** Whether the database declares the user, with this ExternalSecret's Secret. */
+  /** Whether the database already declares the user, with this ExternalSecret's Secret as its password source. */
   readonly isDeclared: boolean;
   /** The ExternalSecret that reads the password. */
   readonly target: ObjectName;
@@ -51,8 +54,9 @@ type LoginContext = Pick<
 >;
 
 /**
- * Plans what has a database's operator set a password: all that the Secret needs for it, and the user; on top of another plan
- * if there is one. An operator reads only Secrets beside its database, so elsewhere it gets an ExternalSecret of its own.
+ * Plans the Secret's label and keys, and the user's declaration. The changes are added to `first`, if given. An
+ * operator only reads Secrets in its database's namespace, so a database in another namespace gets its own
+ * ExternalSecret.
  */
 export async function planLogin(
   context: LoginContext,
@@ -93,10 +97,10 @@ export async function planLogin(
   };
 }
 
-/** The ExternalSecret that the database's operator takes the password from, and all that is planned so far. */
+/** The ExternalSecret that gives the operator the password, with the files planned so far. */
 interface Reader extends Pick<Plan, 'files' | 'notes'> {
   readonly target: ObjectName;
-  /** What makes it; absent if it is there. */
+  /** The plan that creates the ExternalSecret. Undefined if it already exists. */
   readonly made: Plan | undefined;
 }
 
@@ -132,7 +136,7 @@ function loginNotes(
   return [taken, role];
 }
 
-/** Where a file can’t be changed by program, a person gets what to paste. */
+/** If the bot can't edit a file safely, the error includes the snippet to add by hand. */
 function manualEditError(
   { code, doing, wrong, state }: ChatelaineError,
   { database, user, path, property, isDeclared }: Login,
@@ -156,7 +160,10 @@ function manualEditError(
   });
 }
 
-/** The user of a new password: the app's own, by its name. Undefined if no database was named. Throws if it can't be. */
+/**
+ * Returns the login for a new password, with a user named after the app. Returns undefined if no database was named.
+ * Throws manifest-refused if the request doesn't fit.
+ */
 export async function loginForNewPassword(
   context: LoginContext,
   named: string | undefined,
@@ -191,7 +198,10 @@ export async function loginForNewPassword(
   return { database, user: user.data, isDeclared: false, target, path, property, existing };
 }
 
-/** The one that a person has named, with its namespace if that is another one, or the only one beside the secret. */
+/**
+ * Finds the CloudNativePG Cluster given as `NAME` or `NAMESPACE/NAME`, or else the only one in the secret's
+ * namespace.
+ */
 export async function findCluster(
   { databases, call, permissions, actor }: LoginContext,
   target: ObjectName,
@@ -199,7 +209,7 @@ export async function findCluster(
 ): Promise<Database> {
   const [name, elsewhere] = (named ?? '').split('/').toReversed();
   const namespace = Namespace.safeParse(elsewhere ?? target.namespace).data ?? target.namespace;
-  // Before any name of it is shown.
+  // Check the permission first, because the error below lists the namespace's databases.
   permissions.require(actor, 'propose', { namespace });
   const clusters = (await databases.databasesIn(namespace, call)).filter(({ kind }) => kind === 'Cluster');
   const [only, another] = clusters.filter((each) => named === undefined || each.name === name);

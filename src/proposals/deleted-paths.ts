@@ -7,12 +7,13 @@ import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
 
 /**
- * A path in Vault whose secret was removed: its versions are deleted, and can be restored until a person destroys them.
- * Parsed with this schema when it is read back. Threat: whoever has a signing key can forge one. All that comes of it
- * is a reminder, and Vault is asked about the path first.
+ * The versions of a removed secret's path can be restored until a person destroys them.
+ *
+ * Threat: anyone with a signing key can forge this record. It only leads to a reminder, and the path is checked in
+ * Vault first.
  */
 export const DeletedPath = z.strictObject({
-  /** The operation that removed it. */
+  /** The ID of the operation that deleted the path. */
   id: z.string().regex(/^[0-9a-z]{8,33}$/),
   requestId: z.string().max(64),
   actor: StoredActor,
@@ -22,7 +23,7 @@ export const DeletedPath = z.strictObject({
   /** The newest version that was deleted. */
   version: z.int(),
   at: z.iso.datetime(),
-  /** When somebody is reminded to destroy it. */
+  /** When the grace period ends and the reminder is sent. */
   until: z.iso.datetime(),
 });
 

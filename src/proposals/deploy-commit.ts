@@ -11,7 +11,7 @@ import type { StepProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
 import { requireGitHost } from './services.ts';
 
-/** Has Flux fetch and apply the commit, and waits for it. Safe to repeat. */
+/** The operation's step: applies the commit, and saves the outcome for the card. Safe to repeat. */
 export async function deployCommit(context: StepContext<ApplyState>): Promise<void> {
   const { commit, object, progress, applyMs } = context.state;
   if (progress.applied?.state === 'done') return;
@@ -36,13 +36,13 @@ type DeployPorts = Pick<StepContext<never>, 'gitHost' | 'deployer' | 'clock'>;
 interface MergedObject {
   readonly object: ApplyState['object'];
   readonly commit: CommitId;
-  /** Flux isn't asked twice with the same. */
+  /** Identifies the request, so that a retry doesn't trigger the deployer again. */
   readonly mark: string;
 }
 
 /**
- * Has Flux fetch and apply a commit of the base branch, and waits for it. If no Kustomization is found that covers the
- * file, the result says so: something else may apply it. Safe to repeat.
+ * Asks the deployer to apply a commit of the base branch, and waits for it. If no unit covers the file, the step is
+ * skipped, because something else may apply it. Safe to repeat.
  */
 export async function applyCommit(
   ports: DeployPorts,

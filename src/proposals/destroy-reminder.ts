@@ -26,8 +26,8 @@ export interface DeletedPathOptions {
 }
 
 /**
- * Sends one reminder, where the removal was requested, when its grace period is over: a person destroys what is left,
- * since the bot has no right to. Paths that were restored or destroyed meanwhile are dropped silently.
+ * Sends one reminder to the channel where the removal was requested. The bot has no permission to destroy a path
+ * itself. Paths that were restored or destroyed in the meantime are dropped silently.
  */
 export function remindDeletedPaths(options: DeletedPathOptions): Loop {
   return everyWhileLeading(options, {
@@ -58,7 +58,7 @@ async function remindOrForget(
   const { record } = stored;
   if (await isStillDeleted(vault, record, call)) {
     const card = reminderCard(record, `${vault.mount}/${record.path}`);
-    // Don't retry forever what Slack will never accept, such as a channel that is gone.
+    // Retrying can't help if Slack refuses the message, for example because the channel is gone.
     await surface.show(record.replyTo, card, call).catch((error: unknown) => {
       if (!isKnownError(error, 'slack-refused')) throw error;
     });

@@ -8,12 +8,12 @@ type EditDetails = Pick<ProposalRecord, 'branch' | 'edit' | 'progress'> & {
   readonly object: { readonly path: string };
 };
 
-/** What is known about the branch, and until when it is waited for (ISO 8601). */
+/** The state of the person's branch. `expires` is in ISO 8601. */
 export interface EditStatus {
   readonly expires?: string;
   /** The branch was pushed, and nobody has opened its pull request. */
   readonly isPushed?: boolean;
-  /** What is wrong with what was pushed. */
+  /** A problem with the pushed file. */
   readonly problem?: string;
 }
 
@@ -41,8 +41,8 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
 }
 
 /**
- * Built when the card is shown: whoever has a signing key could have forged stored commands. Names hold nothing that
- * a shell interprets.
+ * The commands are built for each card, because anyone with a signing key could forge stored ones. The names can't
+ * contain shell metacharacters.
  */
 function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
   return [

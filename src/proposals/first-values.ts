@@ -14,11 +14,11 @@ import { mayConcernPath } from './rejected-proposals.ts';
 import type { ProposalServices } from './services.ts';
 
 /**
- * Throws not-permitted if the first values of these properties wait for an approval. Threat: who asked merges the proposal
- * alone, and has another command write the value as soon as Flux has applied it.
+ * Returns a check that throws not-permitted while a proposal for these keys is waiting for approval. Threat: the
+ * requester merges the pull request alone, and uses another command to write the value once the change is applied.
  *
- * Throws record-rejected if a proposal that can't be read may be about this path, even if no approval is required: an
- * entered value could not be compared with what that proposal made public.
+ * The check throws record-rejected if an unreadable proposal may concern the path, even if no approval is required.
+ * An entered value could not be compared with the texts that this proposal published.
  */
 export function createFirstValueCheck(
   gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
@@ -51,8 +51,8 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
 }
 
 /**
- * Secrets that were approved and merged, and still wait for values that only a person has. Throws what Leases throw: without
- * an answer a value that was published before would be taken.
+ * Lists the approved and merged secrets that still wait for a person to enter values. Throws if the proposals can't
+ * be read, because a value that was already published would otherwise be accepted.
  */
 export async function approvedValues(
   { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },
@@ -72,7 +72,7 @@ export async function approvedValues(
   });
 }
 
-/** What everybody can read who may read the repository. */
+/** Collects the proposal's texts that anyone with read access to the repository can see. */
 async function readPublicTexts(
   gitHost: GitHost,
   { merged, files = [], progress }: ProposalRecord,

@@ -11,9 +11,9 @@ import type { ProposalProgress, ProposeState } from './proposal.ts';
 const minSearchableLength = 8;
 
 /**
- * Throws value-leaks if anything that is sent to the Git host holds a value, which goes there only encrypted. Nothing was
- * sent then. It should never happen, since the texts are built without the values. But somebody may have typed a value into
- * a reason, a template or a comment of a neighbouring file.
+ * Throws value-leaks if a text for the Git host contains a plaintext value. Call this before sending anything. The
+ * texts are built without the values, but someone may have typed one into a reason, a template, or a comment in a
+ * neighbouring file.
  */
 export function assertNothingLeaks(
   state: ProposeState,
@@ -35,9 +35,7 @@ export function assertNothingLeaks(
   });
 }
 
-/**
- * Throws value-leaks if a value that a person has entered is in a text that was published before: then others know it.
- */
+/** Throws value-leaks if an entered value appears in a text that was already published, because others may know it. */
 export function assertNotPublished(
   values: ReadonlyMap<PropertyName, SecretValue>,
   progress: ProposalProgress,
@@ -55,26 +53,32 @@ export function assertNotPublished(
   });
 }
 
-/** A match means nothing if a person chose a short value, or a part of the names, as `jellyfin` is of `media/jellyfin`. */
+/**
+ * A match proves nothing if the value is short, or is part of the secret's names, as `jellyfin` is part of
+ * `media/jellyfin`.
+ */
 function isSearchable(value: SecretValue, { target, where = '', properties }: ProposalProgress): boolean {
   const names = [target, where, ...properties].join(' ');
   return !value.isShorterThan(minSearchableLength) && !value.appearsIn(names);
 }
 
-/** A text that others can read, and what people call it: `file kubernetes/apps/media/jellyfin/app/externalsecret.yaml`. */
+/**
+ * A text that others can read, with a label for messages: `file
+ * kubernetes/apps/media/jellyfin/app/externalsecret.yaml`.
+ */
 export interface PublicText {
   readonly name: string;
   readonly text: string;
 }
 
-/** Searches for the values in all common encodings. Returns where they are, never what. */
+/** Searches for the values in all common encodings. Returns the labels of the matching texts, never a value. */
 export function findLeaks(
   values: ReadonlyMap<PropertyName, SecretValue>,
   texts: readonly PublicText[],
 ): readonly string[] {
   const isIn = SecretValue.finder(values.values());
   const leaking = texts.filter(({ text }) => isIn(text));
-  // The value may be in a file's name, too.
+  // A label includes the file's name, which may itself contain the value.
   return [...new Set(leaking.map(({ name }) => (isIn(name) ? 'name of a file' : name)))];
 }
 

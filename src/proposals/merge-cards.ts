@@ -7,17 +7,17 @@ import { nameOrCount, plural } from '../core/text.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 
-/** Why nothing follows a merge. */
+/** The reason why a merge is held. */
 export interface MergeProblem {
-  /** `not approved` */
+  /** Completes "merged, but …": `not approved`. */
   readonly what: string;
-  /** What people do about it. */
+  /** How people can fix the problem. */
   readonly next: Text;
-  /** Nothing that people do would let it go on. */
+  /** Whether the problem can't be fixed. */
   readonly isFinal?: boolean;
 }
 
-/** A merge that nobody else has approved; a comment is the only way left. `head`: the commit that was merged. */
+/** After a merge, a comment is the only way left to approve. `head` is the commit that was merged. */
 export function unapprovedMerge({ approvers }: ProposalProgress, head: string): MergeProblem {
   return {
     what: 'not approved',
@@ -29,7 +29,7 @@ export function unapprovedMerge({ approvers }: ProposalProgress, head: string): 
   };
 }
 
-/** Shown while nothing follows a merge. `until`: ISO 8601. */
+/** Shown while a merge is held. `until` is in ISO 8601. */
 export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeProblem, until: string): Card {
   return proposalCard(progress, {
     state: 'warning',
@@ -42,7 +42,7 @@ function nothingInVault({ change }: ProposalProgress): string {
   return change === 'remove' ? 'Nothing is deleted from Vault' : 'Nothing is written to Vault';
 }
 
-/** The message that asks people to do something about it. */
+/** A separate message that asks people to fix the problem. */
 export function heldMergeNotice(progress: ProposalProgress, { what, next }: MergeProblem): Card {
   return {
     state: 'warning',
@@ -52,7 +52,7 @@ export function heldMergeNotice(progress: ProposalProgress, { what, next }: Merg
   };
 }
 
-/** The final card if nobody did, or nobody can. */
+/** The final card if the problem wasn't fixed in time, or can't be fixed. */
 export function abandonedMergeCard(
   progress: ProposalProgress,
   { what, next, isFinal = false }: MergeProblem,
@@ -74,7 +74,7 @@ function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): T
   ];
 }
 
-/** Shown after the merge, while there is no ExternalSecret yet that a value could be entered for. */
+/** Shown until the ExternalSecret is in the cluster. Values can't be entered before that. */
 export function awaitingDeployerCard(progress: ProposalProgress, deployer: string): Card {
   return proposalCard(progress, {
     state: 'info',
@@ -83,7 +83,7 @@ export function awaitingDeployerCard(progress: ProposalProgress, deployer: strin
   });
 }
 
-/** Shown after the merge, while Vault is sealed or away. */
+/** Shown while Vault is sealed or unreachable. */
 export function awaitingVaultCard(progress: ProposalProgress, problem: string): Card {
   return proposalCard(progress, {
     state: 'warning',
@@ -92,7 +92,7 @@ export function awaitingVaultCard(progress: ProposalProgress, problem: string): 
   });
 }
 
-/** Shown after the merge, while values are missing that only a person has. `until`: ISO 8601. */
+/** Shown until a person has entered the missing values. `until` is in ISO 8601. */
 export function awaitingValuesCard(
   progress: ProposalProgress,
   missing: readonly PropertyName[],

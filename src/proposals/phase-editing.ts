@@ -20,7 +20,7 @@ export interface EditWatchOptions {
   readonly clock: Pick<Clock, 'now'>;
 }
 
-/** Follows encrypted files that people change themselves, where that differs from other proposals. */
+/** Adds the checks that a manual edit needs on top of those for other proposals. */
 export class EditWatch {
   readonly #options: EditWatchOptions;
   readonly #messages: ProposalMessages;
@@ -32,10 +32,7 @@ export class EditWatch {
     this.#options = options;
   }
 
-  /**
-   * Waits for somebody to open the pull request. Returns the proposal once they have, so that it is followed like any
-   * other.
-   */
+  /** Returns the updated proposal once its pull request is open. From then on it is followed like any other. */
   async checkBranch(stored: StoredProposal, call: Call): Promise<StoredProposal | undefined> {
     const { gitHost, gitops, clock } = this.#options;
     const { record } = stored;
@@ -62,8 +59,8 @@ export class EditWatch {
   }
 
   /**
-   * Blocks a proposal that should not be merged as it is: no approval of it counts, and the card says why. Returns
-   * whether it did.
+   * Checks the pushed file. If it is missing or not fully encrypted, sets the approval status to pending, explains
+   * why on the card, and returns true.
    */
   async blockIfExposed(stored: StoredProposal, { head }: Proposal, call: Call): Promise<boolean> {
     const { gitHost } = this.#options;
@@ -87,7 +84,7 @@ export class EditWatch {
     return problem;
   }
 
-  /** An exposed value stays on every card from then on, whatever is pushed over it. */
+  /** The warning stays on all later cards, because another push doesn't undo the exposure. */
   async #addNote(stored: StoredProposal, problem: string, call: Call): Promise<void> {
     const { approval: _outdated, ...progress } = stored.record.progress;
     const note = problem.slice(0, 500);
@@ -116,7 +113,7 @@ export async function readBranchStatus(
   return head === undefined ? { state: 'not-yet' } : { state: 'pushed', head };
 }
 
-/** Threat: a person commits the file in clear text. What was pushed is exposed, whatever is pushed over it. */
+/** Threat: a person commits the file in plaintext. Its values stay exposed even after another push. */
 export async function findPushedFileProblem(
   { gitHost, gitops: { manifests } }: Pick<EditWatchOptions, 'gitHost' | 'gitops'>,
   { object: { kind, path, ...target } }: ProposalRecord,

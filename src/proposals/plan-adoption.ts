@@ -1,3 +1,5 @@
+/** Plans a pull request that makes a database take an existing password from its secret. */
+
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
@@ -19,15 +21,15 @@ import { requireProposalServices } from './services.ts';
 export interface AdoptionRequest {
   readonly secret: Secret;
   readonly property: PropertyName;
-  /** The Cluster that should declare the user, and the user, where nothing does yet. */
+  /** The Cluster and user to declare, if no database declares the user yet. */
   readonly database?: string | undefined;
   readonly user?: string | undefined;
   readonly reason?: string | undefined;
 }
 
 /**
- * Plans what an existing password lacks to be rotated on both sides at once: the operator of its database sets it whenever
- * its Secret changes. Changes nothing. Throws if nothing is missing, or if it can't be told who logs in with it.
+ * After adoption, the operator sets the password whenever the Secret changes, so one rotation updates both the app
+ * and the database. Changes nothing. Throws if the password is already adopted, or if its user can't be determined.
  */
 export async function planAdoption(
   context: ProposalContext,
@@ -38,7 +40,7 @@ export async function planAdoption(
   const { secret, property, reason } = request;
   const path = singlePath(secret, vault.mount);
   const known = await existingProperties(vault, path, context.call);
-  // Threat: a template may render what is missing as nothing, and the database would set that.
+  // Threat: a template renders a missing key as an empty string, and the database sets that as the password.
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
       wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : `, but ${known.join(', ')}`}`,
@@ -113,7 +115,7 @@ function readsProperty({ reads }: SyncedSecret, path: VaultPath, property: Prope
   return reads.some((read) => read.path === path && (read.how !== 'data' || read.property === property));
 }
 
-/** The user whose password comes from the Secret of one of these. */
+/** Finds a declared database user whose password comes from the Secret of one of these ExternalSecrets. */
 async function findDeclared(
   { databases, call }: Pick<ProposalContext, 'databases' | 'call'>,
   readers: readonly SyncedSecret[],

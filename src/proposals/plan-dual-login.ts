@@ -15,8 +15,8 @@ import type { ProposalContext } from './services.ts';
 import { requireProposalServices } from './services.ts';
 
 /**
- * Plans that an app has one of two database users at a time, in place of the one whose password Vault keeps. Changes nothing.
- * Throws if Vault doesn't have the two yet: a person makes them.
+ * The app then alternates between two database users instead of using one. Changes nothing. Throws unless a Vault
+ * admin has already created both static roles.
  */
 export async function planDualLogin(
   context: ProposalContext,
@@ -50,7 +50,7 @@ export async function planDualLogin(
   };
 }
 
-/** Throws manifest-refused with what a Vault administrator has to do before. */
+/** Throws manifest-refused, listing what a Vault admin must create first. */
 async function findUsers(
   { vault, call }: Pick<ProposalContext, 'vault' | 'call'>,
   target: string,

@@ -1,3 +1,5 @@
+/** Plans a manual edit of an encrypted file. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
 import type { PlannedObject, RepositorySnapshot } from './manifests/manifests.ts';
@@ -11,15 +13,14 @@ import { requireGitHost, requireProposalServices } from './services.ts';
 export interface EditRequest {
   /** `flux-system/github` */
   readonly target: string;
-  /** What to add or change. */
+  /** The keys to add or change. */
   readonly properties: readonly PropertyName[];
   readonly reason?: string | undefined;
 }
 
 /**
- * Plans a change of an encrypted file by the person who asks for it: SOPS computes a checksum over every value, so only
- * someone who can decrypt them all can change the file. Returns undefined if the repository has no such file. Changes
- * nothing.
+ * The requester edits the file, not the bot: SOPS computes a checksum over all values, so only someone who can
+ * decrypt them can change it. Returns undefined if the repository has no such file. Changes nothing.
  */
 export async function planEdit(
   context: ProposalContext,
@@ -51,7 +52,7 @@ export async function planEdit(
   return { ...state, files: [], edit: { base, url: compare } };
 }
 
-/** A file that is only partly encrypted wasn't made with SOPS, or not only: leave it to its author. */
+/** Refuses a partly encrypted file, because it wasn't written by SOPS alone. */
 async function assertEncrypted(
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,

@@ -1,3 +1,5 @@
+/** Plans a pull request that creates a secret. */
+
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
@@ -36,8 +38,8 @@ import { requireProposalServices } from './services.ts';
 import { plannedWrite, withKeys } from './write-values.ts';
 
 /**
- * Reads Git, Vault and the cluster, and plans a new secret's whole proposal. Changes nothing. Throws if it can't be
- * proposed. Values from a person have to be given if they go into a file.
+ * Reads Git, Vault and the cluster, and changes nothing. Throws if the secret can't be proposed. For an encrypted
+ * file, `provided` must contain the values that a person enters.
  */
 export async function planNewSecret(
   context: PlanningContext,
@@ -60,10 +62,10 @@ export async function planNewSecret(
   await assertNamespaceExists(context, gitops, snapshot, { target, category });
   await assertNameIsFree(context, snapshot, { kind: kindByCategory[category], target });
   if (path !== undefined) await assertPathIsFree(context.vault, path, context.call);
-  // Before its place is looked for: one that Flux works with already needs none.
+  // Check this before choosing a directory, so that a Secret that the deployer already uses is reported as existing.
   if (category === 'bootstrap')
     await assertSecretIsFree(context, snapshot, { kind: 'Secret', target, secret: target.name });
-  // Values that go into a file are generated for the plan, and live until they are encrypted.
+  // Values for an encrypted file are generated now, and are kept only until they are encrypted.
   const newValues =
     request.category === 'bootstrap' ? await createValues(request.sources, randomBytes, provided) : undefined;
   const properties = propertyNames(request.sources);
@@ -96,8 +98,8 @@ export type PlanningContext = Pick<
 >;
 
 /**
- * What `secret new` was asked for, without values. It is stored while a person provides them, and parsed with this
- * schema when it is read back: whoever has a signing key can forge one.
+ * The arguments of `secret new`, without any values. They are stored while a person enters the values, and validated
+ * when read back, because anyone with a signing key can forge a record.
  */
 export const NewSecretRequest = z.strictObject({
   /** `media/jellyfin` */
@@ -105,9 +107,9 @@ export const NewSecretRequest = z.strictObject({
   category: z.enum(categories),
   sources: z.array(ValueSource).max(50),
   dnsNames: z.array(z.string()),
-  /** For more properties of an existing secret: which of its paths in Vault they go to. */
+  /** The Vault path that gets the new keys, if an existing secret reads several. */
   path: VaultPath.optional(),
-  /** `home/paperless-db`: the database that checks it. */
+  /** The database that checks the password: `home/paperless-db`. */
   database: z.string().max(320).optional(),
   reason: z.string().optional(),
 });
@@ -115,8 +117,8 @@ export const NewSecretRequest = z.strictObject({
 export type NewSecretRequest = z.infer<typeof NewSecretRequest>;
 
 /**
- * What would be proposed once a person has provided the values. So a request that would be refused is refused before
- * they enter anything, and they see where it goes. Random values stand in, and are discarded with the plan.
+ * Plans with random placeholder values, which are then discarded. An invalid request is therefore refused before a
+ * person enters anything, and the page can show where the values will go.
  */
 export async function previewNewSecret(
   context: PlanningContext,
@@ -144,12 +146,12 @@ export function parseTarget(text: string): ObjectName {
   });
 }
 
-/** Whether a category's values are stored in Vault; others are in an encrypted file, or don't exist. */
+/** Bootstrap secrets are stored in an encrypted file instead, and cert-manager generates a certificate's key. */
 export function isStoredInVault(category: Category): boolean {
   return category === 'infrastructure' || category === 'application';
 }
 
-/** Threat: somebody has the values of a new secret written to a path that the configuration doesn't give it. */
+/** Threat: someone uses `--path` to write a new secret's values to a path other than the configured one. */
 function pathForNewSecret(
   gitops: ProposalServices,
   { path: chosen }: NewSecretRequest,
@@ -218,12 +220,12 @@ function planFiles(
   });
 }
 
-/** The rules that say for whom a file is encrypted. */
+/** The SOPS rules that choose the recipients of each file. */
 const rulesFile = '.sops.yaml';
 
 /**
- * A Secret as a file that only the cluster's key can decrypt. What is planned, journaled and pushed is the encrypted
- * text, which goes to Git anyway. Throws if the rules forbid it.
+ * Plans a Secret manifest that is encrypted for the cluster's key. Only the encrypted text is planned, journaled and
+ * pushed. Throws if the SOPS rules don't allow the file.
  */
 export async function planEncryptedFile(
   { manifests, encrypter }: Pick<ProposalServices, 'manifests' | 'encrypter'>,

@@ -1,3 +1,5 @@
+/** Plans a pull request that removes a secret, or some of its keys. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
@@ -22,7 +24,7 @@ export interface RemovalRequest {
   readonly category: Category;
   /** If empty, the whole secret is removed. */
   readonly properties: readonly PropertyName[];
-  /** Where the properties are, if the secret reads several paths. */
+  /** The Vault path of the keys, if the secret reads several. */
   readonly path?: VaultPath;
   readonly reason?: string;
 }
@@ -33,10 +35,7 @@ export interface Removal {
   readonly workloads: readonly Workload[];
 }
 
-/**
- * Plans the removal of a secret, or of some of its properties, from Git. Changes nothing. Throws if it can't be
- * removed.
- */
+/** Changes nothing. Throws if the secret can't be removed. */
 export async function planRemoval(context: ProposalContext, request: RemovalRequest): Promise<Removal> {
   const gitops = requireProposalServices(context.gitops);
   const { actor, permissions, vault, cluster, secretSync, workloads } = context;
@@ -52,7 +51,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
   const filePlan = await planFiles(context, base.snapshot, { target, request, path: ownPath });
   if (filePlan.files.length === 0)
     throw refused(`nothing in Git would change. ${filePlan.notes.join(' ')}`.trim());
-  // If only some properties go, the others of the path are still in use.
+  // If only some keys are removed, the path's other keys are still in use.
   const isWhole = request.properties.length === 0;
   const path =
     ownPath !== undefined && isWhole && (await isReadInGit(base.snapshot, filePlan, ownPath))
@@ -93,8 +92,8 @@ interface ParsedRequest {
 }
 
 /**
- * The path that belongs to this secret alone, as far as the cluster shows; nothing is deleted of a path that it doesn't
- * show.
+ * Returns the secret's own Vault path, based on its ExternalSecret in the cluster. If that is unknown or unclear,
+ * returns undefined, and nothing is deleted from Vault.
  */
 function findOwnPath(
   { cluster, secretSync }: RequestContext,
@@ -112,7 +111,7 @@ function findOwnPath(
   return paths.includes(configured) ? configured : undefined;
 }
 
-/** The only path that the secret reads these properties from by name. */
+/** Returns the path from which the secret reads these keys by name, if there is exactly one. */
 function pathReadFor({ reads }: SyncedSecret, properties: readonly PropertyName[]): VaultPath | undefined {
   const paths = new Set(
     reads.filter(({ property }) => properties.some((each) => each === property)).map(({ path }) => path),
@@ -122,8 +121,9 @@ function pathReadFor({ reads }: SyncedSecret, properties: readonly PropertyName[
 }
 
 /**
- * Whether Git has the secret read this path, or a variable stands for it. Threat: somebody who may change the ExternalSecret
- * in the cluster alone points it at a path of others, and has its removal delete that.
+ * Whether the manifest in Git names this path, or contains a variable that may expand to it. Threat: someone who can
+ * edit the ExternalSecret only in the cluster points it at another team's path, so that the removal deletes that
+ * path.
  */
 async function isReadInGit(
   { repository }: RepositorySnapshot,

@@ -10,10 +10,10 @@ import type { ProposalServices } from './services.ts';
 
 export type Facts = Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'>;
 
-/** edit: a person changes an encrypted file with `sops`, and describes it in their own words. */
+/** For an 'edit', a person changes an encrypted file with `sops`, and writes the pull request's text. */
 type ChangeFacts = Omit<Facts, 'change'> & { readonly change: Facts['change'] | 'edit' };
 
-/** The state of a proposal that changes an existing secret; without a path and a text, and with nothing to write. */
+/** The caller adds the Vault path, the pull request's text and any values to write. */
 export function stateForChange(
   { requestId }: Pick<RequestContext, 'requestId'>,
   {

@@ -4,7 +4,7 @@ import { Namespace } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { ProposalRecord } from './proposal.ts';
 
-/** What a proposal affects. Freezes are checked for it before each operation starts, and before each of its effects. */
+/** Freezes are checked against these names before each operation starts, and before each of its changes. */
 export function touchedByProposal({
   progress,
   object,
@@ -23,7 +23,7 @@ function namespaceOf(name: string): Namespace {
   return Namespace.parse(name.split('/')[0]);
 }
 
-/** One grant has to cover both the namespace and the path, in the database's namespace as well. */
+/** A single grant must cover both the namespace and the path. The same applies in the database's namespace. */
 export function checkProposer({
   state: { object, path, progress },
   permissions,

@@ -1,3 +1,11 @@
+/**
+ * The schemas of a proposal's stored state.
+ *
+ * A proposal is one requested change in Git, from its plan until it is live. It has three stages: the 'propose'
+ * operation opens a pull request (ProposeState), the leader follows it (ProposalRecord), and the 'apply' operation
+ * runs after the merge (ApplyState).
+ */
+
 import { z } from 'zod';
 import { errorCodes } from '../core/errors.ts';
 import {
@@ -29,35 +37,34 @@ export type StepProgress = z.infer<typeof StepProgress>;
 const PullRequest = z.strictObject({ number: z.int(), url: z.string().max(500) });
 
 /**
- * A proposal's progress as people see it: plain data without values. It travels with the proposal, from the operation
- * that opens it, through the Lease in which it waits, to the operation that applies it. So one
- * message shows all of it, whichever replica is working on it.
+ * The progress that a proposal's card shows. It never contains secret values. It is passed through all three stages,
+ * so that one message shows the whole history, whichever bot pod does the work.
  */
 export const ProposalProgress = z.strictObject({
   /** `media/jellyfin` */
   target: z.string().max(320),
   category: z.enum(categories),
   /**
-   * add: properties for an existing secret. adopt: a database takes a password from it. overlap: it has one of two database
-   * users at a time. edit: a person changes the file.
+   * 'add' adds keys to an existing secret. 'adopt' makes a database take its password from the secret. 'overlap'
+   * converts the secret to a dual login. 'edit' means that a person edits the file.
    */
   change: z.enum(['new', 'add', 'adopt', 'overlap', 'remove', 'edit']),
   properties: z.array(z.string().max(253)).max(50),
   /** The kind of object that is added, changed or removed, and its file in Git. */
   kind: z.string().max(63),
   file: z.string().max(512),
-  /** `kv/media/jellyfin`; absent where no value goes to Vault. */
+  /** The Vault path with its mount: `kv/media/jellyfin`. Absent if nothing changes in Vault. */
   where: z.string().max(600).optional(),
-  /** What the plan leaves for people to do. */
+  /** Warnings and manual steps from the plan. */
   notes: z.array(z.string().max(500)).max(10),
   reason: z.string().max(300).optional(),
-  /** The Secret that apps read its values from, in the namespace of its target. */
+  /** The Secret that apps read, in the target's namespace. */
   secret: ResourceName.optional(),
-  /** `home/paperless-db`: the database whose operator sets the password from it. */
+  /** The database whose operator sets the password from the Secret: `home/paperless-db`. */
   database: z.string().max(320).optional(),
-  /** Who can approve it: Slack user ids, or a group of the configuration. */
+  /** The people who can approve: Slack user IDs, or the name of a configured group. */
   approvers: z.union([z.array(z.string().max(21)).max(3), z.string().max(100)]).optional(),
-  /** Public keys that were generated: not secret, and people need them next. */
+  /** The generated public keys. They are not secret, and people need to install them. */
   keys: z
     .array(
       z.strictObject({
@@ -69,7 +76,7 @@ export const ProposalProgress = z.strictObject({
     .max(50)
     .optional(),
   written: StepProgress.optional(),
-  /** The version that has its values. */
+  /** The Vault version that contains the values. */
   version: z.int().optional(),
   proposal: PullRequest.optional(),
   approval: StepProgress.optional(),
@@ -78,7 +85,7 @@ export const ProposalProgress = z.strictObject({
   merged: StepProgress.optional(),
   applied: StepProgress.optional(),
   live: StepProgress.optional(),
-  /** After a removal: what became of its path in Vault. */
+  /** The outcome of deleting the Vault path after a removal. */
   deleted: StepProgress.optional(),
 });
 
@@ -89,7 +96,7 @@ export const ProposedObject = z.strictObject({
   namespace: Namespace,
   name: ResourceName,
   path: z.string().refine((text) => RepoPath.safeParse(text).success, 'is no path of a repository'),
-  /** The Flux Kustomization that builds the file, where the plan has found it: its path may be another one. */
+  /** The deployer's unit that builds the file, if the plan found it. The file may be outside that unit's path. */
   builtBy: z.strictObject({ namespace: Namespace, name: ResourceName }).optional(),
 });
 
@@ -99,17 +106,17 @@ export function proposedObject({ object: { kind, target, path, builtBy } }: Plan
   return { kind, ...target, path, builtBy };
 }
 
-/** What a proposal changes, from its plan to its end. */
+/** The fields that all three stages share. */
 const changeFields = {
   progress: ProposalProgress,
   object: ProposedObject,
-  /** Where its values go in Vault; absent if it has none there. */
+  /** The Vault path of the values. Absent if nothing changes in Vault. */
   path: VaultPath.optional(),
-  /** Where the values come from that are written there after the merge. */
+  /** How to obtain the values that are written after the merge. */
   sources: z.array(ValueSource).max(50),
 };
 
-/** What a person needs to change a file themselves: the base branch, and where to open the pull request. */
+/** The base branch of a manual edit, and the URL for opening its pull request. */
 export const ManualEdit = z.strictObject({
   base: BranchName,
   url: z.string().max(1_000),
@@ -118,13 +125,15 @@ export const ManualEdit = z.strictObject({
 export type ManualEdit = z.infer<typeof ManualEdit>;
 
 /**
- * A proposal while it waits on the Git host, stored in a Lease: that takes days, replicas come and go, and whichever
- * leads continues with it. Parsed with this schema when it is read back. Threat: whoever has a signing key can forge one,
- * and an old one can be put back. So the merge is read from the Git host each time, and the approval until `merged` says
- * that there was one; what a removal deletes is checked there and in the cluster first.
+ * A proposal that is waiting on the Git host. That can take days, so it is stored in a Lease, and the current leader
+ * follows it.
+ *
+ * Threat: anyone with a signing key can forge a record, and an old record can be replayed. So the merge is read from
+ * the Git host at every check, and so is the approval until `merged` is set. A removal checks Git and the cluster
+ * before it deletes anything.
  */
 export const ProposalRecord = z.strictObject({
-  /** The operation that proposed it. */
+  /** The ID of the 'propose' operation. */
   id: z.string().regex(/^[0-9a-f]{8,32}$/),
   requestId: z.string().max(64),
   actor: StoredActor,
@@ -133,25 +142,25 @@ export const ProposalRecord = z.strictObject({
   messageRef: KeptPlace.optional(),
   branch: BranchName,
   ...changeFields,
-  /** The commit that the bot pushed there; absent if a person pushes it. */
+  /** The commit that the bot pushed to the branch. Absent for a manual edit. */
   commit: CommitId.optional(),
-  /** The newest commit of the base branch when it was proposed again because of a conflict. */
+  /** The base branch's head when the change was last proposed again because of a conflict. */
   rebasedOnto: CommitId.optional(),
-  /** The branch that was pushed for that, until its pull request is followed. */
+  /** The replacement branch. Set from its push until its pull request is the one being followed. */
   rebasing: z.strictObject({ branch: BranchName, commit: CommitId, base: CommitId }).optional(),
-  /** The pull request that it took the place of then, until that is closed. */
+  /** The replaced pull request. Set until it is closed. */
   replaces: z.strictObject({ branch: BranchName, commit: CommitId, proposal: PullRequest }).optional(),
-  /** The files that it changes. */
+  /** The files that the proposal changes. */
   files: z.array(RepoPath).max(20).optional(),
-  /** The merge commit, once it was approved, while values are missing that only a person has. */
+  /** The merge commit. Set only after the merge and its approval were verified. */
   merged: CommitId.optional(),
-  /** Whether a message has asked for those values. */
+  /** Whether a message has asked a person to enter the missing values. */
   valuesRequested: z.boolean().optional(),
-  /** A person changes the file, on a branch of this name. Nothing is proposed until they push it. */
+  /** Set if a person edits the file on `branch`. There is no pull request until they open one. */
   edit: ManualEdit.optional(),
   openedAt: z.iso.datetime(),
   expiresAt: z.iso.datetime(),
-  /** When somebody last asked for it to be checked soon. */
+  /** When an immediate check was last requested. */
   checkRequestedAt: z.iso.datetime().optional(),
 });
 
@@ -179,8 +188,8 @@ const PlannedFile = z.union([
 ]);
 
 /**
- * All that a proposal has to remember until it waits on the Git host. It holds no value, and nothing that a value could
- * be derived from.
+ * The state of the operation that opens a pull request. It contains no secret value, and nothing that one could be
+ * derived from.
  */
 export const ProposeState = z.strictObject({
   ...changeFields,
@@ -190,13 +199,13 @@ export const ProposeState = z.strictObject({
   files: z.array(PlannedFile),
   /** Title, body and commit message; absent if a person writes their own. */
   text: z.strictObject({ title: z.string(), body: z.string(), message: z.string() }).optional(),
-  /** A person changes the file: the bot pushes nothing. */
+  /** Set if a person edits the file. The bot then pushes nothing. */
   edit: ManualEdit.optional(),
-  /** When it is closed automatically. */
+  /** When the pull request will be closed automatically. */
   expires: z.iso.datetime().optional(),
   /** The commit that was pushed. */
   commit: CommitId.optional(),
-  /** Why it failed: what was done for it is being undone. */
+  /** The error that stopped the operation. Once set, the operation only undoes its work. */
   failed: z
     .strictObject({
       code: z.enum(errorCodes),
@@ -214,9 +223,9 @@ export type ProposeState = z.infer<typeof ProposeState>;
 export const ApplyState = z.strictObject({
   ...changeFields,
   write: WriteProgress.optional(),
-  /** Values that nobody provided in time. */
+  /** The keys whose values nobody entered in time. */
   missing: z.array(PropertyName).max(50).optional(),
-  /** No workload names its Secret yet. */
+  /** Whether no workload references the Secret yet. */
   isUnused: z.boolean().optional(),
   /** The merge commit. */
   commit: CommitId,
@@ -224,13 +233,13 @@ export const ApplyState = z.strictObject({
   consumers: z.array(ConsumerProgress),
   syncMs: z.number(),
   rolloutMs: z.number(),
-  /** How long Flux has to apply it. */
+  /** The timeout for the deployer to apply the commit. */
   applyMs: z.number(),
 });
 
 export type ApplyState = z.infer<typeof ApplyState>;
 
-/** Flux's own interval is often ten minutes, which is how long it takes if a webhook is lost. */
+/** Flux often polls every ten minutes, so applying can take that long if a webhook is lost. */
 export const defaultApplyTimeoutMs = 15 * 60_000;
 
 /** `api-key of media/jellyfin`, or just `media/jellyfin` if no properties are named. */

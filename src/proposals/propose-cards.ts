@@ -14,7 +14,7 @@ export function proposeCard(state: ProposeState, status: OperationStatus): Card 
     return proposalCard(progress, {
       state: 'working',
       title: `${describeProposed(progress)}: opening a pull request`,
-      // Nobody has anything to approve before a person has changed the file.
+      // A manual edit has nothing to approve until the person has changed the file.
       lines: state.edit === undefined ? approverLines(progress) : [],
     });
   }
@@ -25,7 +25,7 @@ export function proposeCard(state: ProposeState, status: OperationStatus): Card 
 
 export function lastingCard(state: ProposeState): Card {
   const { progress } = state;
-  // The person still needs its commands.
+  // The person still needs the commands for editing the file.
   if (progress.proposal === undefined) return editCard(state, { expires: state.expires });
   const { number, url } = progress.proposal;
   return {

@@ -1,3 +1,5 @@
+/** The operation that opens a proposal's pull request. */
+
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown } from '../core/errors.ts';
@@ -17,7 +19,7 @@ import { requireGitHost, requireProposalServices } from './services.ts';
 
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
 
-/** Starts a planned proposal. Returns its last card, or undefined if another replica handles the same request. */
+/** Returns the final card, or undefined if another bot pod is handling the same request. */
 export function startProposal(
   request: ProposeRequest,
   planned: ProposeState,
@@ -31,8 +33,8 @@ export function startProposal(
 }
 
 /**
- * Opens a pull request, and ends when that waits on the Git host. Nothing is written to Vault before it was approved and
- * merged, so there is nothing to take back if it is closed.
+ * The operation ends once the pull request is open. Nothing is written to Vault before the approval and the merge, so
+ * closing it needs no rollback.
  */
 export function proposeOperation(gitops: ProposalServices | undefined): Operation {
   return defineOperation({
@@ -57,8 +59,8 @@ export function proposeOperation(gitops: ProposalServices | undefined): Operatio
 }
 
 /**
- * A proposal that fails leaves nothing half done: its branch is deleted before the failure is reported. The reason is saved
- * first, so that a replica that takes over undoes the rest, and never proposes it again.
+ * Deletes a failed proposal's branch before reporting the failure. The error is saved first, so that a bot pod that
+ * takes over finishes the cleanup instead of proposing again.
  */
 function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<void>) {
   return async (context: StepContext<ProposeState>): Promise<void> => {
@@ -75,7 +77,9 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
   };
 }
 
-/** Gives up before the engine would, so that there are tries left to delete its branch. An open pull request is kept. */
+/**
+ * Gives up before the engine would, which leaves some attempts for deleting the branch. An open pull request is kept.
+ */
 function unlessTakenOverTooOften(
   context: StepContext<ProposeState>,
   step: (context: StepContext<ProposeState>) => Promise<void>,
@@ -98,7 +102,7 @@ const undoTimeoutMs = 30_000;
 async function undo(context: StepContext<ProposeState>): Promise<keyof typeof statesAfterUndo> {
   const host = requireGitHost(context);
   const { branch, edit } = context.state;
-  // A person's own branch is theirs.
+  // The bot never deletes a person's branch.
   if (edit !== undefined) return 'undone';
   const call = context.within(undoTimeoutMs);
   try {
@@ -131,10 +135,10 @@ const gitHostTimeoutMs = 90_000;
 async function push(context: StepContext<ProposeState>, { proposals }: ProposalServices): Promise<void> {
   const host = requireGitHost(context);
   const { branch, base, files, text, edit, commit: pushed, progress } = context.state;
-  // It may have been merged since, and its branch deleted: don't push it again.
+  // Never push twice: the branch may have been merged and deleted since.
   if (pushed !== undefined || edit !== undefined || text === undefined) return;
   const call = context.within(gitHostTimeoutMs);
-  // Two people may have asked for the same at once: only now does the lock keep others from proposing it.
+  // Check again under the lock, because two people may have requested the same secret at once.
   await retryWhileUnavailable(context.clock, call, () =>
     assertNotProposed({ ...context, call }, proposals, progress.target, context.id),
   );
@@ -154,13 +158,13 @@ async function openPullRequest(context: StepContext<ProposeState>, gitops: Propo
   // The person who changes the file opens the pull request.
   if (edit !== undefined || text === undefined) return;
   const call = context.within(gitHostTimeoutMs);
-  // Opened as ready for review: the check for leaks came before anything was sent.
+  // The pull request doesn't need to start as a draft, because the leak check ran before anything was sent.
   const reviewers = findReviewers(gitops, context.state.progress);
   const request = { branch, title: text.title, body: text.body, labels: gitops.labels, reviewers };
-  // Looking for ended ones takes Gitea longer with every pull request that there ever was.
+  // Search only on a retry. On Gitea, searching closed pull requests gets slower as the repository's history grows.
   let mayExist = context.takenOver > 0;
   const { number, url } = await retryWhileUnavailable(context.clock, call, async () => {
-    // An earlier try may have opened it, and somebody closed or merged it. The watch handles that.
+    // An earlier attempt may have opened a pull request that is now closed or merged. ProposalWatch handles that.
     const [existing] = mayExist ? await host.findProposals(branch, call) : [];
     mayExist = true;
     return existing === undefined || existing.state === 'open' ? host.openProposal(request, call) : existing;
@@ -174,10 +178,10 @@ async function openPullRequest(context: StepContext<ProposeState>, gitops: Propo
   });
 }
 
-/** How long the API server may take to store the Lease in which a proposal waits. */
+/** The timeout for storing the proposal's Lease. */
 const leaseTimeoutMs = 60_000;
 
-/** From here on the proposal waits in a Lease of its own, and the leading replica follows it. Safe to repeat. */
+/** Stores the proposal in its own Lease, where the leader's ProposalWatch finds it. Safe to repeat. */
 async function handOver(
   context: StepContext<ProposeState>,
   { proposals, expiryDays }: ProposalServices,
@@ -201,7 +205,7 @@ async function handOver(
     expiresAt,
     ...(messageRef === undefined ? {} : { messageRef: { ...messageRef } }),
     path,
-    // Those of a bootstrap secret are in the file already.
+    // A bootstrap secret's values are already in its encrypted file.
     sources: path === undefined ? [] : sources,
     edit,
   };

@@ -1,3 +1,10 @@
+/**
+ * Replaces a conflicting pull request with a new one, based on the head of the base branch.
+ *
+ * Conflicts are common: adding two adjacent entries to a `kustomization.yaml` causes one. Gitea can't replace a
+ * branch's commit, so the bot opens a new pull request.
+ */
+
 import type { Call } from '../core/call.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
@@ -25,12 +32,7 @@ export interface RebaseOptions {
   readonly vault: Pick<Vault, 'properties'>;
 }
 
-/**
- * Proposes the same change again on the newest commit of the base branch, if a proposal conflicts with that: two names
- * that are neighbours in a `kustomization.yaml` do. Gitea can't replace the commit of a branch, so another pull request
- * takes the old one's place. Returns the proposal as it is followed from then on; undefined if people have to resolve the
- * conflict. Safe to repeat.
- */
+/** Returns the proposal with its new pull request, or undefined if people must resolve the conflict. Safe to repeat. */
 export async function rebase(
   options: RebaseOptions,
   stored: StoredProposal,
@@ -41,22 +43,27 @@ export async function rebase(
   const { record } = stored;
   const { commit: pushed, branch, progress } = record;
   const base = await gitHost.head(gitHost.base, call);
-  // Whoever has pushed to the branch has changed something that a new plan wouldn't have.
+  // If someone else pushed to the branch, a new plan would lose their changes.
   if (pushed === undefined || pushed !== proposal.head || base === undefined || base === record.rebasedOnto)
     return undefined;
-  // What a database lacks was seen in the cluster or in Vault, and whoever asks again sees it as it is now.
+  // Database changes were planned from the state of the cluster and Vault, which may have changed. A person must ask
+  // again.
   if (progress.database !== undefined || progress.change === 'overlap') return undefined;
   const plan = await planAgain(options, record, { base, pushed }, call);
   if (plan === undefined || plan.files.length === 0) return undefined;
   const next = nextBranch(branch);
   const commit = await push(options, record, { proposal, plan, base, branch: next }, call);
-  // Saved before it can be merged: else nobody would follow it if the answer were lost, and the conflict gone.
+  // Save the branch before it can be merged. Otherwise a lost response, with the conflict gone by the next check,
+  // would leave a pull request that nobody follows.
   const rebasing = { branch: next, commit, base };
   const begun = await gitops.proposals.change(stored, { ...record, rebasing }, call);
   return begun && finishRebase(options, begun, call);
 }
 
-/** What is left to do after a rebase began. Safe to repeat. Undefined if somebody else has changed the record. */
+/**
+ * Takes the next step of an unfinished replacement. Safe to repeat. Returns undefined if someone else changed the
+ * record.
+ */
 export function finishReplacing(
   options: RebaseOptions,
   stored: StoredProposal,
@@ -68,8 +75,8 @@ export function finishReplacing(
 }
 
 /**
- * Opens the pull request of a branch that was pushed to resolve a conflict, or finds it, and follows that one from then on.
- * Safe to repeat. Returns undefined if somebody else has changed the record.
+ * Opens or finds the replacement branch's pull request, and follows it from now on. Safe to repeat. Returns undefined
+ * if someone else changed the record.
  */
 async function finishRebase(
   { gitHost, gitops }: RebaseOptions,
@@ -80,12 +87,12 @@ async function finishRebase(
   const { branch, commit, progress } = record;
   if (rebasing === undefined || progress.proposal === undefined || commit === undefined) return stored;
   const old = await gitHost.proposal(progress.proposal.number, call);
-  // Somebody doesn't want it any more. Its end discards the branch.
+  // Closing the old pull request cancels the change. The replacement branch is deleted when the proposal ends.
   const successor =
     old.state === 'closed'
       ? await withdrawSuccessor(gitHost, rebasing.branch, call)
       : await openSuccessor({ gitHost, gitops }, { old, progress, branch: rebasing.branch }, call);
-  // Somebody took the branch away, or its change is in the base branch already.
+  // The change was cancelled, the branch was deleted, or the base branch already contains the change.
   if (successor === undefined) return gitops.proposals.change(stored, record, call);
   const { number, url } = successor;
   const updated: ProposalRecord = {
@@ -104,7 +111,10 @@ async function finishRebase(
   return gitops.proposals.change(stored, updated, call);
 }
 
-/** It may be open already, if its replica died before it could say so. Returns it if somebody has merged it: that counts. */
+/**
+ * Closes the replacement, which a bot pod may have opened just before it died. Returns it if it was already merged,
+ * because that merge counts.
+ */
 async function withdrawSuccessor(
   gitHost: GitHost,
   branch: BranchName,
@@ -133,7 +143,7 @@ async function openSuccessor(
   });
 }
 
-/** Undefined if the change no longer fits, or only people can make it again. */
+/** Returns undefined if the change no longer applies, or if the bot can't repeat it without a person. */
 async function planAgain(
   { gitHost, gitops: { manifests }, deployer, vault }: RebaseOptions,
   { object, path, edit, progress }: ProposalRecord,
@@ -163,7 +173,7 @@ async function planAgain(
   }
 }
 
-/** Deletes the branch of a rebase that was pushed, but never recorded: the conflict was gone before it could be repeated. */
+/** Deletes a replacement branch that was pushed but never recorded, because the conflict was gone before the retry. */
 export async function discardRebase(
   gitHost: GitHost,
   { branch }: Pick<ProposalRecord, 'branch'>,
@@ -172,7 +182,7 @@ export async function discardRebase(
   await deleteOwnBranch(gitHost, nextBranch(branch), call);
 }
 
-/** A branch that stays does no harm. */
+/** Ignores a refusal by the Git host, because a leftover branch is harmless. */
 export async function deleteOwnBranch(gitHost: GitHost, branch: BranchName, call: Call): Promise<void> {
   await gitHost.deleteBranch(branch, call).catch((error: unknown) => {
     if (!isKnownError(error, 'forge-denied', 'forge-archived', 'forge-conflict')) throw error;
@@ -215,7 +225,7 @@ async function push(
     return (await gitHost.commit(change, call)).commit;
   } catch (error) {
     if (!isKnownError(error, 'forge-conflict')) throw error;
-    // A replica that died has left it there, on a base that has moved since.
+    // A bot pod that died left this branch behind, based on an older commit.
     await gitHost.deleteBranch(branch, call);
     return (await gitHost.commit(change, call)).commit;
   }
@@ -227,8 +237,8 @@ function describeReplaced(number: number, { approval }: Pick<ProposalServices, '
 }
 
 /**
- * Closes the pull request that another one has taken the place of. If somebody has merged it all the same, it is followed
- * again, and the other one is closed. Safe to repeat. Returns undefined if somebody else has changed the record.
+ * Closes the replaced pull request. If someone merged it anyway, the bot follows it again and closes the replacement
+ * instead. Safe to repeat. Returns undefined if someone else changed the record.
  */
 async function closeReplaced(
   { gitHost, gitops }: Pick<RebaseOptions, 'gitHost' | 'gitops'>,

@@ -1,11 +1,11 @@
+/**
+ * Works out which secret an unsigned or unreadable proposal may concern, so that it blocks only that secret. The
+ * fields read here have the same meaning in every record format.
+ */
+
 import { z } from 'zod';
 import { VaultPath } from '../core/names.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
-
-/*
- * What a proposal that is unsigned or unreadable may be about, so that it blocks only that. The fields read
- * here keep their meaning in every format.
- */
 
 const Progress = z.object({
   target: z.string().optional().catch(undefined),
@@ -27,7 +27,7 @@ function outlineOf({ readContent }: RejectedRecord): z.infer<typeof Progress> & 
 
 const categoriesOutsideVault: readonly (string | undefined)[] = ['bootstrap', 'certificate'];
 
-/** False only if the record shows that it is about another path, or about nothing in Vault. */
+/** Returns false only if the record shows that it concerns another path, or nothing in Vault. */
 export function mayConcernPath(rejected: RejectedRecord, path: VaultPath): boolean {
   const outline = outlineOf(rejected);
   if (outline.path === undefined) return !categoriesOutsideVault.includes(outline.category);

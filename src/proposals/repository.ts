@@ -1,3 +1,5 @@
+/** Reads the base branch that a proposal is planned on. */
+
 import { basename, dirname } from 'node:path/posix';
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
@@ -14,8 +16,8 @@ import type { ProposalServices } from './services.ts';
 import { requireGitHost } from './services.ts';
 
 /**
- * The newest commit of the base branch, to plan on. Throws manifest-exists if this name already has an open proposal,
- * and forge-missing.
+ * Returns a snapshot of the base branch's head. Throws manifest-exists if the target already has an open proposal,
+ * and forge-missing if the branch doesn't exist.
  */
 export async function readBase(
   context: Pick<Context, 'call' | 'deployer' | 'gitHost'>,
@@ -37,8 +39,8 @@ export async function readBase(
 }
 
 /**
- * Throws manifest-exists if a secret has an open proposal, or record-rejected if that proposal can't be read.
- * `ownId` is that of the proposal that asks.
+ * Throws manifest-exists if a secret has an open proposal, or record-rejected if that proposal can't be read. The
+ * proposal with the ID `ownId` is ignored.
  */
 export async function assertNotProposed(
   context: Pick<Context, 'call' | 'gitHost'>,
@@ -55,9 +57,9 @@ export async function assertNotProposed(
   }
   for (const { record } of readable) {
     const { proposal } = record.progress;
-    // An edit that nobody has pushed is not there yet.
+    // A manual edit doesn't count until its pull request is open.
     if (record.progress.target !== name || record.merged !== undefined || proposal === undefined) continue;
-    // One that was merged is in Git already, and one that was closed won't be: we hear of both a little later.
+    // The record lags behind the Git host, so check whether the pull request is still open.
     if (record.id === ownId || (await host.proposal(proposal.number, context.call)).state !== 'open')
       continue;
     throw new ChatelaineError({
@@ -104,7 +106,7 @@ export function snapshotAt(
   };
 }
 
-/** The same with files that are planned already, to plan more. */
+/** Overlays planned files on a snapshot, so that another plan can build on them. */
 export function withPlanned(snapshot: RepositorySnapshot, files: Plan['files']): RepositorySnapshot {
   const { repository } = snapshot;
   const texts = new Map(files.flatMap((file) => ('text' in file ? [[file.path, file.text] as const] : [])));
@@ -127,8 +129,8 @@ export function withPlanned(snapshot: RepositorySnapshot, files: Plan['files']):
 const maxConcurrentRequests = 8;
 
 /**
- * Paths that must not reach a URL of the Git host, such as one with a space, count as missing, so that a plan doesn't
- * fail because of them. Each path is read once, and only a few at a time.
+ * Paths that are unsafe in a Git host URL, such as one with a space, count as missing instead of failing the plan.
+ * Each path is read once, with limited concurrency.
  */
 function repositoryView(host: GitHost, commit: CommitId, call: Call): RepositoryView {
   const limit = pLimit(maxConcurrentRequests);

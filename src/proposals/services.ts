@@ -10,7 +10,6 @@ import type { DeletedPaths } from './deleted-paths.ts';
 import type { Manifests } from './manifests/manifests.ts';
 import type { Proposals } from './proposal.ts';
 
-/** What proposing changes in Git needs; absent if the configuration has no `git` section. */
 export interface ProposalServices {
   readonly manifests: Manifests;
   readonly encrypter: Encrypter;
@@ -18,17 +17,17 @@ export interface ProposalServices {
   /** Paths of removed secrets, which can still be restored. */
   readonly deletedPaths: DeletedPaths;
   readonly people: LoginsByPerson;
-  /** Names for several people, by their Slack user ids. */
+  /** The Slack user IDs of each configured group. */
   readonly groups?: Readonly<Record<string, readonly string[]>>;
   /** Who has to approve a proposal before anything is written to Vault, or deleted there. */
   readonly approval: 'second-person' | 'anybody';
-  /** Added to the bot's own. */
+  /** Pull request labels, in addition to the bot's own. */
   readonly labels: readonly string[];
   /** Days until a proposal that nobody merged is closed. */
   readonly expiryDays: number;
   /** Days for which a removed secret can be restored, before a person is reminded to destroy it. */
   readonly graceDays: number;
-  /** Where in the mount the values of a new secret go. */
+  /** Returns the Vault path for a new secret's values. */
   pathFor(target: ObjectName): VaultPath;
   /** `Chatelaine 0.1.0`. */
   readonly generatedBy: string;

@@ -11,13 +11,12 @@ import { snapshotAt } from './repository.ts';
 import type { ProposalServices } from './services.ts';
 import { requireGitHost } from './services.ts';
 
-/** For searching the repository, and deleting in Vault. */
+/** The timeout for searching the repository and deleting in Vault. */
 const deleteTimeoutMs = 5 * 60_000;
 
 /**
- * Deletes the versions of a removed secret's path, so that a person can still restore them. Only if nothing in the base
- * branch or in the cluster refers to the path any more; otherwise all of it stays, and the result says why. Schedules a
- * reminder for the end of the grace period. Safe to repeat.
+ * Deletes all versions in a way that a person can undo, and schedules a reminder for the end of the grace period. If
+ * the base branch or the cluster may still refer to the path, deletes nothing and returns the reason. Safe to repeat.
  */
 export async function softDelete(
   context: StepContext<ApplyState>,

@@ -7,7 +7,7 @@ import type { Proposals } from './proposal.ts';
 import { ProposalRecord } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 
-/** Every stored proposal; none if the configuration has no `git` section. Throws what Leases throw. */
+/** Returns nothing if Git is not configured. Throws if the Leases can't be read. */
 export async function scanProposals(
   gitops: Pick<ProposalServices, 'proposals'> | undefined,
   call: Call,
@@ -16,8 +16,8 @@ export async function scanProposals(
 }
 
 /**
- * ExternalSecrets that were merged, and wait for their first value: they can't be read yet, which is no failure. Empty if
- * proposals can't be read.
+ * Names the merged ExternalSecrets that are waiting for their first value. They can't sync yet, which is not a
+ * failure. Returns nothing if the proposals can't be read.
  */
 export async function secretsAwaitingValues(
   gitops: Pick<ProposalServices, 'proposals'> | undefined,
@@ -35,12 +35,12 @@ export async function secretsAwaitingValues(
   }
 }
 
-/** Somebody else may change the record at the same time. */
+/** Saving is retried, because another bot pod may change the record at the same time. */
 const maxAttempts = 3;
 
 /**
- * Asks the leading replica to check a waiting proposal soon, by a mark in its Lease. Safe to repeat; does nothing if no
- * proposal of this number is waiting. Throws what Leases throw.
+ * Asks the leader to check a pull request soon, by setting a timestamp in its proposal. Does nothing if no proposal
+ * has that number. Safe to repeat. Throws if the Leases can't be read or written.
  */
 export async function requestCheck(
   proposals: Pick<Proposals, 'list' | 'change'>,

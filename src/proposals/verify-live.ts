@@ -13,7 +13,7 @@ import type { StepProgress } from './proposal.ts';
 import { ApplyState } from './proposal.ts';
 
 /**
- * Waits until the cluster has the object, and reports what can be seen of it. An ExternalSecret proves itself by its
+ * Waits until the cluster shows the change, and saves what could be verified. An ExternalSecret is verified by its
  * status.
  */
 export async function waitForObject(context: StepContext<ApplyState>): Promise<void> {
@@ -53,7 +53,7 @@ type CheckResult = StepProgress | 'not-yet';
 
 const pollMs = 500;
 
-/** While Flux applies an object. */
+/** These errors occur briefly while the deployer applies an object. */
 const retryableCodes = ['kubernetes-missing', 'kubernetes-conflict'] as const;
 
 async function pollUntilSeen(
@@ -106,8 +106,8 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
 }
 
 /**
- * Some properties were removed: either they are no longer read by name, or the template leaves them out of a path that
- * is read as a whole.
+ * Verifies that keys were removed. Either the ExternalSecret no longer reads them by name, or it reads the whole path
+ * and its template omits them.
  */
 function checkPropertiesGone(secret: SyncedSecret, { progress, object }: ApplyState): CheckResult {
   const { reads, template, unprovable, unsyncable } = secret;
@@ -143,7 +143,7 @@ async function checkExternalSecret(context: StepContext<ApplyState>, call: Call)
     : seen;
 }
 
-/** The operator has set the password from this Secret, or says why it can't. */
+/** Waits until the operator has set the password from this Secret, or reports why it can't. */
 async function checkDatabase(
   { secretSync, databases, state }: StepContext<ApplyState>,
   call: Call,
@@ -165,8 +165,8 @@ async function checkDatabase(
 }
 
 /**
- * An existing ExternalSecret reads new properties as soon as Flux has applied the change. One that reads a whole path
- * shows no difference.
+ * Whether the ExternalSecret in the cluster already includes the change. Always true if it reads the whole path,
+ * because no difference would be visible.
  */
 function readsNewProperties({ reads, dualLogin }: SyncedSecret, { progress, path }: ApplyState): boolean {
   if (progress.change === 'overlap') return dualLogin !== undefined;
@@ -195,7 +195,7 @@ async function checkCertificate(context: StepContext<ApplyState>, call: Call): P
   return { state: 'done', words: `${formatObjectName(certificate)} was issued${until}` };
 }
 
-/** The bot has no rights on Secrets: all it can see is that Flux has the object in its inventory. */
+/** The bot can't read Secrets, so it only checks that the deployer's inventory lists the object. */
 async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
   const appliedBy = await findSecretApplier(context, call);
   const { progress, object } = context.state;
@@ -203,7 +203,7 @@ async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call
     return { state: 'unsure', words: `${context.deployer.name} doesn’t apply ${object.path}: a person does` };
   if (appliedBy === undefined) return 'not-yet';
   if (progress.change === 'edit' && progress.applied?.state !== 'done') {
-    // It was in the inventory before the change, too.
+    // The inventory listed the Secret before the edit too, so it proves nothing.
     const words = `${context.deployer.name} was not seen to apply the change of Secret ${formatObjectName(context.state.object)}`;
     return { state: 'unsure', words };
   }

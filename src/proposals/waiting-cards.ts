@@ -8,12 +8,12 @@ import { describeWritesFirst } from '../permissions/scope.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 
-/** What is known of an open pull request, besides its progress. */
+/** The state of an open pull request. */
 export interface OpenStatus {
-  /** When it is closed automatically (ISO 8601). */
+  /** When the pull request will be closed automatically (ISO 8601). */
   readonly expires?: string;
   readonly isExpiring?: boolean;
-  /** What is wrong with what was pushed. */
+  /** A problem with the pushed file. */
   readonly problem?: string;
   readonly conflicts?: boolean;
 }
@@ -31,7 +31,7 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
   });
 }
 
-/** What it waits for, and what people do about it. */
+/** The step that a proposal is waiting for, with instructions. */
 interface NextStep {
   /** `waits for approval` */
   readonly step: string;
@@ -54,8 +54,8 @@ function nextStep(progress: ProposalProgress): NextStep {
 }
 
 /**
- * Shown when a proposal was merged or closed while writes are frozen: the next operation has not started. It names no
- * duration, so that it stays the same from one check to the next.
+ * Shown if a pull request was merged or closed during a freeze. The card shows no duration, so that it doesn't change
+ * between checks.
  */
 export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
@@ -65,7 +65,7 @@ export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingF
   });
 }
 
-/** What is frozen, since when, by whom and why, and what ends the freeze. */
+/** Describes the freeze, and how to lift it. */
 function freezeLines(freeze: BlockingFreeze): readonly Text[] {
   if ('rejected' in freeze) {
     return [
@@ -84,7 +84,7 @@ function freezeLines(freeze: BlockingFreeze): readonly Text[] {
   return [why, ['It goes on by itself after ', { code: `/${thawCommand(scope)}` }, '.']];
 }
 
-/** The final card of a proposal that was closed. `expired`: since when (ISO 8601), if nobody merged it in time. */
+/** The final card of a closed proposal. `expired` is the expiry time (ISO 8601), if nobody merged it in time. */
 export function closedCard(progress: ProposalProgress, expired: string | undefined): Card {
   const name = `pull request #${progress.proposal?.number ?? 0}`;
   const why: Text =
@@ -109,7 +109,7 @@ function closedLines({ change, category }: ProposalProgress): readonly string[] 
     : [];
 }
 
-/** Shown when nobody merged a proposal in time and writes are frozen: it is not closed yet. */
+/** Shown if a proposal expires during a freeze, which keeps the bot from closing it. */
 export function expiredCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
     state: 'warning',

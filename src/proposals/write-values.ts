@@ -1,3 +1,5 @@
+/** Writes the values of an approved and merged proposal to Vault. */
+
 import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
@@ -18,7 +20,7 @@ import {
 import { isWriteFinished, recordAuthor, writeValues } from '../secrets/write.ts';
 import type { ApplyState, ProposalProgress, StepProgress } from './proposal.ts';
 
-/** What will be written after the merge. */
+/** Describes the write that follows the merge, as a step for the card. */
 export function plannedWrite(sources: readonly ValueSource[], where: string): StepProgress {
   const entered = userProvidedNames(sources);
   const askFirst = entered.length === 0 ? '' : `ask for ${entered.join(', ')}, then `;
@@ -26,24 +28,27 @@ export function plannedWrite(sources: readonly ValueSource[], where: string): St
   return { state: 'waiting', words: words.slice(0, 500) };
 }
 
-/** How long Vault may be away, and how long other work on the path may take. */
+/** How long to wait for Vault to become available, or for another operation to release the path. */
 const writeTimeoutMs = 10 * 60_000;
 
 /**
- * Writes the values of what was approved and merged. What only a person has is in Vault by now; the rest is generated here,
- * lives in this function only, and is added beside what is there.
+ * Entered values are already in Vault by now. The other values are generated here, added to the path's existing keys,
+ * and never stored anywhere else.
  */
 export async function writeApproved(context: StepContext<ApplyState>, random: Random): Promise<void> {
   const { path, sources, object, write = { state: 'waiting' } } = context.state;
   if (path === undefined || sources.length === 0 || isWriteFinished(write)) return;
-  // Days may have passed since the proposal.
+  // Check the permission again, because days may have passed since the request.
   context.permissions.require(context.actor, 'propose', { namespace: object.namespace, path });
   if (write.state === 'waiting') await reportEntered(context, path);
   const generated = generatedSources(sources);
   if (generated.length > 0) await writeGenerated(context, { path, generated, random });
 }
 
-/** Says which version has what a person entered. If something is missing the work goes on, and shows what comes of that. */
+/**
+ * Saves which version contains the entered values. If some are missing, the operation continues and the card lists
+ * them.
+ */
 async function reportEntered(context: StepContext<ApplyState>, path: VaultPath): Promise<void> {
   const { progress, sources } = context.state;
   const names = userProvidedNames(sources);
@@ -69,7 +74,10 @@ async function reportEntered(context: StepContext<ApplyState>, path: VaultPath):
   });
 }
 
-/** Values that a person still has to enter; undefined if the path was deleted meanwhile. Throws what Vault does. */
+/**
+ * Lists the keys that a person still has to enter. Returns undefined if the path was deleted. Throws Vault's other
+ * errors.
+ */
 export async function missingValues(
   vault: Pick<Vault, 'properties'>,
   { path, sources }: { readonly path?: VaultPath | undefined; readonly sources: readonly ValueSource[] },
@@ -87,7 +95,7 @@ export async function missingValues(
   }
 }
 
-/** What was written is no success while something is missing beside it. */
+/** Marks the write step as failed if any value is missing. */
 function withMissing(
   written: StepProgress | undefined,
   missing: readonly PropertyName[] | undefined,
@@ -108,10 +116,10 @@ async function writeGenerated(
   { path, generated, random }: GeneratedValues,
 ): Promise<void> {
   const { target, where = path, change } = context.state.progress;
-  // Whoever rotates a sibling comes first.
+  // Wait for any operation on another key of this path.
   const what = `writing what was approved for ${target}`;
   await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, writeTimeoutMs);
-  // A path that this proposal makes has one first version, whoever wrote it: no request makes two.
+  // A path that this proposal creates must end up with a single version, no matter which attempt wrote it.
   const isFirst = change === 'new' && generated.length === context.state.sources.length;
   const values =
     isFirst && (await mayHaveWritten(context, path))
@@ -142,13 +150,13 @@ async function generateValues(
   const { where = '' } = context.state.progress;
   const written = { state: 'working' as const, words: `writing ${where}` };
   const progress = { ...withKeys(context.state.progress, publicKeys), written };
-  // Whoever takes over can't read the pair in Vault, and has to show the public half that belongs to it.
+  // Save public keys before the write. A bot pod that takes over can't read them from Vault, but must show them.
   if (publicKeys.length === 0) context.show({ progress });
   else await context.save({ progress });
   return values;
 }
 
-/** Whether a replica died, or lost an answer, over a write that was executed. */
+/** Whether an earlier attempt may have written the values before its bot pod died or the response was lost. */
 async function mayHaveWritten(context: StepContext<ApplyState>, path: VaultPath): Promise<boolean> {
   if (context.state.write?.state !== 'intended') return false;
   const call = context.within(writeTimeoutMs);
@@ -163,16 +171,19 @@ async function mayHaveWritten(context: StepContext<ApplyState>, path: VaultPath)
   }
 }
 
-/** With the public keys that were generated, in the place of those of an earlier attempt. */
+/** Sets the generated public keys, replacing those of an earlier attempt. */
 export function withKeys(progress: ProposalProgress, keys: readonly PublicKey[]): ProposalProgress {
   return { ...progress, keys: keys.length === 0 ? undefined : keys.map((each) => ({ ...each })) };
 }
 
-/** Records who had the values written, and how they were generated. If it fails the work goes on, and a note says so. */
+/**
+ * Records the requester and the recipes in Vault's metadata. A failure adds a note to the card, and doesn't stop the
+ * operation.
+ */
 export async function recordApproved(context: StepContext<ApplyState>): Promise<void> {
   const { path, write, sources, progress } = context.state;
   const generated = generatedSources(sources);
-  // A value from a person was recorded with its author when they entered it.
+  // Entered values were recorded with their author when they were entered.
   if (path === undefined || write === undefined || generated.length === 0) return;
   const reason = await recordAuthor(context, {
     path,

@@ -29,7 +29,7 @@ import { createGates, Freezes } from './freeze/freeze.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { Metrics, ReplicaState } from './metrics.ts';
 import { createMetrics } from './metrics.ts';
-import { permissionsFrom } from './permissions/permissions.ts';
+import { permissionsFrom } from './permissions/check-permission.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { OperationSurface, StoredRequest } from './ports/surface.ts';
 import type { ApplyOptions } from './proposals/apply.ts';

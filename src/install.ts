@@ -29,7 +29,8 @@ import { setUpVault } from './init/vault.ts';
 import type { Surveyor } from './integrations/survey.ts';
 import { openSurveyor } from './integrations/survey.ts';
 import type { Finding } from './ports/doctor.ts';
-import { createSlackInspector, listMembers } from './slack/inspect.ts';
+import { createSlackInspector } from './slack/doctor.ts';
+import { listMembers } from './slack/list-members.ts';
 import { exitCodes } from './terminal/cli.ts';
 
 export interface InstallOptions {

@@ -13,17 +13,14 @@ import { waitUntil } from './core/poll.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
 import { migrateUsage, migrationInterrupted, runMigrate } from './migrate.ts';
-import type { Output, TerminalStyle } from './terminal/cli.ts';
-import {
-  answerWithoutConfiguration,
-  createTerminalSurface,
-  exitCodes,
-  print,
-  readCommandLine,
-  runCli,
-} from './terminal/cli.ts';
+import { exitCodes, print, runCli } from './terminal/cli.ts';
+import { readCommandLine } from './terminal/command-line.ts';
+import { answerWithoutConfiguration } from './terminal/help.ts';
 import { serveMcp } from './terminal/mcp.ts';
+import type { TerminalStyle } from './terminal/render-card.ts';
 import { reportError } from './terminal/result.ts';
+import type { Output } from './terminal/terminal-surface.ts';
+import { createTerminalSurface } from './terminal/terminal-surface.ts';
 import { serveHealth } from './web/monitoring.ts';
 
 /*

@@ -21,7 +21,7 @@ import {
   everything,
   FreezeScope,
   parseScope,
-} from '../../src/permissions/scope.ts';
+} from '../../src/permissions/freeze-scope.ts';
 import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { defineCommand, reasonArgument } from '../../src/dispatcher/command.ts';
-import { FreezeScope } from '../../src/permissions/scope.ts';
+import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
 
 /** What others may know is replaced, and the old values are deleted as soon as nothing needs them. */

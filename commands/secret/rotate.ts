@@ -14,9 +14,10 @@ import {
 } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
-import { FreezeScope } from '../../src/permissions/scope.ts';
+import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
+import { findSecretOrCertificate } from '../../src/permissions/visible-certificates.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
-import { findSecretOrCertificate, singlePath } from '../../src/permissions/visible-secrets.ts';
+import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath } from '../../src/ports/vault.ts';
 import { createFirstValueCheck } from '../../src/proposals/first-values.ts';

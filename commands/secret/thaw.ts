@@ -14,7 +14,7 @@ import {
   everything,
   FreezeScope,
   parseScope,
-} from '../../src/permissions/scope.ts';
+} from '../../src/permissions/freeze-scope.ts';
 
 /** Ends one freeze. What it stopped does not continue: each card says how to request it again. */
 export const thaw = defineCommand({

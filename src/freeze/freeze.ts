@@ -16,15 +16,15 @@ import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { ReadRecord, RecordKind, RecordStore, Records } from '../engine/records.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 import { describeRejected, remedyFor } from '../engine/rejected-record.ts';
-import type { Permissions } from '../permissions/permissions.ts';
-import type { Touched } from '../permissions/scope.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
 import {
   blocks,
   describeWrites,
   describeWritesFirst,
   everything,
   FreezeScope,
-} from '../permissions/scope.ts';
+} from '../permissions/freeze-scope.ts';
+import type { Permissions } from '../permissions/permissions.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { Announcements } from './announced-freezes.ts';
 

@@ -8,7 +8,7 @@ import { secretSource } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { oneLine } from '../core/text.ts';
-import { sanitise } from '../terminal/cli.ts';
+import { sanitise } from '../terminal/render-card.ts';
 
 /** One question. `read` validates the input, and the question is repeated until the input is valid. */
 export interface Question<Answer> {

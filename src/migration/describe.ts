@@ -1,5 +1,5 @@
 import type { Actor } from '../core/names.ts';
-import { describeWrites } from '../permissions/scope.ts';
+import { describeWrites } from '../permissions/freeze-scope.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import { confirmationTexts } from '../recovery/readiness.ts';

@@ -1,14 +1,19 @@
 import { createInterface } from 'node:readline';
-import { type Call, untilAborted } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import { untilAborted } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import { listSome } from '../ports/doctor.ts';
-import { exitCodes, sanitise } from '../terminal/cli.ts';
-import { applyDecision, type Decision } from './apply.ts';
+import { exitCodes } from '../terminal/cli.ts';
+import { sanitise } from '../terminal/render-card.ts';
+import type { Decision } from './apply.ts';
+import { applyDecision } from './apply.ts';
 import type { ProposalSources } from './convert-proposal.ts';
-import { findForeignLeases, findOldLeases, type OldLease } from './old-leases.ts';
-import { type Reviewer, reviewOldLeases } from './review.ts';
+import type { OldLease } from './old-leases.ts';
+import { findForeignLeases, findOldLeases } from './old-leases.ts';
+import type { Reviewer } from './review.ts';
+import { reviewOldLeases } from './review.ts';
 
 /* The dialogue of `chatelaine migrate`: review every record, confirm once, then apply the answers. */
 

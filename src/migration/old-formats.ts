@@ -1,13 +1,13 @@
 import { z } from 'zod';
 import { BranchName, Namespace, PropertyName, RepoPath, ResourceName, VaultPath } from '../core/names.ts';
 import { maxFreezes, maxReasonLength } from '../freeze/freeze.ts';
-import { FreezeScope } from '../permissions/scope.ts';
+import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { categories } from '../proposals/manifests/manifests.ts';
 import { noteProblem } from '../recovery/confirmation-note.ts';
 import { confirmable } from '../recovery/confirmations.ts';
 import { alphabets, maxValueLength, recipeProblem, valueKinds } from '../secrets/generate.ts';
 import { keyPairKinds } from '../secrets/key-pairs.ts';
-import { sanitise } from '../terminal/cli.ts';
+import { sanitise } from '../terminal/render-card.ts';
 
 /*
  * Schemas for the unsigned records of release d520297.

@@ -1,10 +1,7 @@
-import type { Call } from '../core/call.ts';
-import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { isRecoverable } from '../core/interruption.ts';
+import { ChatelaineError } from '../core/errors.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
-import type { Certificate, Certificates } from '../ports/certificates.ts';
 import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
@@ -331,64 +328,4 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
     next: 'Name a property: that decides the path.',
     candidates: [secret.name],
   });
-}
-
-export interface CertificateSearch {
-  readonly actor: Actor;
-  readonly certificates: Certificates;
-  readonly permissions: Permissions;
-  readonly call: Call;
-}
-
-/**
- * Finds a secret or, if no secret has that name, a certificate, by its own name or by that of its Secret.
- * Throws what `findSecret` throws, and not-permitted.
- */
-export async function findSecretOrCertificate(
-  search: CertificateSearch,
-  target: string,
-  right: Permission,
-  findSecret: () => Secret,
-): Promise<{ readonly secret: Secret } | { readonly certificate: Certificate }> {
-  try {
-    return { secret: findSecret() };
-  } catch (error) {
-    // Threat: a different error would reveal namespaces to people who may see nothing in them.
-    if (!isKnownError(error, 'no-such-secret')) throw error;
-    const certificate = await findCertificate(search, target);
-    if (certificate === undefined) throw error;
-    search.permissions.require(search.actor, right, { namespace: certificate.namespace });
-    return { certificate };
-  }
-}
-
-async function findCertificate(
-  { actor, certificates, permissions, call }: CertificateSearch,
-  target: string,
-): Promise<Certificate | undefined> {
-  const result = await certificates.list(call).catch((error: unknown) => {
-    // Somebody who asked for a secret needs no error about certificates.
-    if (isRecoverable(error, call)) return undefined;
-    throw error;
-  });
-  if (result?.state !== 'installed') return undefined;
-  const named = result.certificates
-    .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))
-    .filter((each) => acceptedNames(each).some((name) => name === target));
-  const [found, another] = named;
-  if (found === undefined || another === undefined) return found;
-  const candidates = named.map(formatObjectName);
-  throw new ChatelaineError({
-    code: 'ambiguous-secret',
-    doing: `looking for ${quote(target)}`,
-    wrong: `${named.length} certificates have that name`,
-    state: 'Nothing changed.',
-    next: `Say which one: ${candidates.slice(0, 5).join(', ')}.`,
-    candidates,
-  });
-}
-
-/** With the namespace and without. */
-function acceptedNames({ namespace, name, secret }: Certificate): readonly string[] {
-  return [name, secret].flatMap((each) => [each, `${namespace}/${each}`]);
 }

@@ -16,8 +16,8 @@ import type {
   StepContext,
 } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import type { FreezeScope } from '../permissions/scope.ts';
-import { compilePattern } from '../permissions/scope.ts';
+import type { FreezeScope } from '../permissions/freeze-scope.ts';
+import { compilePattern } from '../permissions/patterns.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { pathsOf, secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';

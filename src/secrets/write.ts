@@ -12,7 +12,7 @@ import type { DeliveryState } from '../delivery/state.ts';
 import { ConsumerProgress, ReaderProgress, runsEverywhere, touchedNames } from '../delivery/state.ts';
 import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { Touched } from '../permissions/scope.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
 import type { KeyTree, SecretValues, Vault } from '../ports/vault.ts';
 import type { MetadataPatch } from './metadata.ts';
 import { lastRotationPatch, provenVersionPatch, seenSecretsPatch, versionRecordPatch } from './metadata.ts';

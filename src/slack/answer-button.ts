@@ -6,11 +6,12 @@ import { Acknowledger } from './acknowledge.ts';
 import { answerLine } from './answer-command.ts';
 import { commandFromForm } from './answer-form.ts';
 import { slackFault, toSlackError } from './api-errors.ts';
+import { buildForm, fieldPrefix } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
-import { buildForm, fieldPrefix, parseFieldKey } from './form.ts';
 import type { BlockActions, FormView } from './payloads.ts';
+import { parseFieldKey } from './read-form.ts';
 import { detailsAction, formActionPrefix, linkActionPrefix, renderDetails, unpackDetails } from './render.ts';
 import { reportErrors } from './reply.ts';
 

@@ -8,13 +8,14 @@ import type { ParseResult } from '../dispatcher/command.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import type { Acknowledgement } from './acknowledge.ts';
 import { Acknowledger, replaceForm } from './acknowledge.ts';
+import type { Form } from './build-form.ts';
+import { formCallbackId } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
-import type { Form } from './form.ts';
-import { formCallbackId, readForm, readMetadata } from './form.ts';
 import { errorsAt } from './form-errors.ts';
 import type { FormView, ViewSubmission } from './payloads.ts';
+import { readForm, readMetadata } from './read-form.ts';
 import { reportErrors } from './reply.ts';
 import { runCommand } from './run-command.ts';
 

@@ -4,9 +4,10 @@ import { waitAtMost } from '../core/call.ts';
 import { describeUnknown } from '../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { commandFromForm } from './answer-form.ts';
+import { maxOptions, toOption } from './build-form.ts';
 import type { SlackContext } from './context.ts';
-import { maxOptions, parseFieldKey, toOption } from './form.ts';
 import type { BlockSuggestion } from './payloads.ts';
+import { parseFieldKey } from './read-form.ts';
 
 /** Slack waits three seconds for the options of a select. */
 const optionsTimeoutMs = 2_500;

@@ -2,9 +2,9 @@
 
 import { z } from 'zod';
 import type { Acknowledgement } from './acknowledge.ts';
-import { parseFieldKey } from './form.ts';
 import { renderPlain } from './mrkdwn.ts';
 import type { FormView } from './payloads.ts';
+import { parseFieldKey } from './read-form.ts';
 
 /**
  * Keeps the form open, with problems by field; those of none are at the first field. Slack itself keeps what was entered, so

@@ -14,8 +14,8 @@ import { answerEvent } from './answer-event.ts';
 import { answerSubmission } from './answer-form.ts';
 import { findChoices } from './answer-select.ts';
 import { answerShortcut } from './answer-shortcut.ts';
+import { fieldPrefix } from './build-form.ts';
 import type { SlackContext } from './context.ts';
-import { fieldPrefix } from './form.ts';
 import {
   BlockActions,
   BlockSuggestion,

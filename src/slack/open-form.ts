@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import type { ParseResult } from '../dispatcher/command.ts';
 import { toSlackError } from './api-errors.ts';
+import { buildForm } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
-import { buildForm } from './form.ts';
 import { replyPrivately } from './reply.ts';
 
 type Ask = Pick<Extract<ParseResult, { kind: 'ask' }>, 'command' | 'given' | 'why' | 'problems' | 'card'>;

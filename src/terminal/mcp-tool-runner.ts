@@ -9,7 +9,7 @@ import { quote } from '../core/text.ts';
 import type { Command, Dispatcher, RawArguments } from '../dispatcher/command.ts';
 import { fieldsOf } from '../dispatcher/command.ts';
 import type { OperationSurface } from '../ports/surface.ts';
-import { localActor } from './cli.ts';
+import { localActor } from './local-actor.ts';
 import type { Report } from './result.ts';
 import { reportAnswer, reportError, reportInProgress, reportUsage } from './result.ts';
 

@@ -8,7 +8,7 @@ import { count } from '../core/text.ts';
 import type { Command } from '../dispatcher/command.ts';
 import { fieldsOf, isReadOnly } from '../dispatcher/command.ts';
 import { describeField } from '../dispatcher/help.ts';
-import { renderCard, sanitise } from './cli.ts';
+import { renderCard, sanitise } from './render-card.ts';
 import type { Report } from './result.ts';
 
 function toolName({ name }: Command): string {

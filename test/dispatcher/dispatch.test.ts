@@ -9,7 +9,7 @@ import type { Command, DispatchRequest } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { createDispatcher, requestIdOf } from '../../src/dispatcher/dispatcher.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
-import { permissionsFrom } from '../../src/permissions/permissions.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
 import { clusterPorts, externalSecret, FakeCluster } from '../support/fake-cluster.ts';

@@ -12,7 +12,7 @@ import type { Operation } from '../../src/engine/operation.ts';
 import type { RunningOperations } from '../../src/engine/operations.ts';
 import { createOperations } from '../../src/engine/operations.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
-import { permissionsFrom } from '../../src/permissions/permissions.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import type { Cluster } from '../../src/ports/cluster.ts';
 import type { Databases } from '../../src/ports/databases.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';

@@ -3,7 +3,7 @@ import { systemClock } from '../../src/core/call.ts';
 import { type Card, plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { announceFreezes, Freezes } from '../../src/freeze/freeze.ts';
-import { everything, FreezeScope } from '../../src/permissions/scope.ts';
+import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { until } from '../engine/world.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { fault } from '../support/fake-vault.ts';

@@ -3,7 +3,7 @@ import { type Clock, systemClock } from '../../src/core/call.ts';
 import { type Card, plainText } from '../../src/core/card.ts';
 import type { Namespace, ResourceName } from '../../src/core/names.ts';
 import { type Freeze, Freezes } from '../../src/freeze/freeze.ts';
-import { everything, FreezeScope } from '../../src/permissions/scope.ts';
+import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import type { RotateState } from '../../src/rotation/kv.ts';
 import {
   fault,

@@ -4,7 +4,7 @@ import { failureCard } from '../../src/incidents/failure-cards.ts';
 import { FailureState, initialFailureState, updateFailures } from '../../src/incidents/failure-incidents.ts';
 import { removePublishedEntry } from '../../src/incidents/incident.ts';
 import type { SyncFailure } from '../../src/ports/secret-sync.ts';
-import { renderCard } from '../../src/terminal/cli.ts';
+import { renderCard } from '../../src/terminal/render-card.ts';
 import { objectName } from '../support/fake-cluster.ts';
 
 const minute = 60_000;

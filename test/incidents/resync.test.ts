@@ -5,7 +5,7 @@ import { systemClock } from '../../src/core/call.ts';
 import type { ObjectName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { Freezes } from '../../src/freeze/freeze.ts';
-import { everything } from '../../src/permissions/scope.ts';
+import { everything } from '../../src/permissions/freeze-scope.ts';
 import type {
   ReadyCondition,
   Store,

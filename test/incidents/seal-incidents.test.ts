@@ -11,7 +11,7 @@ import { updateSeals } from '../../src/incidents/seal-incidents.ts';
 import type { SecretsDue } from '../../src/incidents/seal-state.ts';
 import { findOpenIncident, initialSealState, SealState } from '../../src/incidents/seal-state.ts';
 import type { Replica } from '../../src/ports/vault.ts';
-import { renderCard } from '../../src/terminal/cli.ts';
+import { renderCard } from '../../src/terminal/render-card.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 
 type State = Replica['state'];

@@ -7,7 +7,7 @@ import type { Actor } from '../../src/core/names.ts';
 import { BranchName } from '../../src/core/names.ts';
 import type { SigningKeys } from '../../src/engine/record-signature.ts';
 import { Freezes, maxFreezes } from '../../src/freeze/freeze.ts';
-import { createOldRecordInspector } from '../../src/migration/inspect.ts';
+import { createOldRecordInspector } from '../../src/migration/doctor.ts';
 import { migrate } from '../../src/migration/migrate.ts';
 import { assertBotKey } from '../../src/migration/signing-key.ts';
 import type { Permissions } from '../../src/permissions/permissions.ts';

@@ -5,9 +5,9 @@ import {
   everything,
   FreezeScope,
   grantCovers,
-  matchesPattern,
   parseScope,
-} from '../../src/permissions/scope.ts';
+} from '../../src/permissions/freeze-scope.ts';
+import { matchesPattern } from '../../src/permissions/patterns.ts';
 
 const scope = (text: string): FreezeScope => FreezeScope.parse(text);
 

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { coversPattern, matchesPattern } from '../../src/permissions/scope.ts';
+import { coversPattern, matchesPattern } from '../../src/permissions/patterns.ts';
 
 describe('coversPattern', () => {
   test.each([

@@ -5,7 +5,7 @@ import { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { createOperations } from '../../src/engine/operations.ts';
 import { createGates, Freezes } from '../../src/freeze/freeze.ts';
-import { permissionsFrom } from '../../src/permissions/permissions.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import type { SetState } from '../../src/secrets/set.ts';
 import { setOperation } from '../../src/secrets/set.ts';
 import { PendingValues } from '../../src/secrets/value-request.ts';

@@ -1,9 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
 import type { Card } from '../../src/core/card.ts';
-import { answerWithoutConfiguration, exitCodes, readCommandLine, runCli } from '../../src/terminal/cli.ts';
+import { exitCodes, runCli } from '../../src/terminal/cli.ts';
+import { readCommandLine } from '../../src/terminal/command-line.ts';
+import { answerWithoutConfiguration } from '../../src/terminal/help.ts';
 import { fault } from '../support/fake-vault.ts';
-import { type House, openHouse } from '../support/house.ts';
+import type { House } from '../support/house.ts';
+import { openHouse } from '../support/house.ts';
 
 async function run(house: House, line: string, output: 'text' | 'json' = 'text') {
   const written: string[] = [];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Card } from '../../src/core/card.ts';
-import { createTerminalSurface } from '../../src/terminal/cli.ts';
+import { createTerminalSurface } from '../../src/terminal/terminal-surface.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
 const working: Card = { state: 'working', title: 'Rotating', steps: [{ state: 'working', text: 'write' }] };

@@ -1,12 +1,10 @@
 import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
-import { z } from 'zod';
 import type { Text } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
 import type { Command, FormField, RawArguments, RawValue } from '../dispatcher/command.ts';
 import { applicabilityOf, fieldsOf } from '../dispatcher/command.ts';
 import { renderPlain, renderText } from './mrkdwn.ts';
-import type { FormView } from './payloads.ts';
 
 export interface Form {
   readonly command: Command;
@@ -223,12 +221,6 @@ function staticSelect(field: FormField, value: RawValue | undefined): Element {
   return { type: explained ? 'radio_buttons' : 'static_select', options, ...initialOption(chosen[0]) };
 }
 
-/** "Automatic", the third choice, has no value. */
-const answerValues: ReadonlyMap<string, boolean> = new Map([
-  ['yes', true],
-  ['no', false],
-]);
-
 /** The choices of a yes-or-no field. The last one leaves it unset. */
 export const flagValues = { yes: 'Yes', no: 'No', unset: 'Automatic' } as const;
 
@@ -254,90 +246,4 @@ function numberInput({ min, max }: FormField, value: RawValue | undefined): Elem
     ...(max === undefined ? {} : { max_value: String(max) }),
     ...(typeof value === 'number' && Number.isInteger(value) ? { initial_value: String(value) } : {}),
   };
-}
-
-const Option = z.object({ value: z.string().max(200) });
-
-/** The state of an element, whatever its type. */
-const ElementState = z.object({
-  value: z.string().max(3_000).nullish(),
-  selected_option: Option.nullish(),
-  selected_options: z.array(Option).max(100).nullish(),
-});
-
-/** The current values of a form. Anything that isn't a field of the command is ignored. */
-export function readForm(command: Command, view: FormView): RawArguments {
-  const fields = fieldsOf(command);
-  const given: Record<string, RawValue> = { ...initialTarget(fields, view) };
-  for (const [blockId, elements] of Object.entries(view.state.values)) {
-    const field = fields.find(({ key }) => key === parseFieldKey(blockId));
-    const state = ElementState.safeParse(Object.values(elements)[0]);
-    if (field === undefined || !state.success) continue;
-    const value = readValue(field, state.data);
-    if (value === undefined) delete given[field.key];
-    else given[field.key] = value;
-  }
-  return given;
-}
-
-/** A block as we sent it. Only the preselected secret is read back. */
-const InitialBlock = z.object({
-  block_id: z.string(),
-  element: z.object({ initial_option: Option.optional() }),
-});
-
-/**
- * When Slack asks for options, it may omit preselected values that nobody has touched. The block itself still
- * has them.
- */
-function initialTarget(fields: readonly FormField[], view: FormView): Record<string, RawValue> {
-  const target = fields.find(({ kind }) => kind === 'target');
-  for (const sent of view.blocks) {
-    const block = InitialBlock.safeParse(sent);
-    const chosen = block.success ? block.data.element.initial_option?.value : undefined;
-    if (chosen === undefined || !block.success || target === undefined) continue;
-    if (parseFieldKey(block.data.block_id) === target.key) return { [target.key]: chosen };
-  }
-  return {};
-}
-
-/** The field's key in a block id or action id. */
-export function parseFieldKey(id: string): string | undefined {
-  return id.startsWith(fieldPrefix) ? id.slice(fieldPrefix.length).replace(/@[0-9a-f]+$/, '') : undefined;
-}
-
-function readValue(field: FormField, state: z.infer<typeof ElementState>): RawValue | undefined {
-  const text = (state.selected_option?.value ?? state.value ?? '').trim();
-  if (field.isList) {
-    const list = state.selected_options?.map(({ value }) => value) ?? splitLines(text);
-    return list.length === 0 ? undefined : list;
-  }
-  return text === '' ? undefined : parseValue(field, text);
-}
-
-function splitLines(text: string): readonly string[] {
-  return text
-    .split(/[\n,]/)
-    .map((line) => line.trim())
-    .filter((line) => line !== '');
-}
-
-function parseValue({ kind }: FormField, text: string): RawValue | undefined {
-  if (kind === 'flag') return answerValues.get(text);
-  return kind === 'number' && /^-?\d{1,15}(\.\d{1,6})?$/.test(text) ? Number(text) : text;
-}
-
-const Metadata = z.object({
-  command: z.string().max(200),
-  channel: z.string().max(40).optional(),
-  thread: z.string().max(40).optional(),
-});
-
-/** Undefined if the form isn't ours. */
-export function readMetadata(view: FormView): FormMetadata | undefined {
-  try {
-    return Metadata.parse(JSON.parse(view.private_metadata));
-  } catch {
-    return undefined;
-  }
 }

@@ -1,8 +1,8 @@
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
-import { isOwnPath, reachesEveryPath } from '../permissions/permissions.ts';
-import { matchesPattern } from '../permissions/scope.ts';
+import { isOwnPath, reachesEveryPath } from '../permissions/check-permission.ts';
+import { matchesPattern } from '../permissions/patterns.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';

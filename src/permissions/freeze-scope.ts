@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { coversPattern } from './patterns.ts';
 
 /**
  * What a freeze stops: a pattern like those of grants. It is matched against the namespace, the name and the
@@ -53,58 +54,6 @@ export function blocks(scope: FreezeScope, touched: Touched): boolean {
 }
 
 /**
- * Whether everything that `inner` matches is also matched by `outer`. Both are patterns as for
- * `matchesPattern`. If in doubt the answer is no: never true for a pattern that reaches further, but false
- * for a few that don't.
- */
-export function coversPattern(outer: string, inner: string): boolean {
-  const outers = tokensOf(outer);
-  const inners = tokensOf(inner);
-  // One row for each token of `inner`, from its end: whether the rest of `outer` covers the rest of `inner`.
-  let after = rowFor(outers, undefined, undefined);
-  for (const token of inners.toReversed()) after = rowFor(outers, token, after);
-  return after[0] === true;
-}
-
-type Token = { readonly kind: 'any' | 'within' } | { readonly kind: 'character'; readonly character: string };
-
-function tokensOf(pattern: string): readonly Token[] {
-  return pattern.split(/(\*\*|\*)/).flatMap((part): readonly Token[] => {
-    if (part === '**') return [{ kind: 'any' }];
-    if (part === '*') return [{ kind: 'within' }];
-    return Array.from(part, (character): Token => ({ kind: 'character', character }));
-  });
-}
-
-function rowFor(
-  outers: readonly Token[],
-  inner: Token | undefined,
-  after: readonly boolean[] | undefined,
-): readonly boolean[] {
-  const row: boolean[] = [];
-  row[outers.length] = inner === undefined;
-  for (let at = outers.length - 1; at >= 0; at -= 1) {
-    const outer = outers[at] as Token;
-    if (outer.kind === 'character') {
-      row[at] = inner !== undefined && isSame(outer, inner) && after?.[at + 1] === true;
-    } else {
-      row[at] =
-        row[at + 1] === true || (inner !== undefined && absorbs(outer, inner) && after?.[at] === true);
-    }
-  }
-  return row;
-}
-
-function isSame(outer: Token & { kind: 'character' }, inner: Token): boolean {
-  return inner.kind === 'character' && inner.character === outer.character;
-}
-
-function absorbs({ kind }: Token, inner: Token): boolean {
-  if (kind === 'any') return true;
-  return inner.kind === 'within' || (inner.kind === 'character' && inner.character !== '/');
-}
-
-/**
  * Whether a grant covers the whole scope. If in doubt the answer is no: without paths it covers only
  * namespaces, since others may read a path that begins like one.
  */
@@ -133,22 +82,4 @@ export function describeWritesFirst(scope: FreezeScope): string {
 /** No scope, `everything` and `*` all mean everything. */
 export function parseScope(given: FreezeScope | undefined): FreezeScope {
   return given === undefined || given === '*' || given === 'everything' ? everything : given;
-}
-
-/**
- * In a pattern `*` matches any characters but `/`, and `**` any at all.
- * Threat: characters with a meaning in regular expressions; all of them are escaped.
- */
-export function matchesPattern(pattern: string, text: string): boolean {
-  return compilePattern(pattern).test(text);
-}
-
-export function compilePattern(pattern: string): RegExp {
-  const source = pattern
-    .split(/(\*\*|\*)/)
-    .map((part) =>
-      part === '**' ? '.*' : part === '*' ? '[^/]*' : part.replace(/[.+?^${}()|[\]\\]/g, '\\$&'),
-    )
-    .join('');
-  return new RegExp(`^${source}$`, 'u');
 }

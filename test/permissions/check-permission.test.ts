@@ -1,16 +1,13 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ChatelaineError } from '../../src/core/errors.ts';
-import { type Actor, Namespace, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
-import {
-  type Grant,
-  type Permission,
-  type Permissions,
-  permissionNames,
-  permissionsFrom,
-  type Scope,
-} from '../../src/permissions/permissions.ts';
-import { FreezeScope, matchesPattern } from '../../src/permissions/scope.ts';
+import type { Actor } from '../../src/core/names.ts';
+import { Namespace, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
+import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
+import { matchesPattern } from '../../src/permissions/patterns.ts';
+import type { Grant, Permission, Permissions, Scope } from '../../src/permissions/permissions.ts';
+import { permissionNames } from '../../src/permissions/permissions.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, grant, mediaPerson, openHouse, shell, stranger } from '../support/house.ts';
 

@@ -1,10 +1,12 @@
 import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { exampleConfiguration } from '../../scripts/describe-configuration.ts';
-import { type Environment, loadConfiguration, readConfiguration } from '../../src/config/load.ts';
+import type { Environment } from '../../src/config/load.ts';
+import { loadConfiguration, readConfiguration } from '../../src/config/load.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { Namespace } from '../../src/core/names.ts';
-import { permissionNames, permissionsFrom } from '../../src/permissions/permissions.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
+import { permissionNames } from '../../src/permissions/permissions.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
 
 const canary = 'xoxb-CANARY-6f1c0d';

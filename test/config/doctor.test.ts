@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { configurationFaults, createConfigurationInspector } from '../../src/config/inspect.ts';
+import { configurationFaults, createConfigurationInspector } from '../../src/config/doctor.ts';
 import { checkConfigurationFile, readConfiguration } from '../../src/config/load.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 

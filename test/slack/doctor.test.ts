@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { app, homelab, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import type { Finding } from '../../src/ports/doctor.ts';
-import { createSlackInspector, type SlackInspection } from '../../src/slack/inspect.ts';
+import { createSlackInspector, type SlackInspection } from '../../src/slack/doctor.ts';
 import { type LogLine, recordLog } from './start-bot.ts';
 
 let slack: SlackStandIn;

@@ -1,0 +1,70 @@
+/** Renders a card as terminal text. */
+
+import type { Card, Step, Table } from '../core/card.ts';
+import { plainText, stateMark, stepMark } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+
+export interface TerminalStyle {
+  readonly colours: boolean;
+  /** In columns. */
+  readonly width: number;
+}
+
+/** A card as text, ending in a line break. Colours only repeat what the mark and the words say. */
+export function renderCard(card: Card, style: TerminalStyle): string {
+  const lines = [
+    ...(card.lines ?? []).map((line) => plainText(line)),
+    ...fieldLines(card),
+    ...(card.table === undefined ? [] : tableLines(card.table, style.width - 2)),
+    ...stepLines(card.steps ?? [], style.width - 2),
+    ...(card.details ?? []).map((line) => plainText(line)),
+    ...(card.links ?? []).map(({ label, url }) => `${label}: ${url}`),
+    ...(card.actions ?? []).map(({ label, command }) => `${label}: /${command}`),
+    ...(card.requestId === undefined ? [] : [`Request ${card.requestId}`]),
+  ];
+  return [titleLine(card, style), ...lines.map((line) => `  ${sanitise(line)}`), ''].join('\n');
+}
+
+function fieldLines({ fields = [] }: Card): readonly string[] {
+  const width = Math.max(0, ...fields.map(({ label }) => label.length));
+  return fields.map(({ label, value }) => `${label.padEnd(width)}   ${plainText(value)}`);
+}
+
+function tableLines({ columns, rows }: Table, width: number): readonly string[] {
+  const all = [columns, ...rows];
+  const widths = columns.map((_, column) => Math.max(...all.map((row) => (row[column] ?? '').length)));
+  return all.map((row) => {
+    const line = row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd();
+    return line.length > width ? `${line.slice(0, width - 1)}…` : line;
+  });
+}
+
+function stepLines(steps: readonly Step[], width: number): readonly string[] {
+  return steps.map((step) => {
+    const text = `${stepMark(step.state)} ${plainText(step.text)}`;
+    if (step.tookMs === undefined) return text;
+    const took = describeDuration(step.tookMs).padStart(8);
+    return `${text.padEnd(Math.min(64, width - took.length - 1))} ${took}`;
+  });
+}
+
+const colourCodes = { working: 36, waiting: 36, success: 32, warning: 33, failure: 31, info: 0 } as const;
+
+/** The only escape sequences in the output are ours, around text that is already sanitised. */
+function titleLine(card: Card, { colours }: TerminalStyle): string {
+  const title = sanitise(`${stateMark(card.state)} ${plainText(card.title)}`);
+  const askedBy = card.askedBy === undefined ? '' : sanitise(`   asked by @${card.askedBy.name}`);
+  const code = colourCodes[card.state];
+  return colours && code !== 0 ? `\u001b[${code}m${title}\u001b[0m${askedBy}` : `${title}${askedBy}`;
+}
+
+/**
+ * Threat: text from the cluster, from Vault or from the person asking could move the cursor, recolour earlier
+ * output, forge further lines or reverse the reading direction. Every such character becomes a dot.
+ */
+export function sanitise(line: string): string {
+  return line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu, '·');
+}

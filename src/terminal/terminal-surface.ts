@@ -1,0 +1,55 @@
+/** Shows the progress of an operation in a terminal. */
+
+import type { Card } from '../core/card.ts';
+import type { OperationSurface } from '../ports/surface.ts';
+import type { TerminalStyle } from './render-card.ts';
+import { renderCard } from './render-card.ts';
+
+export interface Output {
+  readonly style: TerminalStyle;
+  /** Whether earlier output can be overwritten. */
+  readonly redraws: boolean;
+  write(text: string): void;
+}
+
+/**
+ * Shows an operation's card. If the terminal can redraw, the card is updated in place; otherwise its title is
+ * printed first, and the whole card at the end.
+ */
+export function createTerminalSurface(output: Output): OperationSurface {
+  let drawnRows = 0;
+  let lastText = '';
+  const draw = (card: Card): void => {
+    const text = renderCard(card, output.style);
+    if (text === lastText) return;
+    lastText = text;
+    // Moves the cursor up over the drawn lines, and clears from there.
+    if (drawnRows > 0) output.write(`\u001b[${drawnRows}A\u001b[J`);
+    output.write(text);
+    drawnRows = countRows(text, output.style.width);
+  };
+  return {
+    async show(_place, card) {
+      if (output.redraws) draw(card);
+      else if (card.state === 'working')
+        output.write(renderCard({ state: card.state, title: card.title }, output.style));
+      else output.write(renderCard(card, output.style));
+      return { surface: 'terminal' };
+    },
+    async update(_shown, card, { final: isLast }) {
+      if (output.redraws) draw(card);
+      else if (isLast) output.write(renderCard(card, output.style));
+    },
+    // Nothing to remove: no other process shows the operations of a terminal.
+    remove: () => Promise.resolve(),
+    // Whoever asked in a terminal sees the card itself.
+    reply: () => Promise.resolve(),
+  };
+}
+
+/** The number of rows that a text takes up, as the terminal wraps long lines. */
+function countRows(text: string, width: number): number {
+  // oxlint-disable-next-line no-control-regex -- the colours of a title, which take no room
+  const lines = text.replace(/\u001b\[\d+m/g, '').split('\n');
+  return lines.slice(0, -1).reduce((rows, line) => rows + Math.max(1, Math.ceil(line.length / width)), 0);
+}

@@ -3,7 +3,7 @@ import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
 import type { GitAdapter } from './clients/git/connect.ts';
 import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
-import { configurationFaults, createConfigurationInspector } from './config/doctor.ts';
+import { configurationErrorFindings, createConfigurationInspector } from './config/doctor.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { checkConfigurationFile } from './config/load.ts';
 import type { SecretSource } from './config/schema.ts';
@@ -78,7 +78,7 @@ function readConfiguration(config: string): {
 } {
   try {
     const { loaded, faults } = checkConfigurationFile(config);
-    return { loaded, fileFindings: configurationFaults(faults) };
+    return { loaded, fileFindings: configurationErrorFindings(faults) };
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return { loaded: undefined, fileFindings: [findingsFor('Configuration').fromError('error', error)] };

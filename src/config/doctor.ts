@@ -1,7 +1,7 @@
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
-import { isOwnPath, reachesEveryPath } from '../permissions/check-permission.ts';
+import { isExclusivePath, reachesEveryPath } from '../permissions/check-permission.ts';
 import { matchesPattern } from '../permissions/patterns.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
@@ -76,7 +76,7 @@ function checkGrant(
   const everybody = to.some(
     (name) => name === '*' || (Object.hasOwn(groups, name) && groups[name]?.includes('*')),
   );
-  const wide = riskyForEverybody.filter((right) => may.includes(right));
+  const wide = riskyForEverybody.filter((permission) => may.includes(permission));
   return [
     ...(isEmpty
       ? [
@@ -165,7 +165,12 @@ function checkReach({ grants }: Configuration, secretSync: SecretReaders | undef
   return grants.flatMap((grant, index) => {
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
-    if (secretSync === undefined || !isNarrow || !may.some((right) => pathRights.includes(right))) return [];
+    if (
+      secretSync === undefined ||
+      !isNarrow ||
+      !may.some((permission) => writePermissions.includes(permission))
+    )
+      return [];
     const read = secretSync
       .externalSecrets()
       .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
@@ -177,7 +182,7 @@ function checkReach({ grants }: Configuration, secretSync: SecretReaders | undef
       sourceNamespaces: (secret: ObjectName) => secretSync.sourceNamespaces(secret),
     };
     const all = [...new Set(read)].toSorted();
-    const own = new Set(all.filter((path) => isOwnPath(namespaces, path, readers)));
+    const own = new Set(all.filter((path) => isExclusivePath(namespaces, path, readers)));
     const foreign = all.filter((path) => !own.has(path));
     const key = `grants[${index}]`;
     if (reachesEveryPath(grant)) {
@@ -203,7 +208,7 @@ function checkReach({ grants }: Configuration, secretSync: SecretReaders | undef
   });
 }
 
-const pathRights: readonly string[] = ['rotate', 'set', 'policy'];
+const writePermissions: readonly string[] = ['rotate', 'set', 'policy'];
 
 const maxPasted = 30;
 
@@ -305,7 +310,7 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
 }
 
 /** The errors of an invalid file as findings. Each names its key. */
-export function configurationFaults(faults: readonly string[]): readonly Finding[] {
+export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
   const fix = 'Fix the key that is named; docs/configuration.md describes each.';
   return faults.map((fault) => findings.error(fault, 'the configuration file', fix));
 }

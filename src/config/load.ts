@@ -52,7 +52,7 @@ export interface CheckedConfiguration {
   readonly faults: readonly string[];
 }
 
-interface Fault {
+interface Problem {
   readonly key: readonly PropertyKey[];
   /** Never quotes the value: somebody may have put a secret where its name belongs. */
   readonly wrong: string;
@@ -67,7 +67,7 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
   }
   const plain = plainObject(document);
   if (plain === undefined) return { faults: ['an alias in it has no anchor, or there are too many of them'] };
-  const describe = (faults: readonly Fault[]): readonly string[] =>
+  const describe = (faults: readonly Problem[]): readonly string[] =>
     faults.map(({ key, wrong }) => `${linePrefix(document, lines, key)}${formatKey(key)} ${wrong}`);
   const result = Configuration.safeParse(plain);
   if (!result.success) {
@@ -77,7 +77,7 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
       ),
     };
   }
-  const secrets = environment.terminal === true ? [] : secretFaults(result.data, environment);
+  const secrets = environment.terminal === true ? [] : secretProblems(result.data, environment);
   const loaded: LoadedConfiguration = {
     configuration: result.data,
     grants: toGrants(result.data),
@@ -85,7 +85,7 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
   };
   return {
     loaded,
-    faults: describe([...secrets, ...groupFaults(result.data), ...peopleFaults(result.data)]),
+    faults: describe([...secrets, ...groupProblems(result.data), ...peopleProblems(result.data)]),
   };
 }
 
@@ -146,7 +146,7 @@ function describeIssue(issue: Issue): string {
     .replace(/, received .*$/, '');
 }
 
-function secretFaults(configuration: Configuration, environment: Environment): readonly Fault[] {
+function secretProblems(configuration: Configuration, environment: Environment): readonly Problem[] {
   return namedSecrets(configuration).flatMap(([key, source]) => {
     if (source === undefined) return [];
     const what = 'env' in source ? 'names a variable that' : 'names a file that';
@@ -193,7 +193,7 @@ function toGrants({ grants, groups }: Configuration): readonly Grant[] {
 
 const bareActor = /^(?:[UW][A-Z0-9]{2,20}|\*|terminal|agent)$/;
 
-function groupFaults({ grants, groups }: Configuration): readonly Fault[] {
+function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
   return grants.flatMap(({ to }, index) =>
     to.flatMap((name, at) =>
       bareActor.test(name) || Object.hasOwn(groups, name)
@@ -210,7 +210,7 @@ function groupFaults({ grants, groups }: Configuration): readonly Fault[] {
 
 const slackUserId = /^[UW][A-Z0-9]{2,20}$/;
 
-function peopleFaults({ alerts, recovery, groups }: Configuration): readonly Fault[] {
+function peopleProblems({ alerts, recovery, groups }: Configuration): readonly Problem[] {
   const named: readonly (readonly [readonly string[], readonly string[] | undefined])[] = [
     [['alerts', 'mention'], alerts?.mention],
     [['recovery', 'shareHolders'], recovery?.shareHolders],

@@ -405,17 +405,17 @@ const Kubernetes = z
   .prefault({})
   .meta({ description: 'which cluster, and how it is reached' });
 
-const oldRights = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
+const oldPermissions = Object.keys(renamedPermissions) as (keyof typeof renamedPermissions)[];
 
 /** Accepts old names too, but doesn't suggest them. */
-const GrantedRight = z
-  .enum([...permissionNames, ...oldRights], {
+const GrantedPermission = z
+  .enum([...permissionNames, ...oldPermissions], {
     error: `Invalid option: expected one of ${permissionNames.map((name) => `"${name}"`).join('|')}`,
   })
   // Not `transform`, which would remove the default of `grants` from the JSON schema.
-  .overwrite((name) => (isOldRight(name) ? renamedPermissions[name] : name)) as z.ZodType<Permission>;
+  .overwrite((name) => (isOldPermission(name) ? renamedPermissions[name] : name)) as z.ZodType<Permission>;
 
-function isOldRight(name: string): name is keyof typeof renamedPermissions {
+function isOldPermission(name: string): name is keyof typeof renamedPermissions {
   return Object.hasOwn(renamedPermissions, name);
 }
 
@@ -423,7 +423,7 @@ const Grant = z.strictObject({
   to: z.array(z.string().min(1)).min(1).meta({
     description: 'groups of this file, Slack user ids, `*` (all full members), `terminal` or `agent`',
   }),
-  may: z.array(GrantedRight).min(1).meta({ description: 'the rights that it gives' }),
+  may: z.array(GrantedPermission).min(1).meta({ description: 'the rights that it gives' }),
   namespaces: z.array(pattern).default([]).meta({ description: 'patterns; `*` is anything' }),
   paths: z.array(pattern).optional().meta({
     description:

@@ -5,43 +5,43 @@ import { credentialsPath } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
 import { describeWrites, grantCovers } from './freeze-scope.ts';
 import { compilePattern } from './patterns.ts';
-import { describeScope, namesOf, refusal } from './permission-errors.ts';
+import { describeScope, namesOf, notPermittedError } from './permission-errors.ts';
 import type { Grant, PathReaders, Permission, Permissions, Scope } from './permissions.ts';
 
 export function permissionsFrom(grants: readonly Grant[], secretSync: PathReaders): Permissions {
   // Compiled once: a list checks thousands of secrets.
   const rules = grants.map(compileGrant);
-  const gives = (rule: Rule, right: Permission, { namespace }: Scope): boolean =>
-    rule.grant.may.has(right) && inScope(rule.namespaces, namespace);
-  const covers = (rule: Rule, right: Permission, scope: Scope): boolean =>
-    gives(rule, right, scope) && whyOutOfReach(rule, right, scope, secretSync) === undefined;
-  const allows: Permissions['allows'] = (actor, right, scope) =>
-    rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, right, scope));
-  const grantsOver = (right: Permission, scope: FreezeScope): readonly Grant[] =>
+  const gives = (rule: Rule, permission: Permission, { namespace }: Scope): boolean =>
+    rule.grant.may.has(permission) && inScope(rule.namespaces, namespace);
+  const covers = (rule: Rule, permission: Permission, scope: Scope): boolean =>
+    gives(rule, permission, scope) && whyNotCovered(rule, permission, scope, secretSync) === undefined;
+  const allows: Permissions['allows'] = (actor, permission, scope) =>
+    rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, permission, scope));
+  const grantsOver = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
     grants.filter(
-      (grant) => grant.may.has(right) && grantCovers({ ...grant, paths: namedPaths(grant) }, scope),
+      (grant) => grant.may.has(permission) && grantCovers({ ...grant, paths: namedPaths(grant) }, scope),
     );
   return {
     allows,
-    require(actor, right, scope) {
-      if (allows(actor, right, scope)) return;
+    require(actor, permission, scope) {
+      if (allows(actor, permission, scope)) return;
       // Whoever has the right in the namespace is told why it doesn't reach the path.
-      const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, right, scope));
-      const reason = near && `: ${near.grant.key} ${whyOutOfReach(near, right, scope, secretSync)}`;
-      throw refusal(
-        right,
+      const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope));
+      const reason = near && `: ${near.grant.key} ${whyNotCovered(near, permission, scope, secretSync)}`;
+      throw notPermittedError(
+        permission,
         `${describeScope(scope)}${reason ?? ''}`,
-        rules.filter((rule) => covers(rule, right, scope)).map(({ grant }) => grant),
+        rules.filter((rule) => covers(rule, permission, scope)).map(({ grant }) => grant),
         near?.grant.paths &&
           `Nobody may yet: whoever maintains the configuration can add ${scope.role === undefined ? scope.path : credentialsPath(scope.role)} to \`paths\` of ${near.grant.key}.`,
       );
     },
-    requireForFreeze(actor, right, scope) {
-      const giving = grantsOver(right, scope);
+    requireForFreeze(actor, permission, scope) {
+      const giving = grantsOver(permission, scope);
       if (!giving.some((grant) => appliesTo(grant, actor)))
-        throw refusal(right, ` ${describeWrites(scope)}`, giving);
+        throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving);
     },
-    whoMay: (right, scope) => namesOf(grantsOver(right, scope)),
+    whoMay: (permission, scope) => namesOf(grantsOver(permission, scope)),
   };
 }
 
@@ -69,25 +69,27 @@ export function reachesEveryPath({ namespaces, paths }: Pick<Grant, 'namespaces'
 }
 
 /** Undefined if the grant reaches the path, or the role. */
-function whyOutOfReach(
+function whyNotCovered(
   rule: Rule,
-  right: Permission,
+  permission: Permission,
   scope: Scope,
   secretSync: PathReaders,
 ): string | undefined {
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
   if (rule.paths !== undefined)
-    return isNamed(rule, scope) ? undefined : 'has this right here, but its `paths` leave this one out';
-  if (!writingRights.has(right)) return undefined;
+    return matchesGrantPaths(rule, scope)
+      ? undefined
+      : 'has this right here, but its `paths` leave this one out';
+  if (!writePermissions.has(permission)) return undefined;
   const readers =
     role === undefined ? secretSync.possibleReadersOf(path as VaultPath) : secretSync.readersOfRole(role);
-  const reason = whyNotOwn(rule.namespaces, readers, secretSync);
+  const reason = whyNotExclusive(rule.namespaces, readers, secretSync);
   return reason && `names no paths, and ${reason}`;
 }
 
 /** Threat: `database/**` means a folder of the KV engine, not every password of the database engine. */
-function isNamed({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
+function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
   if (role === undefined || reachesEveryPath(grant)) return inScope(paths, path);
   const place = credentialsPath(role);
   const folder = place.slice(0, -role.name.length);
@@ -99,7 +101,7 @@ function isNamed({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
  * Rights to change a value or its metadata directly. The others only look, have External Secrets read again,
  * or propose changes that people approve in Git: for those the right in the namespace is enough.
  */
-const writingRights: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
+const writePermissions: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
 
 /**
  * Undefined if a path belongs to these namespaces alone: no other namespace reads it, and Flux applies its
@@ -107,7 +109,7 @@ const writingRights: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy
  * Threat: somebody who may write an ExternalSecret points it at other people's path, and the bot writes
  * there.
  */
-function whyNotOwn(
+function whyNotExclusive(
   namespaces: readonly RegExp[],
   readers: readonly ObjectName[],
   secretSync: PathReaders,
@@ -122,9 +124,14 @@ function whyNotOwn(
 }
 
 /** Whether a grant for these namespaces, without paths, lets people write to this path. */
-export function isOwnPath(namespaces: readonly string[], path: VaultPath, secretSync: PathReaders): boolean {
+export function isExclusivePath(
+  namespaces: readonly string[],
+  path: VaultPath,
+  secretSync: PathReaders,
+): boolean {
   return (
-    whyNotOwn(namespaces.map(compilePattern), secretSync.possibleReadersOf(path), secretSync) === undefined
+    whyNotExclusive(namespaces.map(compilePattern), secretSync.possibleReadersOf(path), secretSync) ===
+    undefined
   );
 }
 

@@ -20,18 +20,18 @@ const verbs: Record<Permission, string> = {
   lease: 'ask for access',
 };
 
-export function refusal(
-  right: Permission,
+export function notPermittedError(
+  permission: Permission,
   where: string,
   grants: readonly Grant[],
-  remedy = `Nobody may: no grant in the configuration has the right \`${right}\` here. Whoever maintains it can add one.`,
+  remedy = `Nobody may: no grant in the configuration has the right \`${permission}\` here. Whoever maintains it can add one.`,
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
   const rules = plural(grantsToPeople.length, 'The rule:', 'The rules:');
   return new ChatelaineError({
     code: 'not-permitted',
     doing: 'checking your right',
-    wrong: `you may not ${verbs[right]}${where}`,
+    wrong: `you may not ${verbs[permission]}${where}`,
     state: 'Nothing was read or changed.',
     next:
       grants.length === 0

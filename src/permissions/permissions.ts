@@ -21,13 +21,13 @@ export type Permission = (typeof permissionNames)[number];
 /** Who may do what, from the configuration. Without a grant the answer is no. */
 export interface Permissions {
   /** Whether a grant gives the right in this scope. A missing namespace or path is not checked. */
-  allows(actor: Actor, right: Permission, scope: Scope): boolean;
+  allows(actor: Actor, permission: Permission, scope: Scope): boolean;
   /** Throws not-permitted, with whom to ask. */
-  require(actor: Actor, right: Permission, scope: Scope): void;
+  require(actor: Actor, permission: Permission, scope: Scope): void;
   /** Throws not-permitted unless one grant gives the right over everything that this freeze would stop. */
-  requireForFreeze(actor: Actor, right: Permission, scope: FreezeScope): void;
+  requireForFreeze(actor: Actor, permission: Permission, scope: FreezeScope): void;
   /** Who has the right over all of it, as text; empty if nobody has. */
-  whoMay(right: Permission, scope: FreezeScope): string;
+  whoMay(permission: Permission, scope: FreezeScope): string;
 }
 
 /** What a command works on: the path of a secret, and the namespace of the ExternalSecret that names it. */

@@ -24,7 +24,7 @@ export interface CertificateSearch {
 export async function findSecretOrCertificate(
   search: CertificateSearch,
   target: string,
-  right: Permission,
+  permission: Permission,
   findSecret: () => Secret,
 ): Promise<{ readonly secret: Secret } | { readonly certificate: Certificate }> {
   try {
@@ -34,7 +34,7 @@ export async function findSecretOrCertificate(
     if (!isKnownError(error, 'no-such-secret')) throw error;
     const certificate = await findCertificate(search, target);
     if (certificate === undefined) throw error;
-    search.permissions.require(search.actor, right, { namespace: certificate.namespace });
+    search.permissions.require(search.actor, permission, { namespace: certificate.namespace });
     return { certificate };
   }
 }

@@ -24,7 +24,7 @@ export interface Secrets {
    * decide between several paths of one ExternalSecret; if they can't, `paths` has all of them.
    * Throws no-such-secret, ambiguous-secret (with candidates), not-permitted.
    */
-  find(target: string, right: Permission, properties?: readonly PropertyName[]): Secret;
+  find(target: string, permission: Permission, properties?: readonly PropertyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
   all(namespace?: Namespace): readonly SyncedSecret[];
   /** Workloads that use the Secrets of these readers. */
@@ -60,14 +60,14 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
   return {
     all: (namespace) =>
       namespace === undefined ? visible() : visible().filter((each) => each.namespace === namespace),
-    find(target, right, properties = []) {
-      const found = findByName(options, target, right, visible());
-      permissions.require(actor, right, { namespace: found.namespace });
+    find(target, permission, properties = []) {
+      const found = findByName(options, target, permission, visible());
+      permissions.require(actor, permission, { namespace: found.namespace });
       const paths = choosePaths(found, properties, options.mount);
-      for (const path of paths) permissions.require(actor, right, { namespace: found.namespace, path });
+      for (const path of paths) permissions.require(actor, permission, { namespace: found.namespace, path });
       // Of several things that a secret has, the right to change one is enough; each is checked again.
-      const roles = right === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
-      for (const role of roles) permissions.require(actor, right, { namespace: found.namespace, role });
+      const roles = permission === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
+      for (const role of roles) permissions.require(actor, permission, { namespace: found.namespace, role });
       return secretOf(options, found, paths);
     },
     consumersOf: (readers) => readers.flatMap((reader) => consumersOf(workloads, reader)),
@@ -90,13 +90,14 @@ function findVisible({ actor, secretSync, permissions }: SecretsOptions): readon
   const { byActor } = last?.all === all ? last : { byActor: new Map<string, readonly SyncedSecret[]>() };
   lastVisible.set(permissions, { all, byActor });
   const key = `${actor.surface}/${actor.id}`;
-  const visible = byActor.get(key) ?? all.filter((each) => maySee(permissions, actor, each)).toSorted(byName);
+  const visible =
+    byActor.get(key) ?? all.filter((each) => canRead(permissions, actor, each)).toSorted(byName);
   byActor.set(key, visible);
   return visible;
 }
 
 /** One grant has to cover both: the namespace of one and the paths of another don't add up to a right. */
-function maySee(permissions: Permissions, actor: Actor, secret: SyncedSecret): boolean {
+function canRead(permissions: Permissions, actor: Actor, secret: SyncedSecret): boolean {
   const { namespace } = secret;
   const paths = pathsOf(secret);
   if (paths.length === 0) return permissions.allows(actor, 'read', { namespace });
@@ -126,18 +127,18 @@ function compare(a: string, b: string): number {
 function findByName(
   options: SecretsOptions,
   target: string,
-  right: Permission,
+  permission: Permission,
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
   const prefix = `${options.mount}/`;
   if (!target.includes('/')) return findByShortName(target, visible);
   if (!target.startsWith(prefix) || visible.some((each) => formatObjectName(each) === target))
-    return findByFullName(options, target, right, visible);
+    return findByFullName(options, target, permission, visible);
   const path = target.slice(prefix.length);
   const readers = visible.filter((each) => pathsOf(each).some((read) => lowerCase(read) === path));
   // Several may read it. The one that is named like the path is meant.
   const found = readers.find((each) => formatObjectName(each) === path) ?? onlyOne(target, readers);
-  return found ?? findByName(options, path, right, visible);
+  return found ?? findByName(options, path, permission, visible);
 }
 
 /** Undefined if there is none. Throws ambiguous-secret. */
@@ -157,7 +158,7 @@ function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret |
 function findByFullName(
   { actor, secretSync, permissions }: SecretsOptions,
   target: string,
-  right: Permission,
+  permission: Permission,
   visible: readonly SyncedSecret[],
 ): SyncedSecret {
   const [first = '', second = '', ...more] = target.split('/');
@@ -165,7 +166,7 @@ function findByFullName(
   const name = ResourceName.safeParse(second);
   if (!namespace.success || !name.success || more.length > 0) throw invalidTarget(target);
   // The right is checked first: without it nobody learns what is in the namespace.
-  permissions.require(actor, right, { namespace: namespace.data });
+  permissions.require(actor, permission, { namespace: namespace.data });
   const objectName = { namespace: namespace.data, name: name.data };
   const makes = (each: SyncedSecret): boolean =>
     each.namespace === objectName.namespace && each.targetSecret === objectName.name;
@@ -204,7 +205,7 @@ function similarNames(
   actor: Actor,
   name: ObjectName,
 ): readonly string[] {
-  const visible = secretSync.externalSecrets().filter((each) => maySee(permissions, actor, each));
+  const visible = secretSync.externalSecrets().filter((each) => canRead(permissions, actor, each));
   const same = visible.filter((each) => each.name === name.name).map(formatObjectName);
   return same.length > 0 ? same : closestMatches(formatObjectName(name), visible.map(formatObjectName));
 }

@@ -5,7 +5,7 @@ import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
 import { Acknowledger } from './acknowledge.ts';
 import { answerLine } from './answer-command.ts';
 import { commandFromForm } from './answer-form.ts';
-import { slackFault, toSlackError } from './api-errors.ts';
+import { describeSlackFailure, toSlackError } from './api-errors.ts';
 import { buildForm, fieldPrefix } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
@@ -50,7 +50,7 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   const view = renderDetails(text);
   await reportErrors(context, interaction, async () => {
     await context.call('views.open', { trigger_id: interaction.triggerId, view }).catch((error: unknown) => {
-      throw slackFault(toSlackError(error), 'showing the details', 'Nothing changed.');
+      throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing changed.');
     });
   });
 }

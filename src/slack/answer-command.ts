@@ -3,7 +3,7 @@ import { Acknowledger } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
-import { complete, openForm } from './open-form.ts';
+import { nothingMissing, openForm } from './open-form.ts';
 import type { SlashCommand } from './payloads.ts';
 import { replyPrivately, reportErrors } from './reply.ts';
 import { runCommand } from './run-command.ts';
@@ -53,7 +53,7 @@ export async function answerLine(
     if (reading.kind === 'answer') await replyPrivately(context, interaction, reading.card);
     else if (reading.kind === 'ask') await openForm(context, interaction, reading, [...leadingWords, line]);
     else if (interaction.opensForm === true)
-      await openForm(context, interaction, { ...complete, ...reading }, [line]);
+      await openForm(context, interaction, { ...nothingMissing, ...reading }, [line]);
     else await runCommand(context, interaction, reading, actor);
   });
 }

@@ -30,19 +30,19 @@ export async function answerEvent(
 
 async function answerMessage(
   context: SlackContext,
-  said: Message,
+  posted: Message,
   slashCommands: Readonly<Record<string, string>>,
   acknowledger: Acknowledger,
 ): Promise<void> {
-  const { user, ts } = said;
+  const { user, ts } = posted;
   // The same in every replica, and however often Slack delivers it.
-  const deliveryId = createDeliveryId({ trigger: `${said.channel} ${ts}`, team: '', user });
+  const deliveryId = createDeliveryId({ trigger: `${posted.channel} ${ts}`, team: '', user });
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
-  const isDirect = said.type === 'message';
+  const isDirect = posted.type === 'message';
   const interaction: Interaction = {
-    claimedUser: { user, team: said.user_team },
-    channel: isDirect ? undefined : said.channel,
-    thread: said.thread_ts,
+    claimedUser: { user, team: posted.user_team },
+    channel: isDirect ? undefined : posted.channel,
+    thread: posted.thread_ts,
     message: isDirect ? undefined : ts,
     triggerId: undefined,
     responseUrl: undefined,
@@ -57,7 +57,7 @@ async function answerMessage(
       },
     },
   };
-  const text = readSlackText(said.text);
+  const text = readSlackText(posted.text);
   if (pastedKeyRefusal(text) !== undefined) return answerLine(context, interaction, [], text);
   const line = isDirect ? text : textAfterMention(text, context.botUserId());
   const { words, rest } = readRequest(context.dispatcher.commands, line, slashCommands);
@@ -67,8 +67,8 @@ async function answerMessage(
 /** Threat: somebody who tells others about a command (“don’t ask @chatelaine secret remove …”), and runs it. */
 function textAfterMention(text: string, botUserId: string | undefined): string {
   const mention = `@${botUserId}`;
-  const said = text.trim();
-  return said.startsWith(mention) ? said.slice(mention.length).replace(/^[\s:,]+/, '') : '';
+  const posted = text.trim();
+  return posted.startsWith(mention) ? posted.slice(mention.length).replace(/^[\s:,]+/, '') : '';
 }
 
 /** The first words of a command, and the rest of the line. Whatever is none asks for help. */

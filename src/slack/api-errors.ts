@@ -68,7 +68,7 @@ function safeCode(code: unknown, otherwise: string): string {
 }
 
 /** Puts a Slack error into words for people. `state` says how things are now. */
-export function slackFault(slackError: SlackError, doing: string, state: string): ChatelaineError {
+export function describeSlackFailure(slackError: SlackError, doing: string, state: string): ChatelaineError {
   const refused = slackError.kind === 'refused';
   return new ChatelaineError({
     code: refused ? 'slack-refused' : 'slack-unreachable',

@@ -5,9 +5,9 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { MessageRef, OperationSurface, ReplyTarget } from '../ports/surface.ts';
 import type { SlackCall } from './api-client.ts';
-import { SlackError, slackFault, toSlackError } from './api-errors.ts';
+import { describeSlackFailure, SlackError, toSlackError } from './api-errors.ts';
 import { EditQueue } from './edit-queue.ts';
-import { createEditBudget } from './edit-rate-limit.ts';
+import { createEditRateLimit } from './edit-rate-limit.ts';
 import type { Posted, PostedCard, Poster } from './post.ts';
 import { noPreviewsOrMentions, sendCard } from './post.ts';
 
@@ -29,7 +29,7 @@ const noAccessCodes = new Set([
   'messages_tab_disabled',
 ]);
 
-export interface Elsewhere {
+export interface DirectMessageFallback {
   readonly channel: string;
   readonly user: string;
   /** Why Slack refused the card. */
@@ -37,7 +37,10 @@ export interface Elsewhere {
 }
 
 /** Said in the channel where somebody asked and would see nothing. */
-export function elsewhereCard({ channel, code }: Elsewhere, botUser: string | undefined): Card {
+export function directMessageNotice(
+  { channel, code }: DirectMessageFallback,
+  botUser: string | undefined,
+): Card {
   // Nobody can be invited into a conversation of two, and an archived channel takes no messages.
   const canInvite =
     ['not_in_channel', 'channel_not_found'].includes(code) &&
@@ -77,11 +80,11 @@ export function createCardSurface(options: {
   readonly log: Log;
   readonly editsPerMinute: number;
   /** Told when a card went to the person, since the bot can't post where they asked. */
-  readonly onElsewhere?: (asked: Elsewhere) => void;
+  readonly onDirectMessage?: (asked: DirectMessageFallback) => void;
 }): CardSurface {
   const { call, poster, clock, log } = options;
   const queue = new EditQueue({
-    budget: createEditBudget(options.editsPerMinute, () => clock.monotonic()),
+    budget: createEditRateLimit(options.editsPerMinute, () => clock.monotonic()),
     clock,
     log,
     async send(key, card) {
@@ -98,14 +101,14 @@ export function createCardSurface(options: {
     name: string | undefined,
   ): Promise<PostedCard> => {
     if (channel === undefined) {
-      if (user === undefined) throw foreignTarget();
+      if (user === undefined) throw notSlackTargetError();
       return poster.postToPerson(user, card, signal, { name, thread });
     }
     return poster.post(channel, card, signal, { name, thread }).catch(async (error: unknown) => {
       const { code } = toSlackError(error);
       if (user === undefined || !noAccessCodes.has(code)) throw error;
       const posted = await poster.postToPerson(user, card, signal, { name });
-      options.onElsewhere?.({ channel, user, code });
+      options.onDirectMessage?.({ channel, user, code });
       return posted;
     });
   };
@@ -122,7 +125,7 @@ export function createCardSurface(options: {
         return shown;
       } catch (error) {
         if (error instanceof ChatelaineError) throw error;
-        throw slackFault(
+        throw describeSlackFailure(
           toSlackError(error),
           'showing the card in Slack',
           'The work goes on without a card.',
@@ -131,18 +134,18 @@ export function createCardSurface(options: {
     },
     async update(shown, card, change, call) {
       const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw foreignTarget();
+      if (!ref.success) throw notSlackTargetError();
       const key = editKey(ref.data);
       if (change.final) await waitForEdit(queue.finish(key, card, change), call);
       else queue.update(key, card, change);
     },
     async remove(shown) {
       const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw foreignTarget();
+      if (!ref.success) throw notSlackTargetError();
       const { channel, ts } = ref.data;
       await call('chat.delete', { channel, ts }).catch((error: unknown) => {
         if (toSlackError(error).code === 'message_not_found') return;
-        throw slackFault(
+        throw describeSlackFailure(
           toSlackError(error),
           'removing a card from Slack',
           'It says that work goes on which another card shows.',
@@ -151,10 +154,10 @@ export function createCardSurface(options: {
     },
     async reply(shown, card, { signal }, name) {
       const ref = SlackMessageRef.safeParse(shown);
-      if (!ref.success) throw foreignTarget();
+      if (!ref.success) throw notSlackTargetError();
       const { channel, ts, thread = ts } = ref.data;
       await poster.post(channel, card, signal, { thread, name }).catch((error: unknown) => {
-        throw slackFault(
+        throw describeSlackFailure(
           toSlackError(error),
           'adding to a thread in Slack',
           'The message above it stays as it is.',
@@ -203,10 +206,10 @@ type SlackReplyTarget = z.infer<typeof SlackReplyTarget>;
 function readReplyTarget(target: ReplyTarget): SlackReplyTarget {
   const read = SlackReplyTarget.safeParse(target);
   if (read.success) return read.data;
-  throw foreignTarget();
+  throw notSlackTargetError();
 }
 
-function foreignTarget(): ChatelaineError {
+function notSlackTargetError(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'showing a card in Slack',
@@ -238,7 +241,11 @@ async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void>
     await Promise.race([edit, aborted]);
   } catch (error) {
     if (error instanceof ChatelaineError) throw error;
-    throw slackFault(error as SlackError, doing, 'The work has ended, but its card is out of date.');
+    throw describeSlackFailure(
+      error as SlackError,
+      doing,
+      'The work has ended, but its card is out of date.',
+    );
   } finally {
     if (stop !== undefined) signal.removeEventListener('abort', stop);
     edit.catch(() => undefined);

@@ -9,9 +9,9 @@ import type { OperationSurface, StoredRequest } from '../ports/surface.ts';
 import type { Fetch } from './api-client.ts';
 import { createSlackCall } from './api-client.ts';
 import { createBoltLogger } from './bolt-logger.ts';
-import { createCardSurface, elsewhereCard } from './card-surface.ts';
+import { createCardSurface, directMessageNotice } from './card-surface.ts';
 import type { SlackContext } from './context.ts';
-import { placeKey } from './context.ts';
+import { channelUserKey } from './context.ts';
 import { createDeliveries } from './deduplicate.ts';
 import { refreshHomes } from './home-tab.ts';
 import { createIdentity } from './identity.ts';
@@ -99,10 +99,10 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
     clock,
     log,
     editsPerMinute: options.editsPerMinute ?? 40,
-    onElsewhere(asked) {
-      const responseUrl = responseUrls.get(placeKey(asked));
+    onDirectMessage(asked) {
+      const responseUrl = responseUrls.get(channelUserKey(asked));
       if (responseUrl === undefined) return;
-      const card = elsewhereCard(asked, identity.botUserId());
+      const card = directMessageNotice(asked, identity.botUserId());
       void work.track(notify({ user: asked.user, responseUrl }, card, shutdown.signal));
     },
   });

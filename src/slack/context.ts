@@ -29,7 +29,7 @@ export interface SlackContext {
   readonly botUserId: () => string | undefined;
   /**
    * Response URL of the command that opened a form, by view id, and of the newest command of a person in a channel, by
-   * `placeKey`. It reaches that person in any channel.
+   * `channelUserKey`. It reaches that person in any channel.
    */
   readonly responseUrls: LRUCache<string, string>;
   /** What the pages of people's Home tabs showed last, by person. */
@@ -77,6 +77,12 @@ export interface Interaction {
   readonly opensForm?: boolean;
 }
 
-export function placeKey({ channel, user }: { readonly channel: string; readonly user: string }): string {
+export function channelUserKey({
+  channel,
+  user,
+}: {
+  readonly channel: string;
+  readonly user: string;
+}): string {
   return `${channel}/${user}`;
 }

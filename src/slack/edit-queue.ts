@@ -6,10 +6,10 @@ import type { Card } from '../core/card.ts';
 import type { Log } from '../core/log.ts';
 import type { CardChange } from '../ports/surface.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
-import type { EditBudget } from './edit-rate-limit.ts';
+import type { EditRateLimit } from './edit-rate-limit.ts';
 
 export interface EditQueueOptions {
-  readonly budget: EditBudget;
+  readonly budget: EditRateLimit;
   readonly clock: Clock;
   readonly log: Log;
   /** Sends one edit; throws `SlackError`. */

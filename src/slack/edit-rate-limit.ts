@@ -4,7 +4,7 @@ import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
 
 /** The rate limit for edits, shared by all cards. It adapts to Slack's refusals. */
-export interface EditBudget {
+export interface EditRateLimit {
   /** Milliseconds until an edit may be sent. `last`: may use what is reserved for final states. */
   msUntilFree(last: boolean): number;
   /** Only one after a failure, to find out whether Slack is back. */
@@ -27,7 +27,7 @@ const unansweredBackoff: Backoff = { initialMs: 500, maxMs: 10_000 };
  * A token bucket. A quarter of a minute's edits can go at once, and half of these are reserved for final
  * states. At 40 a minute, even the first minute with its burst stays within Slack's 50.
  */
-export function createEditBudget(perMinute: number, now: () => number): EditBudget {
+export function createEditRateLimit(perMinute: number, now: () => number): EditRateLimit {
   const capacity = Math.max(2, Math.floor(perMinute / 4));
   const reserved = Math.floor(capacity / 2);
   let rate = perMinute;

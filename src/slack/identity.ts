@@ -7,7 +7,7 @@ import type { Clock } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { SlackCall } from './api-client.ts';
-import { slackFault, toSlackError } from './api-errors.ts';
+import { describeSlackFailure, toSlackError } from './api-errors.ts';
 
 /** The bot's account and workspace, from `auth.test`. */
 export interface Identity {
@@ -70,7 +70,7 @@ export function createIdentity(options: {
         if (error instanceof ChatelaineError) throw error;
         const why = toSlackError(error);
         if (why.kind === 'refused')
-          throw slackFault(why, 'logging in to Slack', 'Nothing is received from Slack.');
+          throw describeSlackFailure(why, 'logging in to Slack', 'Nothing is received from Slack.');
         problem = describe(error);
         options.log.warn({ reason: problem }, 'Slack identity not known yet');
         void retryInBackground(signal);

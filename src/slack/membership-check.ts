@@ -69,7 +69,7 @@ export function createMemberCheck(options: {
   const pending = new Map<string, Promise<Actor>>();
 
   async function fetchMember(user: string, teamId: string): Promise<Actor> {
-    const info = UserInfo.safeParse(await options.call('users.info', { user }).catch(unknownPerson));
+    const info = UserInfo.safeParse(await options.call('users.info', { user }).catch(ignoreUnknownUser));
     if (!info.success || info.data.user.id !== user || !belongsTo(info.data, teamId)) {
       members.delete(user);
       throw notMember();
@@ -84,7 +84,7 @@ export function createMemberCheck(options: {
   return {
     async check({ user, team }) {
       const teamId = options.teamId();
-      if (teamId === undefined) throw slackDidNotSay('which workspace this is');
+      if (teamId === undefined) throw unconfirmedError('which workspace this is');
       if (team !== undefined && team !== teamId) throw notMember();
       const known = members.get(user);
       if (known !== undefined && options.clock.monotonic() - known.at < memberCacheMs) return known.actor;
@@ -103,17 +103,17 @@ export function createMemberCheck(options: {
 }
 
 /** An unknown id is not a member. Any other error leaves the question open. */
-function unknownPerson(error: unknown): undefined {
+function ignoreUnknownUser(error: unknown): undefined {
   const slackError = toSlackError(error);
   if (isUnknownPerson(slackError)) return undefined;
-  throw slackDidNotSay(`who you are (${slackError.code})`);
+  throw unconfirmedError(`who you are (${slackError.code})`);
 }
 
 export function isUnknownPerson({ code }: SlackError): boolean {
   return ['user_not_found', 'user_not_visible', 'users_not_found'].includes(code);
 }
 
-function slackDidNotSay(what: string): ChatelaineError {
+function unconfirmedError(what: string): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: 'checking who asks',

@@ -7,10 +7,13 @@ import { buildForm } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { replyPrivately } from './reply.ts';
 
-type Ask = Pick<Extract<ParseResult, { kind: 'ask' }>, 'command' | 'given' | 'why' | 'problems' | 'card'>;
+type FormRequest = Pick<
+  Extract<ParseResult, { kind: 'ask' }>,
+  'command' | 'given' | 'why' | 'problems' | 'card'
+>;
 
 /** The rest of a form in which nothing is missing. */
-export const complete: Omit<Ask, 'command' | 'given'> = {
+export const nothingMissing: Omit<FormRequest, 'command' | 'given'> = {
   why: '',
   problems: {},
   card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing changed.'] },
@@ -25,7 +28,7 @@ const OpenedView = z.object({ view: z.object({ id: z.string() }) });
 export async function openForm(
   context: SlackContext,
   interaction: Interaction,
-  ask: Ask,
+  ask: FormRequest,
   asked: readonly string[],
 ): Promise<void> {
   const { command, given, why, problems } = ask;

@@ -95,12 +95,12 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
     const givenUp = Promise.withResolvers<never>();
     let started = false;
     const start = async (): Promise<T> => {
-      if (signal.aborted) throw turnMissed();
+      if (signal.aborted) throw abortedInQueue();
       started = true;
       return work();
     };
     const giveUp = (): void => {
-      if (!started) givenUp.reject(turnMissed());
+      if (!started) givenUp.reject(abortedInQueue());
     };
     const turn = (turns.get(channel) ?? Promise.resolve()).then(start);
     const settled: Promise<unknown> = turn
@@ -180,7 +180,7 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
   };
 }
 
-function turnMissed(): SlackError {
+function abortedInQueue(): SlackError {
   return new SlackError('unsent', 'no_turn');
 }
 

@@ -6,7 +6,7 @@ import { ChatelaineError, describeUnknown } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Fetch } from './api-client.ts';
 import { clientOptions } from './api-client.ts';
-import { slackFault, toSlackError } from './api-errors.ts';
+import { describeSlackFailure, toSlackError } from './api-errors.ts';
 import { createHttpReceiver } from './http-receiver.ts';
 import type { Identity } from './identity.ts';
 import { superviseConnection } from './socket.ts';
@@ -84,7 +84,7 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
       } catch (error) {
         await stop();
         const refused = error instanceof AggregateError ? (error.errors[0] as unknown) : error;
-        throw slackFault(
+        throw describeSlackFailure(
           toSlackError(refused),
           'opening Slack connections',
           'Nothing is received from Slack.',
@@ -153,7 +153,7 @@ function receiveOverHttp(options: ReceiveOptions, mode: Extract<SlackMode, { mod
     async start() {
       await app.init();
       const server = await receiver.start(mode.port, requestTimeouts).catch((error: unknown) => {
-        throw portFault(mode.port, describeUnknown(error));
+        throw portError(mode.port, describeUnknown(error));
       });
       server.maxConnections = maxConnections;
       listening = true;
@@ -177,7 +177,7 @@ const requestTimeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connect
 
 const maxConnections = 64;
 
-function portFault(port: number, why: string): ChatelaineError {
+function portError(port: number, why: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `listening for Slack on port ${port}`,

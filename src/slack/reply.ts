@@ -27,7 +27,7 @@ export async function reportErrors(
       },
       'request refused',
     );
-    if (isKnownError(error, 'slack-unreachable') && (await isAnsweredElsewhere(context, interaction))) return;
+    if (isKnownError(error, 'slack-unreachable') && (await leaveToOtherPod(context, interaction))) return;
     await replyPrivately(context, interaction, errorCard(fault, requestIdOf(interaction.deliveryId)));
   }
 }
@@ -35,7 +35,7 @@ export async function reportErrors(
 const refusalTimeoutMs = 1_000;
 
 /** Slack may deliver a request to two replicas. What failed here for a moment may have worked there. */
-async function isAnsweredElsewhere(
+async function leaveToOtherPod(
   { dispatcher, clock }: SlackContext,
   { claimedUser: { user }, deliveryId }: Interaction,
 ): Promise<boolean> {

@@ -14,7 +14,7 @@ import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Acknowledgement } from './acknowledge.ts';
 import { replaceForm } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
-import { placeKey } from './context.ts';
+import { channelUserKey } from './context.ts';
 import { errorsAt } from './form-errors.ts';
 import type { FormView } from './payloads.ts';
 import { replyPrivately } from './reply.ts';
@@ -33,7 +33,7 @@ export async function runCommand(
 ): Promise<void> {
   const { channel, responseUrl } = interaction;
   if (channel !== undefined && responseUrl !== undefined)
-    context.responseUrls.set(placeKey({ channel, user: actor.id }), responseUrl);
+    context.responseUrls.set(channelUserKey({ channel, user: actor.id }), responseUrl);
   const request = {
     command: ready.command,
     given: ready.given,
@@ -42,9 +42,9 @@ export async function runCommand(
     deliveryId: interaction.deliveryId,
     signal: context.signal,
   };
-  let kept: StoredRequest | undefined;
+  let stored: StoredRequest | undefined;
   try {
-    kept = await context.dispatcher.receive(request);
+    stored = await context.dispatcher.receive(request);
   } catch (error) {
     if (!isKnownError(error)) throw error;
     const card = refusedCard(request, error, requestIdOf(interaction.deliveryId));
@@ -52,22 +52,22 @@ export async function runCommand(
   }
   const { form, acknowledger } = interaction;
   const waitMs = timeLeftMs(context, interaction);
-  if (kept === undefined) {
+  if (stored === undefined) {
     // Another replica has it, and what that one says of a form must come first: this closes it.
     if (waitMs > 0) await context.clock.sleep(waitMs, context.signal).catch(() => undefined);
     await acknowledger.acknowledge();
   } else if (form !== undefined && waitMs > 0) {
     await context.waitForTurn();
-    await runSubmitted(context, { ...interaction, form }, request, kept);
+    await runSubmitted(context, { ...interaction, form }, request, stored);
   } else if (await acknowledger.acknowledge()) {
     await context.waitForTurn();
-    const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, kept) });
-    await showAnswer(context, interaction, kept, card);
+    const { card } = await context.dispatcher.run({ ...request, signal: signalOf(context, stored) });
+    await showAnswer(context, interaction, stored, card);
   } else {
     await showAnswer(
       context,
       { ...interaction, acknowledger: noAcknowledger },
-      kept,
+      stored,
       unacknowledgedCard(request),
     );
   }
@@ -104,7 +104,7 @@ async function runSubmitted(
   context: SlackContext,
   interaction: Interaction & { readonly form: FormView },
   request: DispatchRequest,
-  kept: StoredRequest,
+  stored: StoredRequest,
 ): Promise<void> {
   const { acknowledger, form } = interaction;
   let isClosed = false;
@@ -112,20 +112,20 @@ async function runSubmitted(
     isClosed = true;
     return acknowledger.acknowledge();
   };
-  const signal = signalOf(context, kept);
+  const signal = signalOf(context, stored);
   const running = context.dispatcher.run({ ...request, signal, mayBegin: close });
   const early = await waitAtMost(context.clock, timeLeftMs(context, interaction), running);
   // After an abort another replica has the last word.
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
     // First, or another replica would run later what the person thinks was refused.
-    await closeStoredRequest(context, kept);
-    const isShown = await acknowledger.acknowledge(refusalIn(form, request, early.refusal));
+    await closeStoredRequest(context, stored);
+    const isShown = await acknowledger.acknowledge(showRefusalInForm(form, request, early.refusal));
     // Any later, a replica that has a copy may have closed the form.
     if (isShown && timeLeftMs(context, interaction) > 0) return;
   }
   const isAcknowledged = await close();
   const card = lateCard(request, await running, isAcknowledged);
-  await showAnswer(context, { ...interaction, acknowledger: noAcknowledger }, kept, card);
+  await showAnswer(context, { ...interaction, acknowledger: noAcknowledger }, stored, card);
 }
 
 /** The answer to a form, as a message. */
@@ -136,17 +136,21 @@ function lateCard(
 ): Card | undefined {
   if (card === undefined || refusal === undefined) return card;
   // What has no journal, and was refused here, may have worked in another replica.
-  return isAcknowledged || isJournaled(request.command) ? withForm(card, request) : undefined;
+  return isAcknowledged || isJournaled(request.command) ? withBackToFormButton(card, request) : undefined;
 }
 
 /** Keeps the form open, with the refusal at the field that it is about. */
-function refusalIn(form: FormView, { command }: DispatchRequest, error: ChatelaineError): Acknowledgement {
+function showRefusalInForm(
+  form: FormView,
+  { command }: DispatchRequest,
+  error: ChatelaineError,
+): Acknowledgement {
   const { wrong, next, argument = command.positional[0] ?? '' } = error;
   const problem = `${sentence(wrong)} ${next}`.replaceAll('`', '');
   return errorsAt(form, { [argument]: problem }) ?? replaceForm(errorCard(error));
 }
 
-function withForm(card: Card, { command, given }: DispatchRequest): Card {
+function withBackToFormButton(card: Card, { command, given }: DispatchRequest): Card {
   const again = {
     label: 'Back to the form',
     command: typedCommand(command, given).slice(1),
@@ -165,51 +169,51 @@ function replyTargetOf({ claimedUser, channel, thread, message }: Interaction): 
   };
 }
 
-function signalOf(context: SlackContext, kept: StoredRequest): AbortSignal {
-  return AbortSignal.any([context.signal, kept.signal]);
+function signalOf(context: SlackContext, stored: StoredRequest): AbortSignal {
+  return AbortSignal.any([context.signal, stored.signal]);
 }
 
 /** Answers a request that was received by a replica that has since died. */
-export async function resumeStoredRequest(context: SlackContext, kept: StoredRequest): Promise<void> {
+export async function resumeStoredRequest(context: SlackContext, stored: StoredRequest): Promise<void> {
   const interaction: Interaction = {
-    claimedUser: { user: kept.actor.id },
-    channel: kept.replyTo['channel'],
-    thread: kept.replyTo['thread'],
+    claimedUser: { user: stored.actor.id },
+    channel: stored.replyTo['channel'],
+    thread: stored.replyTo['thread'],
     triggerId: undefined,
     responseUrl: undefined,
-    deliveryId: kept.requestId,
+    deliveryId: stored.requestId,
     acknowledger: noAcknowledger,
   };
-  const card = kept.answer ?? (await context.dispatcher.resume(kept, signalOf(context, kept))).card;
-  await showAnswer(context, interaction, kept, card);
+  const card = stored.answer ?? (await context.dispatcher.resume(stored, signalOf(context, stored))).card;
+  await showAnswer(context, interaction, stored, card);
 }
 
 /** Sends the answer to that person only. An operation shows its own card. */
 async function showAnswer(
   context: SlackContext,
   interaction: Interaction,
-  kept: StoredRequest,
+  stored: StoredRequest,
   card: Card | undefined,
 ): Promise<void> {
   // Whatever this answer says, another replica takes the request over.
   if (context.signal.aborted) return;
   try {
     if (card !== undefined) {
-      await kept.keepAnswer(card);
+      await stored.keepAnswer(card);
       await replyPrivately(context, interaction, card);
     }
   } catch (error) {
     if (!isHandover(error)) throw error;
     return;
   }
-  await closeStoredRequest(context, kept);
+  await closeStoredRequest(context, stored);
 }
 
 /** What another replica has taken over is answered there, so nobody is told of it here. */
-async function closeStoredRequest(context: SlackContext, kept: StoredRequest): Promise<void> {
+async function closeStoredRequest(context: SlackContext, stored: StoredRequest): Promise<void> {
   try {
     // Slack may have been unreachable until this replica was stopped.
-    if (!context.signal.aborted) await kept.close();
+    if (!context.signal.aborted) await stored.close();
   } catch (error) {
     if (!isHandover(error)) throw error;
   }

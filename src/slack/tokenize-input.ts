@@ -78,7 +78,7 @@ function readQuoted(text: string, from: number): Word | undefined {
   let content = '';
   for (let at = from + all.length; at < text.length; at += 1) {
     const character = text.charAt(at);
-    if (character === '\\' && isQuoted(text.charAt(at + 1))) {
+    if (character === '\\' && isEscapable(text.charAt(at + 1))) {
       content += text.charAt(at + 1);
       at += 1;
     } else if (family.includes(character) && endsWord(text, at + 1)) {
@@ -90,7 +90,7 @@ function readQuoted(text: string, from: number): Word | undefined {
   return { text: quote };
 }
 
-function isQuoted(character: string): boolean {
+function isEscapable(character: string): boolean {
   return character !== '' && (character === '\\' || (doubleQuotes + singleQuotes).includes(character));
 }
 

@@ -1,6 +1,6 @@
 /** Separates the global flags on the command line from the command. */
 
-export type CliReading =
+export type ParsedCommandLine =
   | { readonly kind: 'run'; readonly options: CliOptions }
   | { readonly kind: 'wrong'; readonly why: string };
 
@@ -14,7 +14,7 @@ export interface CliOptions {
 export function readCommandLine(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-): CliReading {
+): ParsedCommandLine {
   // Everything after `--` belongs to the command, whatever it looks like.
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   const { words, flags, flagWithoutValue } = parseFlags(argv.slice(0, end));

@@ -28,11 +28,11 @@ export function answerWithoutConfiguration(
   if (reading.kind !== 'answer') return undefined;
   const isOverview = words.length === 1 && /^(?:--)?help$/.test(words[0] ?? '');
   if (!isOverview) return reportUsage(reading.card, reading.code);
-  return reportUsage({ ...reading.card, fields: [...(reading.card.fields ?? []), ...ownCommands] });
+  return reportUsage({ ...reading.card, fields: [...(reading.card.fields ?? []), ...terminalOnlyCommands] });
 }
 
 /** What there is in a terminal alone. */
-const ownCommands: readonly Field[] = [
+const terminalOnlyCommands: readonly Field[] = [
   { label: 'init', value: 'Look at your cluster, and write the files that have Flux install Chatelaine' },
   { label: 'init vault', value: 'Let Vault know the bot' },
   { label: 'doctor', value: 'The same as /vault doctor, also before the bot starts' },

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { configurationFaults, createConfigurationInspector } from '../../src/config/doctor.ts';
+import { configurationErrorFindings, createConfigurationInspector } from '../../src/config/doctor.ts';
 import { checkConfigurationFile, readConfiguration } from '../../src/config/load.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 
@@ -166,7 +166,7 @@ describe('an invalid file', () => {
     );
     expect(loaded?.configuration.vault.address).toBe(vault.address);
     expect(faults).toHaveLength(3);
-    expect(configurationFaults(faults)).toEqual(
+    expect(configurationErrorFindings(faults)).toEqual(
       faults.map((what) => ({
         area: 'Configuration',
         state: 'error',

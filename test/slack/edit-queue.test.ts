@@ -4,7 +4,7 @@ import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { SlackError } from '../../src/slack/api-errors.ts';
 import { EditQueue } from '../../src/slack/edit-queue.ts';
-import { createEditBudget } from '../../src/slack/edit-rate-limit.ts';
+import { createEditRateLimit } from '../../src/slack/edit-rate-limit.ts';
 import type { ManualClock } from './manual-clock.ts';
 import { manualClock } from './manual-clock.ts';
 
@@ -26,7 +26,7 @@ function start(answer: (key: string, title: string) => Promise<void> = async () 
   const clock = manualClock();
   const sent: Sent[] = [];
   const queue = new EditQueue({
-    budget: createEditBudget(40, () => clock.monotonic()),
+    budget: createEditRateLimit(40, () => clock.monotonic()),
     clock,
     log: silentLog,
     async send(key, each) {

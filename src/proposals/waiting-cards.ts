@@ -4,7 +4,7 @@ import type { Card, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
 import type { BlockingFreeze } from '../freeze/freeze.ts';
 import { thawCommand, unreadableRemedy } from '../freeze/freeze.ts';
-import { describeWritesFirst } from '../permissions/scope.ts';
+import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';
 

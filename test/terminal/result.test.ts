@@ -5,7 +5,8 @@ import { runCli } from '../../src/terminal/cli.ts';
 import { reportAnswer } from '../../src/terminal/result.ts';
 import { externalSecret, workload } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
-import { canary, type House, mediaPerson, openHouse, shownText, syncPerson } from '../support/house.ts';
+import type { House } from '../support/house.ts';
+import { canary, mediaPerson, openHouse, shownText, syncPerson } from '../support/house.ts';
 import { addUsersInTurn, logins } from '../support/users-in-turn.ts';
 
 interface Printed {

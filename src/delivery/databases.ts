@@ -64,7 +64,7 @@ export function isSetInDatabase(
   const { ofApps, ofServers, byHand } = atStart;
   return (
     [...ofApps, ...ofServers, ...byHand].includes(name) ||
-    users.some(({ password, final }) => final === undefined && password.includes(name))
+    users.some(({ password, updateBlocker }) => updateBlocker === undefined && password.includes(name))
   );
 }
 
@@ -73,8 +73,8 @@ export function locksOut(name: PropertyName, { users, atStart }: DatabaseSide): 
   return (
     [...atStart.byHand, ...atStart.ofSuperuser, ...atStart.takenOnce].includes(name) ||
     users.some(
-      ({ username, password, final }) =>
-        username.includes(name) || (final !== undefined && password.includes(name)),
+      ({ username, password, updateBlocker }) =>
+        username.includes(name) || (updateBlocker !== undefined && password.includes(name)),
     )
   );
 }
@@ -101,14 +101,14 @@ export function assertNotLockedOut(
       `Another name is a change in Git: ${operator}’s ${kind} ${formatObjectName(named)} has it, too.`,
     );
   }
-  const unnoticed = users.find(({ final }) => final !== undefined);
-  if (unnoticed?.final !== undefined) {
-    const { password, server, final } = unnoticed;
+  const unnoticed = users.find(({ updateBlocker }) => updateBlocker !== undefined);
+  if (unnoticed?.updateBlocker !== undefined) {
+    const { password, server, updateBlocker } = unnoticed;
     throw refuse(
-      `${server} would keep the old ${password.join(', ')}: ${final.why}`,
-      final.isAdoptable
-        ? say`Have that proposed: ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. It would ${final.fix}. Then rotate it again.`
-        : `In Git, ${final.fix}. Then rotate it again.`,
+      `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
+      updateBlocker.isAdoptable
+        ? say`Have that proposed: ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. It would ${updateBlocker.fix}. Then rotate it again.`
+        : `In Git, ${updateBlocker.fix}. Then rotate it again.`,
     );
   }
   const [superuser] = atStart.ofSuperuser;
@@ -245,8 +245,11 @@ export function planDatabaseUsers(
   isRestartForced: boolean,
 ): DatabaseUserProgress[] {
   return carriers.users.flatMap((each) => {
-    const { kind, namespace, name, user, operator, server, reader, final, problem } = each;
-    const why = final === undefined ? problem : `${final.why}; to change that, ${final.fix} in Git`;
+    const { kind, namespace, name, user, operator, server, reader, updateBlocker, problem } = each;
+    const why =
+      updateBlocker === undefined
+        ? problem
+        : `${updateBlocker.why}; to change that, ${updateBlocker.fix} in Git`;
     if (why !== undefined && isRestartForced) return [];
     const progress = why === undefined ? { state: 'waiting' as const } : { state: 'skipped' as const, why };
     return { kind, namespace, name, user, operator, server, reader: formatObjectName(reader), ...progress };

@@ -43,9 +43,11 @@ export async function planDelivery(context: PlanContext, request: DeliveryReques
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);
   return {
     readers: readers.map((reader) => {
-      const final = reasonForNoUpdates(reader, request.path, request.properties);
+      const updateBlocker = reasonForNoUpdates(reader, request.path, request.properties);
       const problem =
-        final === undefined ? syncProblem(reader, policyStatusOf('ExternalSecret')) : describeFinal(final);
+        updateBlocker === undefined
+          ? syncProblem(reader, policyStatusOf('ExternalSecret'))
+          : describeFinal(updateBlocker);
       return planReader(reader, problem);
     }),
     databaseUsers: planDatabaseUsers(request.databases, request.mode === 'all'),
@@ -113,7 +115,7 @@ export function reasonForNoUpdates(
   properties: readonly PropertyName[],
 ): UpdateBlocker | undefined {
   const versions = readsOf(reader, path, properties).map(({ version }) => version);
-  if (reader.final !== undefined || versions.includes(undefined)) return reader.final;
+  if (reader.updateBlocker !== undefined || versions.includes(undefined)) return reader.updateBlocker;
   return {
     why: `it pins version ${[...new Set(versions)].join(', ')}`,
     fix: 'take out remoteRef.version',

@@ -90,7 +90,7 @@ export interface DatabaseUser extends DatabaseUserName {
    * Why the operator wouldn't set a new password, and what to change in Git. Absent if nothing blocks it.
    * `isAdoptable` means that `/secret adopt` can propose that change.
    */
-  readonly final?: UpdateBlocker & { readonly isAdoptable: boolean };
+  readonly updateBlocker?: UpdateBlocker & { readonly isAdoptable: boolean };
   /** Why the operator can't set a password right now. */
   readonly problem?: string | undefined;
 }

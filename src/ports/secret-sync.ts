@@ -96,7 +96,7 @@ export interface SyncedSecret extends ObjectName {
   /** Why a sync can't be forced (CreatedOnce, Periodic with interval 0, or an owner); absent if it can. */
   readonly unsyncable?: string;
   /** Why the Secret never receives a new value, and what to change in Git; absent if nothing blocks updates. */
-  readonly final?: UpdateBlocker;
+  readonly updateBlocker?: UpdateBlocker;
   /** The reasons why Ready=True wouldn't verify that the new value is in the Secret; empty if it would. */
   readonly unprovable: readonly string[];
 }

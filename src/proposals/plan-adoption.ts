@@ -90,7 +90,9 @@ async function findLogin(
   const { secret, property, user } = request;
   const readers = readersForDatabases(secretSync, { path, readers: secretSync.readersOf(path) });
   const taken = await databases.databaseUsers({ readers, path, properties: [property] }, call);
-  const done = taken.find(({ password, final }) => final === undefined && password.includes(property));
+  const done = taken.find(
+    ({ password, updateBlocker }) => updateBlocker === undefined && password.includes(property),
+  );
   if (done !== undefined) {
     throw loginRefused(secret.name, {
       wrong: `nothing is missing: ${done.operator} sets it for ${done.server}’s user ${done.user}`,

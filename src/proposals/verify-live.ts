@@ -152,8 +152,8 @@ async function checkDatabase(
   if (path === undefined) return 'not-yet';
   const users = await databases.databaseUsers({ readers: secretSync.readersOf(path), path }, call);
   const user = users.find(
-    ({ namespace, password, final }) =>
-      final === undefined &&
+    ({ namespace, password, updateBlocker }) =>
+      updateBlocker === undefined &&
       progress.database?.startsWith(`${namespace}/`) === true &&
       password.some((name) => progress.properties.includes(name)),
   );

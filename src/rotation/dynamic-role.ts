@@ -60,13 +60,13 @@ export async function planUserRotation(
 ): Promise<DynamicRoleState> {
   const { name, target, dynamicRoles } = secret;
   context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
-  if (target.final !== undefined) {
+  if (target.updateBlocker !== undefined) {
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating the user of ${name}`,
-      wrong: `External Secrets never reads another one: ${target.final.why}`,
+      wrong: `External Secrets never reads another one: ${target.updateBlocker.why}`,
       state: 'Nothing changed.',
-      next: `Change that in Git first: ${target.final.fix}.`,
+      next: `Change that in Git first: ${target.updateBlocker.fix}.`,
     });
   }
   const lives = await Promise.all(dynamicRoles.map((role) => longestLife(context, role)));

@@ -126,8 +126,10 @@ export async function planDeliveryTo(
   const planned = planReaders(readers, policyStatusOf('ExternalSecret'), () => true);
   return {
     readers: planned.map((each, index) => {
-      const final = readers[index]?.final;
-      return final === undefined ? each : { ...each, state: 'skipped', why: describeFinal(final) };
+      const updateBlocker = readers[index]?.updateBlocker;
+      return updateBlocker === undefined
+        ? each
+        : { ...each, state: 'skipped', why: describeFinal(updateBlocker) };
     }),
     databaseUsers: [],
     consumers: planConsumers(consumers, {

@@ -128,6 +128,9 @@ function mayHoldVersion(
 }
 
 /** `refreshTime` is the last successful sync, in whole seconds. */
-function hasSyncedSince({ refreshTime, final }: SyncedSecret, { createdTime }: SecretVersion): boolean {
-  return final === undefined && Date.parse(refreshTime ?? '') >= Date.parse(createdTime);
+function hasSyncedSince(
+  { refreshTime, updateBlocker }: SyncedSecret,
+  { createdTime }: SecretVersion,
+): boolean {
+  return updateBlocker === undefined && Date.parse(refreshTime ?? '') >= Date.parse(createdTime);
 }

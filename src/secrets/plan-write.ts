@@ -89,7 +89,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const affected = readers.filter((reader) => isAffected(reader, path, properties));
   assertSomeReaderUpdates(
     { target, words },
-    affected.map((reader) => ({ reader, final: reasonForNoUpdates(reader, path, properties) })),
+    affected.map((reader) => ({ reader, updateBlocker: reasonForNoUpdates(reader, path, properties) })),
   );
   const databases = await findDatabaseSide(context, { readers: affected, path, properties }, context.call);
   const delivery = await planDelivery(context, { path, properties, mode, databases });
@@ -209,7 +209,7 @@ export async function assertCanAdd(
     return { custom: {} };
   });
   assertNotManagedElsewhere({ ...refusal, where: `${context.vault.mount}/${path}`, custom });
-  assertSomeReaderUpdates(refusal, [{ reader, final: reader.final }]);
+  assertSomeReaderUpdates(refusal, [{ reader, updateBlocker: reader.updateBlocker }]);
   assertEditKeepsValues(reader, `adding to ${refusal.target}`);
 }
 
@@ -237,17 +237,20 @@ function assertNotManagedElsewhere({
 /** Throws not-rotatable if nobody would take a new value. */
 function assertSomeReaderUpdates(
   { target, words }: Pick<Refusal, 'target' | 'words'>,
-  reasons: readonly { readonly reader: SyncedSecret; readonly final: UpdateBlocker | undefined }[],
+  reasons: readonly { readonly reader: SyncedSecret; readonly updateBlocker: UpdateBlocker | undefined }[],
 ): void {
-  if (reasons.length === 0 || reasons.some(({ final }) => final === undefined)) return;
+  if (reasons.length === 0 || reasons.some(({ updateBlocker }) => updateBlocker === undefined)) return;
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${words.doing} ${target}`,
     wrong: reasons
-      .map(({ reader, final }) => `${formatObjectName(reader)} would not take a new value: ${final?.why}`)
+      .map(
+        ({ reader, updateBlocker }) =>
+          `${formatObjectName(reader)} would not take a new value: ${updateBlocker?.why}`,
+      )
       .join('; '),
     state: 'Nothing changed.',
-    next: `Change that in Git first: ${reasons.map(({ reader, final }) => `in ${formatObjectName(reader)} ${final?.fix}`).join('; ')}.`,
+    next: `Change that in Git first: ${reasons.map(({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`).join('; ')}.`,
   });
 }
 

@@ -201,8 +201,8 @@ describe('a property that can’t be added is refused before anything is propose
 
   test('its Secret is never updated', async () => {
     const house = openProposingHouse();
-    const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
-    house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key'], { final }));
+    const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
+    house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key'], { updateBlocker }));
     expect(wordsOf(await house.ask(ask))).toContain('media/jellyfin would not take a new value');
     expect(house.gitHost.did).toEqual([]);
   });

@@ -28,7 +28,7 @@ export interface DeclaredUser {
   readonly keys: { readonly password: string; readonly username?: string };
   readonly progress: Progress;
   /** Why this user never gets a new password, whatever the Secret's labels. */
-  readonly final?: UpdateBlocker | undefined;
+  readonly updateBlocker?: UpdateBlocker | undefined;
 }
 
 /** The operator's progress, as resourceVersions of the Secret. */
@@ -215,14 +215,14 @@ export const rabbitmq = {
           ? `the User ${metadata.name} of messaging-topology-operator isn’t Ready`
           : undefined;
       const isCopied = status?.credentials != null && status.credentials.name !== secret;
-      const final = isCopied
+      const updateBlocker = isCopied
         ? {
             why: 'messaging-topology-operator took a copy of it once, as all before 1.20 do',
             fix: 'update messaging-topology-operator to 1.20 or newer',
           }
         : undefined;
       const keys = { password: 'password', username: 'username' };
-      return [{ user: metadata.name, secret, keys, progress: { problem }, final }];
+      return [{ user: metadata.name, secret, keys, progress: { problem }, updateBlocker }];
     },
   },
 } satisfies Record<string, DatabaseOperator>;

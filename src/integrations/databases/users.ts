@@ -75,8 +75,8 @@ export async function findUsers(
   );
   // Users that block a rotation come first. Threat: someone declares so many users that the list hides one whom a
   // rotation would lock out.
-  const rank = ({ final, username }: DatabaseUser): number =>
-    final !== undefined || username.length > 0 ? 0 : 1;
+  const rank = ({ updateBlocker, username }: DatabaseUser): number =>
+    updateBlocker !== undefined || username.length > 0 ? 0 : 1;
   return fed
     .flat()
     .toSorted((a, b) => rank(a) - rank(b))
@@ -100,10 +100,10 @@ function describeUser(
   const reader = { namespace: made.reader.namespace, name: made.reader.name };
   const { problem } = declared.progress;
   const described = { kind, namespace, name, user: declared.user, operator, server, reader, problem };
-  const final = declared.final ?? findUpdateBlocker(operators[kind], declared, made);
-  return final === undefined
+  const updateBlocker = declared.updateBlocker ?? findUpdateBlocker(operators[kind], declared, made);
+  return updateBlocker === undefined
     ? described
-    : { ...described, final: { ...final, isAdoptable: isPostgresKind(kind) } };
+    : { ...described, updateBlocker: { ...updateBlocker, isAdoptable: isPostgresKind(kind) } };
 }
 
 function findUpdateBlocker(

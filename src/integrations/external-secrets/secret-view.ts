@@ -160,7 +160,7 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
     syncedResourceVersion: summary.syncedResourceVersion,
     owner: summary.owner,
     unsyncable,
-    final: findUpdateBlocker(summary),
+    updateBlocker: findUpdateBlocker(summary),
     unprovable: unprovableReasons(summary, reads, mount),
   };
 }

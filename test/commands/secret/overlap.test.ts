@@ -60,8 +60,11 @@ test.each<readonly [string, string, (house: House) => void]>([
     'an ExternalSecret would never follow',
     'home/wallabag would stay with wallabag-a: its refreshPolicy is CreatedOnce',
     ({ cluster }) => {
-      const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' };
-      cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins }, final }));
+      const updateBlocker = {
+        why: 'its refreshPolicy is CreatedOnce',
+        fix: 'set spec.refreshPolicy to Periodic',
+      };
+      cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins }, updateBlocker }));
     },
   ],
   [

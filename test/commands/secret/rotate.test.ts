@@ -202,7 +202,9 @@ describe('secret rotate', () => {
 
   test.each([
     [
-      { final: { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' } },
+      {
+        updateBlocker: { why: 'its refreshPolicy is CreatedOnce', fix: 'set spec.refreshPolicy to Periodic' },
+      },
       'set spec.refreshPolicy to Periodic',
     ],
     [
@@ -222,8 +224,8 @@ describe('secret rotate', () => {
   test('asks Vault for no new database user that nobody would take', async () => {
     const house = openHouse();
     const dynamicRoles = [{ mount: VaultMount.parse('database'), name: RoleName.parse('reports') }];
-    const final = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
-    house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles, final }));
+    const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
+    house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles, updateBlocker }));
     expect(wordsOf(await house.ask('secret rotate apps/reports'))).toContain('never reads another one');
     expectUntouched(house);
   });

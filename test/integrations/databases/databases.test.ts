@@ -189,7 +189,7 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
     });
     const [found, ...more] = await databases.databaseUsers(change, call());
     expect(found).toMatchObject({ ...name('home/paperless'), ...words, kind, password: ['db-password'] });
-    expect([found?.final, more]).toEqual([undefined, []]);
+    expect([found?.updateBlocker, more]).toEqual([undefined, []]);
   });
 
   test('is found if the password is a nested key of an extracted object', async () => {
@@ -204,7 +204,7 @@ describe.each(operators)('$kind', ({ kind, words, label, object, key, outcomes }
   test('has a line to add where it would not notice a new one', async () => {
     const { databases, change } = startWorld({ objects: { [kind]: object }, data });
     const [found] = await databases.databaseUsers(change, call());
-    expect(found?.final).toMatchObject({
+    expect(found?.updateBlocker).toMatchObject({
       why: `${words.operator} only notices Secrets with the label ${label}`,
       fix: expect.stringContaining(`add \`${label}: "true"\``),
     });
@@ -246,7 +246,7 @@ test('a messaging-topology-operator that has copied the password is not relied o
     data: { username: 'paperless', password: '{{ index . "db-password" }}' },
   });
   const [found] = await databases.databaseUsers(change, call());
-  expect(found?.final?.fix).toBe('update messaging-topology-operator to 1.20 or newer');
+  expect(found?.updateBlocker?.fix).toBe('update messaging-topology-operator to 1.20 or newer');
 });
 
 test('a key that every object of JavaScript has is a key like any other', async () => {
@@ -270,7 +270,9 @@ test('a reason to refuse is found behind any number of other users', async () =>
     data: { username: 'any', password: '{{ index . "db-password" }}' },
   });
   const found = await databases.databaseUsers(change, call());
-  expect(found.filter(({ final }) => final !== undefined)).toMatchObject([{ server: 'MariaDB' }]);
+  expect(found.filter(({ updateBlocker }) => updateBlocker !== undefined)).toMatchObject([
+    { server: 'MariaDB' },
+  ]);
 });
 
 test('users are found among objects that are too long to be read at once', async () => {

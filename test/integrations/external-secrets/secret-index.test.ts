@@ -370,7 +370,11 @@ describe('whether a sync is possible and proves anything', () => {
   const words = (overrides: Parameters<typeof secretSummary>[1]) => {
     const spec = { ...data('x#p'), ...overrides?.spec };
     const found = index(secretSummary('a/one', { ...overrides, spec })).find(name('a/one'));
-    return { unsyncable: found?.unsyncable, unprovable: found?.unprovable, final: found?.final };
+    return {
+      unsyncable: found?.unsyncable,
+      unprovable: found?.unprovable,
+      updateBlocker: found?.updateBlocker,
+    };
   };
 
   test.each([
@@ -381,11 +385,11 @@ describe('whether a sync is possible and proves anything', () => {
     [{ spec: { refreshPolicy: 'CreatedOnce' }, status: { syncedResourceVersion: undefined } }, undefined],
     [{}, undefined],
   ])('%j never gets a new value: %s', (overrides, fix) => {
-    expect(words(overrides).final?.fix).toBe(fix);
+    expect(words(overrides).updateBlocker?.fix).toBe(fix);
   });
 
   test('an ordinary ExternalSecret has no obstacles', () => {
-    expect(words({})).toEqual({ unsyncable: undefined, unprovable: [], final: undefined });
+    expect(words({})).toEqual({ unsyncable: undefined, unprovable: [], updateBlocker: undefined });
     expect(words({ spec: { refreshPolicy: 'OnChange', refreshInterval: '0' } }).unsyncable).toBeUndefined();
     expect(
       words({ spec: { target: { creationPolicy: 'Merge', deletionPolicy: 'Delete' } } }).unprovable,

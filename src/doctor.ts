@@ -1,35 +1,21 @@
 import { randomUUID } from 'node:crypto';
 import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
-import type { GitAdapter } from './clients/git/connect.ts';
-import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
-import type { VaultAdapter } from './clients/vault/connect.ts';
-import { configurationErrorFindings, createConfigurationInspector } from './config/doctor.ts';
+import { configurationErrorFindings } from './config/doctor.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { checkConfigurationFile } from './config/load.ts';
-import type { SecretSource } from './config/schema.ts';
 import type { StartOptions } from './connect.ts';
-import { openGit, openKubernetes, openVault, readSigningKeys } from './connect.ts';
-import type { Call } from './core/call.ts';
+import { openGit, openKubernetes, openVault } from './connect.ts';
 import { isKnownError } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
-import { createStoredRecordInspector } from './engine/doctor.ts';
-import type { Operation } from './engine/operation.ts';
+import { createInspectors } from './doctor-checks.ts';
 import { RecordStore } from './engine/records.ts';
-import type { KubernetesAdapter } from './integrations/connect.ts';
-import { createOldRecordInspector } from './migration/doctor.ts';
-import { permissionsFrom } from './permissions/check-permission.ts';
 import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
 import { findingsFor, runChecks } from './ports/doctor.ts';
-import { proposalRecords } from './proposals/proposal.ts';
-import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
-import { recordChecks } from './record-checks.ts';
-import { createSlackInspector } from './slack/doctor.ts';
+import { readSigningKeys } from './signing-keys.ts';
 import type { CliContext } from './terminal/cli.ts';
 import { exitCodes, print } from './terminal/cli.ts';
 import { reportAnswer, reportUsage } from './terminal/result.ts';
-import { isListening } from './web/listen.ts';
-import { webhookPath } from './web/webhook.ts';
 
 /**
  * Inspects the installation from a terminal, whatever is wrong with it: waits for no cache, and accepts an invalid
@@ -147,117 +133,6 @@ async function connectOrReport<Part>(
     broken.push({ area, inspect: async () => [fault] });
     return undefined;
   }
-}
-
-export interface Adapters {
-  /** The operations that a running bot can resume. */
-  readonly kinds?: readonly Operation[];
-  /** Absent if the configuration doesn't say how to reach it. */
-  readonly vault?: VaultAdapter | undefined;
-  readonly kubernetes?: KubernetesAdapter | undefined;
-  readonly git?: GitAdapter | undefined;
-  /** Absent if the keys can't be read. */
-  readonly records?: RecordStore | undefined;
-  /** Open connections to Slack, in a running bot. */
-  readonly connectionCount?: () => number;
-}
-
-export function createInspectors({ loaded, log }: StartOptions, parts: Adapters): readonly DoctorCheck[] {
-  const { configuration } = loaded;
-  const { vault, kubernetes, git, records, connectionCount } = parts;
-  const { auth } = configuration.vault;
-  const awaitingValues = (call: Call): Promise<ReadonlySet<string>> =>
-    secretsAwaitingValues(records && { proposals: proposalRecords(records) }, call);
-  return [
-    createConfigurationInspector({
-      configuration,
-      namespaces: async (call) => kubernetes?.inventory.namespaces(call),
-      secretSync: () => (kubernetes?.cluster.health().ready === true ? kubernetes.secretSync : undefined),
-    }),
-    ...(configuration.slack === undefined
-      ? []
-      : [
-          createSlackInspector({
-            ...readTokens(loaded, configuration.slack),
-            people: configuredPeople(loaded),
-            log,
-            connectionCount,
-          }),
-        ]),
-    ...(vault === undefined
-      ? []
-      : [
-          vault.inspector(
-            async (call) =>
-              kubernetes?.inventory.vaultReads(await awaitingValues(call), call) ?? {
-                paths: [],
-                staticRoles: [],
-              },
-          ),
-        ]),
-    ...(kubernetes?.inspectors({
-      replicas: async (call) => vault?.vault.replicas(call) ?? [],
-      staticRole: async (role, call) => vault?.vault.staticRole(role, call),
-      dynamicRole: async (role, call) => vault?.vault.dynamicRole(role, call),
-      awaitingValues,
-      ...('kubernetes' in auth ? { role: auth.kubernetes.role } : {}),
-    }) ?? []),
-    ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
-    ...(records === undefined || kubernetes === undefined
-      ? []
-      : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.secretSync))]),
-    ...(git === undefined ? [] : [git.inspector(webhookInspection(loaded, connectionCount !== undefined))]),
-  ];
-}
-
-type SlackConfiguration = NonNullable<LoadedConfiguration['configuration']['slack']>;
-
-function readTokens(
-  { secret }: LoadedConfiguration,
-  { mode, botToken, appToken, apiUrl }: SlackConfiguration,
-) {
-  const read = (source: SecretSource | undefined): string | undefined => {
-    try {
-      const text = source === undefined ? '' : secret(source)();
-      return text === '' ? undefined : text;
-    } catch {
-      // The configuration's own findings report it.
-      return undefined;
-    }
-  };
-  return {
-    mode,
-    botToken: read(botToken),
-    appToken: read(appToken),
-    slackApiUrl: apiUrl,
-  };
-}
-
-/** Slack users in the configuration, by id, with the key that names them. */
-function configuredPeople({
-  configuration: { grants, groups },
-}: LoadedConfiguration): ReadonlyMap<string, string> {
-  const named = [
-    ...Object.entries(groups).flatMap(([name, ids]) => ids.map((id) => [id, `groups.${name}`] as const)),
-    ...grants.flatMap(({ to }, index) => to.map((id) => [id, `grants[${index}]`] as const)),
-  ];
-  return new Map(named.filter(([id]) => /^[UW][A-Z0-9]+$/.test(id)));
-}
-
-function webhookInspection(
-  { configuration, secret }: LoadedConfiguration,
-  isServed: boolean,
-): WebhookDoctorOptions | undefined {
-  const webhook = configuration.git?.webhook;
-  if (webhook === undefined) return undefined;
-  const { port } = webhook;
-  return {
-    path: webhookPath,
-    port,
-    secret: secret(webhook.secret),
-    listens: ({ signal }) => isListening(port, signal),
-    isServed,
-  };
 }
 
 /** The arguments of `chatelaine doctor` or `chatelaine vault doctor`; undefined for any other command. */

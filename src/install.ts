@@ -4,17 +4,11 @@ import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { parse } from 'yaml';
-import type { GitAuth } from './clients/git/connect.ts';
-import { connectGit } from './clients/git/connect.ts';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema.ts';
-import type { Call, Clock } from './core/call.ts';
-import { plainText } from './core/card.ts';
+import type { Call } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
-import { isRecoverable } from './core/interruption.ts';
-import type { Log } from './core/log.ts';
-import type { BranchName } from './core/names.ts';
 import { SecretValue } from './core/secret-value.ts';
 import type { Checkout } from './init/checkout.ts';
 import { readCheckout, readRemote } from './init/checkout.ts';
@@ -23,31 +17,22 @@ import type { InitPorts } from './init/init.ts';
 import { initialise } from './init/init.ts';
 import type { Prompt, PromptOptions } from './init/prompt.ts';
 import { Answers, openPrompt } from './init/prompt.ts';
-import type { CredentialChecks } from './init/questions.ts';
 import { readRelease } from './init/release.ts';
 import { setUpVault } from './init/vault.ts';
+import type { CheckOptions } from './install-checks.ts';
+import { createChecks } from './install-checks.ts';
 import type { Surveyor } from './integrations/survey.ts';
 import { openSurveyor } from './integrations/survey.ts';
-import type { Finding } from './ports/doctor.ts';
-import { createSlackInspector } from './slack/doctor.ts';
-import { listMembers } from './slack/list-members.ts';
 import { exitCodes } from './terminal/cli.ts';
 
-export interface InstallOptions {
-  readonly clock: Clock;
-  readonly log: Log;
-  readonly version: string;
+export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly input: PromptOptions['input'];
   readonly write: (text: string) => void;
-  readonly signal: AbortSignal;
   /** Where the command was typed. */
   readonly folder: string;
   /** The file that Node was started with. */
   readonly script: string;
-  /** Other addresses of Slack's Web API and of the Git host, for tests. */
-  readonly slackApiUrl?: string | undefined;
-  readonly gitAddress?: string | undefined;
 }
 
 const help = `init: looks at your cluster, asks what it can't see, and writes the folder that has Flux install Chatelaine.
@@ -231,73 +216,6 @@ function findKubeconfig(options: InstallOptions): string {
     state: 'Nothing was written.',
     next: 'Name yours with --kubeconfig FILE or KUBECONFIG, as for kubectl, and run it again.',
   });
-}
-
-/** The first thing that the doctor would find wrong. */
-function firstError(findings: readonly Finding[]): string | undefined {
-  const error = findings.find(({ state }) => state === 'error');
-  return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;
-}
-
-function createChecks(options: InstallOptions): CredentialChecks {
-  const { log, slackApiUrl, clock, version, gitAddress } = options;
-  const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
-    const mode = tokens.app === undefined ? 'http' : 'socket';
-    const people = new Map<string, string>();
-    const inspector = createSlackInspector({
-      botToken: tokens.bot,
-      appToken: tokens.app,
-      mode,
-      slackApiUrl,
-      people,
-      log,
-    });
-    return firstError(await inspector.inspect({ signal: options.signal, requestId: 'init' }));
-  };
-  let botToken: (() => string) | undefined;
-  return {
-    async slackMembers(token) {
-      const wrong = await problemOf({ bot: token() });
-      if (wrong !== undefined) return { wrong };
-      botToken = token;
-      return { answer: await listMembers({ token: token(), apiUrl: slackApiUrl, log }).catch(() => []) };
-    },
-    async appToken(token) {
-      const wrong = await problemOf({ bot: botToken?.(), app: token() });
-      return wrong === undefined ? { answer: true } : { wrong };
-    },
-    async git({ base, ...place }, credentials, call) {
-      const auth: GitAuth =
-        'token' in credentials
-          ? { kind: 'token', read: credentials.token }
-          : {
-              kind: 'app',
-              appId: credentials.app.id,
-              installationId: credentials.app.installation,
-              privateKey: credentials.privateKey,
-            };
-      const address = gitAddress ?? place.address;
-      const adapter = connectGit({
-        ...place,
-        address,
-        auth,
-        base: base as BranchName,
-        label: 'chatelaine',
-        people: new Map(),
-        clock,
-        version,
-      });
-      try {
-        const wrong = firstError(await adapter.inspector().inspect(call));
-        return wrong === undefined ? { answer: { canProtect: await adapter.canProtect(call) } } : { wrong };
-      } catch (error) {
-        if (!isRecoverable(error, call)) throw error;
-        return { wrong: `${error.wrong}. ${error.next}` };
-      } finally {
-        await adapter.close();
-      }
-    },
-  };
 }
 
 /** Releases are published by the owner of the repository that this program's own clone came from. An image has none. */

@@ -1,12 +1,13 @@
 import { randomUUID } from 'node:crypto';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
-import { createGitOps, openGit, openKubernetes, readSigningKeys } from './connect.ts';
+import { createGitOps, openGit, openKubernetes } from './connect.ts';
 import { ChatelaineError, isKnownError } from './core/errors.ts';
 import type { SigningKeys } from './engine/record-signature.ts';
 import { RecordStore } from './engine/records.ts';
 import { migrate } from './migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
+import { readSigningKeys } from './signing-keys.ts';
 
 /* Connects `chatelaine migrate` to the cluster and the Git host. */
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { readConfiguration } from '../../src/config/load.ts';
-import { readSigningKeys } from '../../src/connect.ts';
 import type { Signer } from '../../src/engine/record-signature.ts';
+import { readSigningKeys } from '../../src/signing-keys.ts';
 
 const [old = '', next = '', typed = '', ofAgents = ''] = ['a', 'b', 'c', 'd'].map((each) => each.repeat(64));
 

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import type { LoadedConfiguration } from '../../src/config/load.ts';
-import { readSigningKeys } from '../../src/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Actor } from '../../src/core/names.ts';
 import { StoredActor } from '../../src/core/names.ts';
@@ -9,6 +8,7 @@ import { checkOf, createStoredRecordInspector } from '../../src/engine/doctor.ts
 import { isFromTerminal } from '../../src/engine/record-signature.ts';
 import type { RecordKind, RecordStoreOptions } from '../../src/engine/records.ts';
 import type { Lease } from '../../src/ports/leases.ts';
+import { readSigningKeys } from '../../src/signing-keys.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { admin, shell } from '../support/house.ts';
 import { botKeys, contentOf, putSigned, recordsIn, signed, signedInFormat } from '../support/records.ts';

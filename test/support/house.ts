@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { commands } from '../../commands/index.ts';
-import { operationKinds } from '../../src/app.ts';
+import { operationKinds } from '../../src/assemble.ts';
 import type { Answer, Card } from '../../src/core/card.ts';
 import type { Log, LogFields } from '../../src/core/log.ts';
 import type { Actor, RoleName } from '../../src/core/names.ts';

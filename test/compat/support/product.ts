@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { z } from 'zod';
 import { commands } from '../../../commands/index.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
-import { operationKinds } from '../../../src/app.ts';
+import { operationKinds } from '../../../src/assemble.ts';
 import { readConfiguration } from '../../../src/config/load.ts';
 import { fieldsOf } from '../../../src/dispatcher/command.ts';
 import { parseCommand } from '../../../src/dispatcher/parse.ts';

@@ -1,0 +1,241 @@
+/** Wires the adapters, the engine and the dispatcher together, for the bot and for the CLI. */
+
+import { randomBytes, randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { commands } from '../commands/index.ts';
+import { access } from './access/access.ts';
+import { renew } from './certificates/renew.ts';
+import type { VaultAdapter } from './clients/vault/connect.ts';
+import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
+import type { StartOptions } from './connect.ts';
+import { createGitOps, openGit, openKubernetes, openVault } from './connect.ts';
+import type { Clock } from './core/call.ts';
+import { isKnownError } from './core/errors.ts';
+import type { Dispatcher } from './dispatcher/command.ts';
+import { createDispatcher } from './dispatcher/dispatcher.ts';
+import { createInspectors } from './doctor-checks.ts';
+import type { Operation, Operations } from './engine/operation.ts';
+import { createOperations } from './engine/operations.ts';
+import type { Signer } from './engine/record-signature.ts';
+import { RecordStore } from './engine/records.ts';
+import { createGates, Freezes } from './freeze/freeze.ts';
+import type { KubernetesAdapter } from './integrations/connect.ts';
+import type { Metrics } from './metrics.ts';
+import { createMetrics } from './metrics.ts';
+import { permissionsFrom } from './permissions/check-permission.ts';
+import type { GitHost } from './ports/git-host.ts';
+import type { OperationSurface, StoredRequest } from './ports/surface.ts';
+import type { ApplyOptions } from './proposals/apply.ts';
+import { applyOperation } from './proposals/apply.ts';
+import { bootstrapValueHandler } from './proposals/bootstrap-values.ts';
+import { approvedValues, createFirstValueCheck } from './proposals/first-values.ts';
+import { proposeOperation } from './proposals/propose.ts';
+import type { ProposalServices } from './proposals/services.ts';
+import { Confirmations } from './recovery/confirmations.ts';
+import type { Recovery } from './recovery/readiness.ts';
+import { snapshot } from './recovery/snapshot.ts';
+import { rotateBatch } from './rotation/batch.ts';
+import { switchDualLogin } from './rotation/dual-login.ts';
+import { rotateDynamicRole } from './rotation/dynamic-role.ts';
+import { rotate } from './rotation/kv.ts';
+import { rotateStaticRole } from './rotation/static-role.ts';
+import { handleSetValues, setByHand, setOperation } from './secrets/set.ts';
+import { sync } from './secrets/sync.ts';
+import type { ValueHandler } from './secrets/value-request.ts';
+import { PendingValues } from './secrets/value-request.ts';
+import { findMissingTerminalKey, keylessRecordStore, readSigningKeys } from './signing-keys.ts';
+import type { RequestStore } from './web/one-time-links.ts';
+import { createRequestStore } from './web/one-time-links.ts';
+
+interface AssembleOptions {
+  readonly surface: OperationSurface;
+  /** Whose keys sign its work. Only the bot goes on with what other replicas left. */
+  readonly signer: Signer;
+  /** Answers requests that they left. */
+  readonly answer?: (request: StoredRequest) => Promise<void>;
+  /** Number of open connections to Slack. Absent in a terminal. */
+  readonly connectionCount?: () => number;
+}
+
+export type Parts = CommandRunner & {
+  readonly operations: Operations;
+  readonly gitops?: ProposalServices;
+  readonly gitHost?: GitHost;
+  readonly kubernetes: KubernetesAdapter;
+  readonly vault: VaultAdapter;
+  readonly records: RecordStore;
+  readonly freezes: Freezes;
+  /** Identifies this process among the replicas. */
+  readonly holder: string;
+  readonly requestStore: RequestStore | undefined;
+  /** By kind of request: what receives the values that people enter. */
+  readonly valueHandlers: ReadonlyMap<string, ValueHandler>;
+  /** Absent if nobody reads them. */
+  readonly metrics?: Metrics;
+};
+
+export interface CommandRunner {
+  readonly dispatcher: Dispatcher;
+  /**
+   * Resolves when the caches are filled. Throws the reason if they can't be, at the latest when the signal is
+   * aborted.
+   */
+  ready(signal: AbortSignal): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** Creates everything that a command needs, with one surface for its cards. */
+export async function assemble(
+  options: StartOptions,
+  { surface, signer, answer, connectionCount }: AssembleOptions,
+): Promise<Parts> {
+  const { loaded, log } = options;
+  const { configuration } = loaded;
+  const noSigningKey = findMissingTerminalKey(loaded, signer);
+  const keys = noSigningKey ?? readSigningKeys(loaded, signer);
+  const vault = openVault(options);
+  const git = openGit(options);
+  const kubernetes = await openKubernetes(options);
+  vault.start();
+  const { cluster, secretSync, workloads, databases, snapshots, deployer, certificates, clock } = kubernetes;
+  const permissions = permissionsFrom(loaded.grants, secretSync);
+  const records = isKnownError(keys)
+    ? keylessRecordStore(keys, { clock, log })
+    : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
+  const gitops = createGitOps(options, { git, kubernetes, records });
+  const freezes = new Freezes({ records, clock });
+  const shared = {
+    vault: vault.vault,
+    cluster,
+    secretSync,
+    workloads,
+    databases,
+    snapshots,
+    deployer,
+    certificates,
+    gitHost: git?.gitHost,
+    permissions,
+    freezes,
+    clock,
+    log,
+    gitops,
+  };
+  const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
+  const pendingValues = new PendingValues();
+  const kinds = operationKinds({ pendingValues, random: randomBytes, gitops });
+  const metrics = configuration.web?.metrics && createMetrics({ commands, kinds });
+  const operations = createOperations({
+    ...shared,
+    records,
+    createGate: createGates(shared),
+    surface,
+    kinds,
+    holder,
+    leaseSeconds: configuration.operations.leaseSeconds,
+    takesOver: signer === 'bot',
+    answer,
+    onEnd: metrics?.countOperation,
+  });
+  const requestStore = createStore(options, { records, clock });
+  const dispatcher = createDispatcher({
+    ...shared,
+    commands,
+    records,
+    operations,
+    // Threat: an agent that is shown the link to the one-time page, and enters a value itself.
+    valueRequests: signer === 'agent' ? undefined : requestStore,
+    inspectors: createInspectors(options, {
+      vault,
+      kubernetes,
+      git,
+      records,
+      kinds,
+      connectionCount,
+    }),
+    peopleInVault: configuration.vault.people,
+    settings: configuration.limits,
+    recovery: createRecovery(options, { records, clock }),
+    onEnd: metrics?.countCommand,
+    noSigningKey,
+  });
+  return {
+    dispatcher,
+    metrics,
+    operations,
+    gitops,
+    gitHost: git?.gitHost,
+    kubernetes,
+    vault,
+    records,
+    freezes,
+    holder,
+    requestStore,
+    valueHandlers: new Map([
+      [
+        'set',
+        handleSetValues({
+          ...shared,
+          approved: (call) => approvedValues(shared, call),
+          assertApproved: createFirstValueCheck(gitops),
+          settings: configuration.limits,
+          operations,
+          pendingValues: pendingValues,
+        }),
+      ],
+      ['new', bootstrapValueHandler({ ...shared, operations })],
+    ]),
+    ready: (signal) => kubernetes.ready(signal),
+    async close() {
+      await operations.close();
+      await Promise.all([vault.close(), kubernetes.close(), git?.close()]);
+    },
+  };
+}
+
+/** Every kind of operation, so that another replica can resume it. */
+export function operationKinds(
+  options: ApplyOptions & { readonly pendingValues: PendingValues },
+): readonly Operation[] {
+  const { pendingValues, gitops } = options;
+  return [
+    rotate,
+    rotateBatch,
+    rotateStaticRole,
+    rotateDynamicRole,
+    switchDualLogin,
+    renew,
+    sync,
+    setOperation(pendingValues),
+    setByHand,
+    snapshot,
+    access,
+    proposeOperation(gitops),
+    applyOperation(options),
+  ];
+}
+
+interface RecordParts {
+  readonly records: RecordStore;
+  /** The API server's: replicas compare what they store. */
+  readonly clock: Clock;
+}
+
+/**
+ * Undefined if no one-time page is configured. A process that doesn't serve the page can create requests for it, too.
+ */
+function createStore({ loaded }: StartOptions, { records, clock }: RecordParts): RequestStore | undefined {
+  const page = loaded.configuration.web?.page;
+  return page === undefined
+    ? undefined
+    : createRequestStore({ records, clock, randomBytes, publicUrl: page.publicUrl });
+}
+
+function createRecovery({ loaded }: StartOptions, { records, clock }: RecordParts): Recovery {
+  const { configuration } = loaded;
+  return {
+    confirmations: new Confirmations(records, clock),
+    shareHolders: shareHolderIds(configuration).map((id) => ({ id, name: id, surface: 'slack' })),
+    maxAgeMs: maxSnapshotAge(configuration),
+    docsUrl: configuration.docsUrl,
+  };
+}

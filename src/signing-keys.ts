@@ -1,0 +1,95 @@
+/** Reads the keys with which this process signs and verifies records. */
+
+import type { LoadedConfiguration } from './config/load.ts';
+import type { SecretSource } from './config/schema.ts';
+import type { StartOptions } from './connect.ts';
+import { ChatelaineError } from './core/errors.ts';
+import type { Signer, SigningKeys } from './engine/record-signature.ts';
+import { signers } from './engine/record-signature.ts';
+import { RecordStore } from './engine/records.ts';
+import type { Leases } from './ports/leases.ts';
+
+/** So that it can't be guessed: `openssl rand -hex 32` gives 64 characters. */
+const minKeyLength = 32;
+
+/** What records in Leases are signed with. Throws config-invalid if a key is missing or short. */
+export function readSigningKeys({ configuration, secret }: LoadedConfiguration, reader: Signer): SigningKeys {
+  const { signing } = configuration;
+  const read = (signer: Signer): readonly string[] => {
+    const name = keyNames[signer];
+    const source: SecretSource | undefined = signing[name];
+    const isMoreTrusted = signers.indexOf(signer) < signers.indexOf(reader);
+    if (isMoreTrusted || (source === undefined && signer !== reader)) return [];
+    const lines = source === undefined ? [] : readLines(secret(source));
+    if (lines.length > 0 && lines.every(({ length }) => length >= minKeyLength)) return lines;
+    throw new ChatelaineError({
+      code: 'config-invalid',
+      doing: `reading signing.${name}`,
+      wrong: source === undefined ? 'the configuration names none' : 'there is none, or one is too short',
+      state: 'Chatelaine did not start.',
+      next: 'Each line is one key, as `openssl rand -hex 32` makes it; docs/guide.md says where they go.',
+    });
+  };
+  const keys = { bot: read('bot'), terminal: read('terminal'), agent: read('agent') };
+  assertNotShared(keys, 'terminal', 'bot');
+  assertNotShared(keys, 'agent', 'bot');
+  assertNotShared(keys, 'agent', 'terminal');
+  return keys;
+}
+
+/**
+ * The error with which a terminal refuses writes if it has no signing key: none is configured, or its file or variable is
+ * missing or empty. Undefined if it has one, even an invalid one, and for the bot and agents, which don't start without a key.
+ */
+export function findMissingTerminalKey(
+  { configuration, secret }: LoadedConfiguration,
+  signer: Signer,
+): ChatelaineError | undefined {
+  if (signer !== 'terminal') return undefined;
+  const source = configuration.signing.terminalKeys;
+  if (source !== undefined && readLines(secret(source)).length > 0) return undefined;
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing: 'reading signing.terminalKeys',
+    wrong: 'this terminal has no signing key',
+    state: 'Only read-only commands work without one. Nothing was changed.',
+    next: 'Set `signing.terminalKeys` to a key that the bot also has. Generate one with `openssl rand -hex 32`.',
+  });
+}
+
+/**
+ * The record store of a process without keys. Every access throws `refusal`: a store that rejected each signature instead
+ * would return empty lists, which look like "there are none".
+ */
+export function keylessRecordStore(
+  refusal: ChatelaineError,
+  options: Pick<StartOptions, 'clock' | 'log'>,
+): RecordStore {
+  const refuse = (): Promise<never> => Promise.reject(refusal);
+  const leases: Leases = { create: refuse, replace: refuse, get: refuse, list: refuse, remove: refuse };
+  return new RecordStore({ ...options, leases, keys: { bot: [], terminal: [], agent: [] } });
+}
+
+/** In the section `signing` of the configuration. */
+const keyNames = { bot: 'keys', terminal: 'terminalKeys', agent: 'agentKeys' } as const;
+
+function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): void {
+  if (!keys[one].some((key) => keys[moreTrusted].includes(key))) return;
+  const name = moreTrusted === 'bot' ? 'anybody’s name' : 'the name of the terminal';
+  throw new ChatelaineError({
+    code: 'config-invalid',
+    doing: `reading signing.${keyNames[one]}`,
+    wrong: `a key there is one of signing.${keyNames[moreTrusted]}, too: whoever has it could have the bot do anything, in ${name}`,
+    state: 'Chatelaine did not start.',
+    next: 'Make another key with `openssl rand -hex 32`.',
+  });
+}
+
+/** Empty if it can't be read. */
+function readLines(read: () => string): readonly string[] {
+  try {
+    return read().split(/\s+/).filter(Boolean);
+  } catch {
+    return [];
+  }
+}

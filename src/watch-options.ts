@@ -1,0 +1,212 @@
+/** Builds the options of the background watchers from the configuration. */
+
+import type { VaultAdapter } from './clients/vault/connect.ts';
+import type { LoadedConfiguration } from './config/load.ts';
+import { maxSnapshotAge, mentionedUsers } from './config/load.ts';
+import type { StartOptions } from './connect.ts';
+import type { Call } from './core/call.ts';
+import type { Card } from './core/card.ts';
+import { errorCard } from './core/card.ts';
+import { isKnownError } from './core/errors.ts';
+import type { Actor } from './core/names.ts';
+import { PropertyName, VaultPath } from './core/names.ts';
+import { requestIdOf } from './dispatcher/dispatcher.ts';
+import type { Operations } from './engine/operation.ts';
+import type { RecordStore } from './engine/records.ts';
+import type { Freezes } from './freeze/freeze.ts';
+import type { KubernetesAdapter } from './integrations/connect.ts';
+import type { GitHost } from './ports/git-host.ts';
+import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
+import { defaultApplyTimeoutMs } from './proposals/proposal.ts';
+import type { ProposalServices } from './proposals/services.ts';
+import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
+import { stateOfDue } from './rotation/batch.ts';
+import type { OverdueRotation } from './rotation/inventory.ts';
+import { MetadataInventory, readerOf } from './rotation/inventory.ts';
+import { findMissingProperties } from './secrets/plan-write.ts';
+import type { Watch, WatchOptions } from './watch.ts';
+import { startWatch } from './watch.ts';
+
+interface WatchParts {
+  readonly operations: Operations;
+  readonly gitops?: ProposalServices;
+  readonly gitHost?: GitHost;
+  readonly kubernetes: KubernetesAdapter;
+  readonly vault: VaultAdapter;
+  readonly records: RecordStore;
+  readonly freezes: Freezes;
+  readonly holder: string;
+}
+
+interface Surfaces {
+  /** Resolves with the person if the bot serves them now. */
+  readonly checkMember: (user: string) => Promise<Actor>;
+  /** For alerts. */
+  readonly threads: ThreadedSurface;
+  /** For the cards of operations. */
+  readonly cards: ThreadedSurface;
+  /** Brings the pages up to date that people have open. */
+  readonly refreshHomes: (call: Call) => Promise<void>;
+}
+
+/** After so long without the API server, followers watch too: the leader may be gone as well. */
+const leaderlessGraceMs = 60_000;
+
+export function startConfiguredWatch(options: StartOptions, parts: WatchParts, surfaces: Surfaces): Watch {
+  const { loaded, clock, log } = options;
+  const { operations } = loaded.configuration;
+  const alerts = alertOptions(options, parts, surfaces);
+  const proposals = proposalOptions(options, parts, surfaces.cards);
+  return startWatch({
+    leases: parts.records.leases,
+    records: parts.records,
+    holder: parts.holder,
+    durationSeconds: operations.leaseSeconds,
+    graceMs: leaderlessGraceMs,
+    clock,
+    log,
+    alerts,
+    proposals,
+    quietHours: loaded.configuration.slack?.quietHours,
+    refreshHomes: surfaces.refreshHomes,
+  });
+}
+
+function alertOptions(
+  options: StartOptions,
+  parts: WatchParts,
+  { threads: surface, checkMember }: Surfaces,
+): WatchOptions['alerts'] {
+  const { loaded, clock, log } = options;
+  const { alerts, web } = loaded.configuration;
+  if (alerts === undefined) return undefined;
+  const mention = mentionedUsers(loaded.configuration);
+  const [first] = mention;
+  // If the bot may not post in the channel, it tells the first of these people.
+  const place = {
+    surface: 'slack',
+    channel: alerts.channel,
+    ...(first === undefined ? {} : { user: first }),
+  };
+  return {
+    vault: parts.vault.vault,
+    cluster: parts.kubernetes.cluster,
+    secretSync: parts.kubernetes.secretSync,
+    surface,
+    place,
+    mention: mention.map((id) => ({ id, name: id, surface: 'slack' })),
+    freezes: parts.freezes,
+    awaitingValues: (call) => secretsAwaitingValues(parts.gitops, call),
+    missingProperties: async (name, call) => {
+      const secret = parts.kubernetes.secretSync.externalSecret(name);
+      return secret === undefined ? [] : findMissingProperties(secret, parts.vault.vault, call);
+    },
+    weekly: alerts.reminders,
+    nightly: {
+      hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },
+      rotate: async (due, by, night, call) => {
+        const refusal = await rotateDue(options, { ...parts, checkMember }, { due, by, night, place });
+        if (refusal !== undefined) await surface.show(place, refusal, call).catch(() => undefined);
+      },
+    },
+    survey: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
+    pollMs: alerts.pollSeconds * 1000,
+    calmMs: alerts.calmSeconds * 1000,
+    failingMs: alerts.failingSeconds * 1000,
+    countsOverdue: web?.metrics !== undefined,
+    ...snapshotOptions(loaded.configuration, parts),
+    clock,
+    log,
+  };
+}
+
+interface DueRotations {
+  readonly due: readonly OverdueRotation[];
+  /** The person who said that they are rotated by themselves. */
+  readonly by: string;
+  readonly night: string;
+  readonly place: ReplyTarget;
+}
+
+/** With the rights that this person has today, if they still are somebody whom the bot serves. */
+async function rotateDue(
+  { loaded, clock, log }: StartOptions,
+  { operations, checkMember }: Pick<WatchParts, 'operations'> & Pick<Surfaces, 'checkMember'>,
+  { due, by, night, place }: DueRotations,
+): Promise<Card | undefined> {
+  const requestId = requestIdOf(`${night} ${by}`);
+  const all = due.map(({ role, ...each }) =>
+    role === undefined
+      ? {
+          path: VaultPath.parse(each.path),
+          target: readerOf(each),
+          property: PropertyName.parse(each.property),
+        }
+      : { role, target: readerOf(each) },
+  );
+  const since = new Date(clock.now()).toISOString();
+  const state = stateOfDue(all, { since, settings: loaded.configuration.limits });
+  try {
+    const actor = await checkMember(by);
+    const start = { id: requestId, kind: 'rotate-many', state, actor, requestId, replyTo: place, locks: [] };
+    await operations.start(start);
+    return undefined;
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    log.warn({ requestId, actor: by, code: error.code, reason: error.wrong }, 'nothing was rotated at night');
+    return errorCard(error, requestId, 'What was due last night was not rotated');
+  }
+}
+
+const snapshotPollMs = 60_000;
+
+/** Applying manifests takes a moment, and a run of the CronJob some minutes. */
+const snapshotGraceMs = 5 * 60_000;
+
+function snapshotOptions(
+  configuration: LoadedConfiguration['configuration'],
+  { kubernetes }: WatchParts,
+): Pick<NonNullable<WatchOptions['alerts']>, 'snapshots'> {
+  const { snapshots } = kubernetes;
+  if (snapshots === undefined) return {};
+  return {
+    snapshots: {
+      snapshots,
+      pollMs: snapshotPollMs,
+      rules: { maxAgeMs: maxSnapshotAge(configuration), graceMs: snapshotGraceMs },
+    },
+  };
+}
+
+/** Gitea takes some seconds after a push. */
+const conflictMs = 10_000;
+
+/** How soon a webhook is followed up. This polls Kubernetes, not the Git host. */
+const requestPollMs = 1_000;
+
+function proposalOptions(
+  { loaded, clock, log }: StartOptions,
+  { gitops, gitHost, operations, vault, kubernetes, freezes }: WatchParts,
+  surface: ThreadedSurface,
+): WatchOptions['proposals'] {
+  const { git, limits } = loaded.configuration;
+  if (gitops === undefined || gitHost === undefined || git === undefined) return undefined;
+  return {
+    gitops,
+    gitHost,
+    operations,
+    surface,
+    vault: vault.vault,
+    cluster: kubernetes.cluster,
+    secretSync: kubernetes.secretSync,
+    deployer: kubernetes.deployer,
+    freezes,
+    conflictMs,
+    pollMs: git.pollSeconds * 1000,
+    ...(git.webhook === undefined ? {} : { requestPollMs }),
+    applyMs: defaultApplyTimeoutMs,
+    syncMs: limits.syncSeconds * 1000,
+    clock,
+    log,
+  };
+}

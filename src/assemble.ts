@@ -8,12 +8,12 @@ import { renew } from './certificates/renew.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
 import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
-import { createGitOps, openGit, openKubernetes, openVault } from './connect.ts';
+import { createProposalServices, openGit, openKubernetes, openVault } from './connect.ts';
 import type { Clock } from './core/call.ts';
 import { isKnownError } from './core/errors.ts';
 import type { Dispatcher } from './dispatcher/command.ts';
 import { createDispatcher } from './dispatcher/dispatcher.ts';
-import { createInspectors } from './doctor-checks.ts';
+import { createDoctorChecks } from './doctor-checks.ts';
 import type { Operation, Operations } from './engine/operation.ts';
 import { createOperations } from './engine/operations.ts';
 import type { Signer } from './engine/record-signature.ts';
@@ -102,7 +102,7 @@ export async function assemble(
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });
-  const gitops = createGitOps(options, { git, kubernetes, records });
+  const gitops = createProposalServices(options, { git, kubernetes, records });
   const freezes = new Freezes({ records, clock });
   const shared = {
     vault: vault.vault,
@@ -136,7 +136,7 @@ export async function assemble(
     answer,
     onEnd: metrics?.countOperation,
   });
-  const requestStore = createStore(options, { records, clock });
+  const requestStore = createValueRequestStore(options, { records, clock });
   const dispatcher = createDispatcher({
     ...shared,
     commands,
@@ -144,7 +144,7 @@ export async function assemble(
     operations,
     // Threat: an agent that is shown the link to the one-time page, and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
-    inspectors: createInspectors(options, {
+    inspectors: createDoctorChecks(options, {
       vault,
       kubernetes,
       git,
@@ -223,7 +223,10 @@ interface RecordParts {
 /**
  * Undefined if no one-time page is configured. A process that doesn't serve the page can create requests for it, too.
  */
-function createStore({ loaded }: StartOptions, { records, clock }: RecordParts): RequestStore | undefined {
+function createValueRequestStore(
+  { loaded }: StartOptions,
+  { records, clock }: RecordParts,
+): RequestStore | undefined {
   const page = loaded.configuration.web?.page;
   return page === undefined
     ? undefined

@@ -117,7 +117,7 @@ function clusterAccess({ kubernetes }: Configuration): ClusterAccess {
 const schemaTimeoutMs = 15_000;
 
 /** Undefined if no Git host is configured: then nothing can be proposed. */
-export function createGitOps(
+export function createProposalServices(
   { loaded, clock, version }: StartOptions,
   {
     git,

@@ -3,7 +3,7 @@
 import type { GitAdapter } from './clients/git/connect.ts';
 import type { WebhookDoctorOptions } from './clients/git/webhook-doctor.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
-import { createConfigurationInspector } from './config/doctor.ts';
+import { createConfigurationDoctorCheck } from './config/doctor.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { SecretSource } from './config/schema.ts';
 import type { StartOptions } from './connect.ts';
@@ -12,13 +12,13 @@ import { createStoredRecordInspector } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { RecordStore } from './engine/records.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
-import { createOldRecordInspector } from './migration/doctor.ts';
+import { createOldRecordDoctorCheck } from './migration/doctor.ts';
 import { permissionsFrom } from './permissions/check-permission.ts';
 import type { DoctorCheck } from './ports/doctor.ts';
 import { proposalRecords } from './proposals/proposal.ts';
 import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
 import { recordChecks } from './record-checks.ts';
-import { createSlackInspector } from './slack/doctor.ts';
+import { createSlackDoctorCheck } from './slack/doctor.ts';
 import { isListening } from './web/listen.ts';
 import { webhookPath } from './web/webhook.ts';
 
@@ -35,14 +35,14 @@ export interface Adapters {
   readonly connectionCount?: () => number;
 }
 
-export function createInspectors({ loaded, log }: StartOptions, parts: Adapters): readonly DoctorCheck[] {
+export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapters): readonly DoctorCheck[] {
   const { configuration } = loaded;
   const { vault, kubernetes, git, records, connectionCount } = parts;
   const { auth } = configuration.vault;
   const awaitingValues = (call: Call): Promise<ReadonlySet<string>> =>
     secretsAwaitingValues(records && { proposals: proposalRecords(records) }, call);
   return [
-    createConfigurationInspector({
+    createConfigurationDoctorCheck({
       configuration,
       namespaces: async (call) => kubernetes?.inventory.namespaces(call),
       secretSync: () => (kubernetes?.cluster.health().ready === true ? kubernetes.secretSync : undefined),
@@ -50,7 +50,7 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
     ...(configuration.slack === undefined
       ? []
       : [
-          createSlackInspector({
+          createSlackDoctorCheck({
             ...readTokens(loaded, configuration.slack),
             people: configuredPeople(loaded),
             log,
@@ -78,8 +78,8 @@ export function createInspectors({ loaded, log }: StartOptions, parts: Adapters)
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
-      : [createOldRecordInspector(records, permissionsFrom(loaded.grants, kubernetes.secretSync))]),
-    ...(git === undefined ? [] : [git.inspector(webhookInspection(loaded, connectionCount !== undefined))]),
+      : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes.secretSync))]),
+    ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
   ];
 }
 
@@ -117,7 +117,7 @@ function configuredPeople({
   return new Map(named.filter(([id]) => /^[UW][A-Z0-9]+$/.test(id)));
 }
 
-function webhookInspection(
+function webhookCheckOptions(
   { configuration, secret }: LoadedConfiguration,
   isServed: boolean,
 ): WebhookDoctorOptions | undefined {

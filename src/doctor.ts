@@ -8,7 +8,7 @@ import { openGit, openKubernetes, openVault } from './connect.ts';
 import { isKnownError } from './core/errors.ts';
 import { checkArguments, parseWords } from './dispatcher/command.ts';
 import { helpFor } from './dispatcher/help.ts';
-import { createInspectors } from './doctor-checks.ts';
+import { createDoctorChecks } from './doctor-checks.ts';
 import { RecordStore } from './engine/records.ts';
 import type { Area, DoctorCheck, Finding } from './ports/doctor.ts';
 import { findingsFor, runChecks } from './ports/doctor.ts';
@@ -45,7 +45,7 @@ export async function runDoctor(
     return isHelp ? exitCodes.done : exitCodes.usage;
   }
   const { loaded, fileFindings } = readConfiguration(options.config);
-  const examination = await startExamination({ ...options, loaded }, fileFindings);
+  const examination = await openDoctorSession({ ...options, loaded }, fileFindings);
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
@@ -71,7 +71,7 @@ function readConfiguration(config: string): {
   }
 }
 
-export interface Examination {
+export interface DoctorSession {
   readonly inspectors: readonly DoctorCheck[];
   close(): Promise<void>;
 }
@@ -90,10 +90,10 @@ const unreadableConfiguration: DoctorCheck = {
  * Connects everything that the configuration names, whatever is wrong with the rest, and starts no work. `fileFindings`: the
  * errors in the configuration file. Without `loaded`, they are all there is to report.
  */
-export async function startExamination(
+export async function openDoctorSession(
   options: Omit<StartOptions, 'loaded'> & { readonly loaded: LoadedConfiguration | undefined },
   fileFindings: readonly Finding[],
-): Promise<Examination> {
+): Promise<DoctorSession> {
   const { loaded } = options;
   const fileInspector: DoctorCheck = { area: 'Configuration', inspect: async () => fileFindings };
   if (loaded === undefined)
@@ -112,7 +112,7 @@ export async function startExamination(
     inspectors: [
       fileInspector,
       ...broken,
-      ...createInspectors(complete, { vault, kubernetes, git, records }),
+      ...createDoctorChecks(complete, { vault, kubernetes, git, records }),
     ],
     async close() {
       await Promise.all([vault?.close(), kubernetes?.close(), git?.close()]);

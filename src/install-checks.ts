@@ -2,14 +2,14 @@
 
 import type { GitAuth } from './clients/git/connect.ts';
 import { connectGit } from './clients/git/connect.ts';
+import type { Clock } from './core/call.ts';
 import { plainText } from './core/card.ts';
 import { isRecoverable } from './core/interruption.ts';
+import type { Log } from './core/log.ts';
 import type { BranchName } from './core/names.ts';
 import type { CredentialChecks } from './init/questions.ts';
-import type { Clock } from './core/call.ts';
-import type { Log } from './core/log.ts';
 import type { Finding } from './ports/doctor.ts';
-import { createSlackInspector } from './slack/doctor.ts';
+import { createSlackDoctorCheck } from './slack/doctor.ts';
 import { listMembers } from './slack/list-members.ts';
 
 export interface CheckOptions {
@@ -33,7 +33,7 @@ export function createChecks(options: CheckOptions): CredentialChecks {
   const problemOf = async (tokens: { bot?: string; app?: string }): Promise<string | undefined> => {
     const mode = tokens.app === undefined ? 'http' : 'socket';
     const people = new Map<string, string>();
-    const inspector = createSlackInspector({
+    const inspector = createSlackDoctorCheck({
       botToken: tokens.bot,
       appToken: tokens.app,
       mode,

@@ -48,14 +48,14 @@ Run it in the clone of the cluster's repository.
 
 /** Runs `chatelaine init` and returns its exit code. */
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
-  const read = readWords(words);
+  const read = parseInitArguments(words);
   if (read === 'help' || read === 'wrong') {
     options.write(help);
     return read === 'help' ? exitCodes.done : exitCodes.usage;
   }
   const { clock, version, signal } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
-  const answers = readAnswers(read.answers && fileAt(options, read.answers));
+  const answers = readAnswers(read.answers && resolveUserPath(options, read.answers));
   const readSecret = (source: SecretSource): string => readSecretSource(source, options);
   const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
@@ -83,7 +83,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
 /** What runs `init` again from the folder that the person is in. */
 export function commandLine(
   { env, folder, script }: Pick<InstallOptions, 'env' | 'folder' | 'script'>,
-  { repository }: Pick<Words, 'repository'>,
+  { repository }: Pick<InitArguments, 'repository'>,
 ): string {
   const inShell = (path: string): string => {
     const short = path.replace(`${env['HOME'] ?? homedir()}/`, '~/');
@@ -129,7 +129,7 @@ function openVaultSettings({ env, clock }: InstallOptions, namespace: string | u
   return openSettings({ address, namespace, token: () => token.trim(), clock });
 }
 
-interface Words {
+interface InitArguments {
   readonly isVault: boolean;
   readonly repository?: string | undefined;
   readonly kubeconfig?: string | undefined;
@@ -138,7 +138,7 @@ interface Words {
   readonly yes?: boolean | undefined;
 }
 
-function readWords(words: readonly string[]): Words | 'help' | 'wrong' {
+function parseInitArguments(words: readonly string[]): InitArguments | 'help' | 'wrong' {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   const options = { repository: text, kubeconfig: text, context: text, answers: text, yes: flag, help: flag };
@@ -174,25 +174,27 @@ function readAnswers(file: string | undefined): Answers {
 }
 
 /** A file as the person names it, who is in another folder than this process. No shell has read what stands in an answer. */
-function fileAt({ folder, env }: InstallOptions, file: string): string {
+function resolveUserPath({ folder, env }: InstallOptions, file: string): string {
   return resolve(folder, file.replace(/^~(?=\/)/, env['HOME'] ?? homedir()));
 }
 
 function readSecretSource(source: SecretSource, options: InstallOptions): string {
   const text =
-    'env' in source ? (options.env[source.env] ?? '') : readFileSync(fileAt(options, source.file), 'utf8');
+    'env' in source
+      ? (options.env[source.env] ?? '')
+      : readFileSync(resolveUserPath(options, source.file), 'utf8');
   return text.trim();
 }
 
 /** Connects when it is first asked, so that a kubeconfig that can't be read is told like a cluster that doesn't answer. */
 function openCluster(
   options: InstallOptions,
-  { kubeconfig, context }: Words,
+  { kubeconfig, context }: InitArguments,
 ): (() => Promise<Surveyor>) & { close(): Promise<void> } {
   const { clock, log, version } = options;
   let surveyor: Surveyor | undefined;
   const open = async (): Promise<Surveyor> => {
-    const file = kubeconfig === undefined ? findKubeconfig(options) : fileAt(options, kubeconfig);
+    const file = kubeconfig === undefined ? findKubeconfig(options) : resolveUserPath(options, kubeconfig);
     surveyor ??= openSurveyor({ access: { how: 'kubeconfig', file, context }, clock, log, version });
     return surveyor;
   };
@@ -204,7 +206,7 @@ function findKubeconfig(options: InstallOptions): string {
   const { env } = options;
   const named = (env['KUBECONFIG'] ?? '')
     .split(delimiter)
-    .flatMap((file) => (file === '' ? [] : fileAt(options, file)))
+    .flatMap((file) => (file === '' ? [] : resolveUserPath(options, file)))
     .filter((file) => existsSync(file));
   if (named.length > 0) return named.join(delimiter);
   const usual = join(env['HOME'] ?? homedir(), '.kube', 'config');

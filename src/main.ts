@@ -53,7 +53,7 @@ async function dispatch(config: string, output: 'text' | 'json', words: readonly
     print({ output, style: terminalStyle(), write }, answer);
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
-  if (doctorArgs !== undefined) return inspect(config, output, doctorArgs);
+  if (doctorArgs !== undefined) return doctor(config, output, doctorArgs);
   return runConfigured(config, output, words);
 }
 
@@ -162,7 +162,7 @@ async function logReadiness(bot: Bot, log: Log): Promise<void> {
 }
 
 /** Loads no configuration first, because the doctor also reports what is wrong with it. */
-function inspect(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
+function doctor(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
   const stop = new AbortController();
   void stopSignal().then(() => stop.abort(interrupted()));
   const options = { config, clock: systemClock, log: terminalLog(), version };

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
-import { createGitOps, openGit, openKubernetes } from './connect.ts';
+import { createProposalServices, openGit, openKubernetes } from './connect.ts';
 import { ChatelaineError, isKnownError } from './core/errors.ts';
 import type { SigningKeys } from './engine/record-signature.ts';
 import { RecordStore } from './engine/records.ts';
@@ -41,7 +41,7 @@ export async function runMigrate(options: StartOptions, terminal: MigrateTermina
     const { leases, clock } = kubernetes;
     const storeOptions = { leases, clock, log, keys };
     const store = new RecordStore(storeOptions);
-    const settings = createGitOps(options, { git, kubernetes, records: store });
+    const settings = createProposalServices(options, { git, kubernetes, records: store });
     return await migrate(
       {
         ...terminal,

@@ -92,9 +92,9 @@ export function startWatch(options: WatchOptions): Watch {
       ? []
       : [
           new ProposalWatch({ ...proposals, role, isQuiet }),
-          deletedPathReminders(proposals, reminding(role, isQuiet)),
+          deletedPathReminders(proposals, unlessQuiet(role, isQuiet)),
         ]),
-    ...(refreshHomes === undefined ? [] : [watchingBy(homeRefresh(options, refreshHomes, role))]),
+    ...(refreshHomes === undefined ? [] : [watcherOf(homeRefresh(options, refreshHomes, role))]),
   ];
   const election = { name: 'the election of a leader', run: (signal: AbortSignal) => leadership.run(signal) };
   // Without anything to watch, no leader is needed.
@@ -122,7 +122,7 @@ export function startWatch(options: WatchOptions): Watch {
   };
 }
 
-export interface Watching {
+export interface Watcher {
   loops(): readonly Loop[];
   /** In words; empty if all is well. */
   problems(): readonly string[];
@@ -132,7 +132,7 @@ export interface Watching {
 }
 
 /** Everything for the alerts channel. */
-export function watchAlerts(options: AlertOptions): Watching {
+export function watchAlerts(options: AlertOptions): Watcher {
   const seals = new SealWatch(options);
   const failures = new FailureWatch({
     ...options,
@@ -146,7 +146,7 @@ export function watchAlerts(options: AlertOptions): Watching {
     loops: () => [
       ...seals.loops(),
       ...failures.loops(),
-      remindOfOverdueRotations({ ...options, role: reminding(options.role, options.isQuiet) }),
+      remindOfOverdueRotations({ ...options, role: unlessQuiet(options.role, options.isQuiet) }),
       ...(options.nightly === undefined ? [] : [rotateWhatIsDue({ ...options, ...options.nightly })]),
       announceFreezes(options),
       ...snapshots.flatMap((each) => each.loops()),
@@ -164,7 +164,7 @@ export function watchAlerts(options: AlertOptions): Watching {
 }
 
 /** In quiet hours nobody reminds, so that what is due waits for their end. */
-function reminding(role: () => Role, isQuiet: () => boolean): () => Role {
+function unlessQuiet(role: () => Role, isQuiet: () => boolean): () => Role {
   return () => (isQuiet() ? 'follower' : role());
 }
 
@@ -195,9 +195,9 @@ const reminderPollMs = 60 * 60_000;
 function deletedPathReminders(
   { gitops, vault, surface, clock, log }: NonNullable<WatchOptions['proposals']>,
   role: () => Role,
-): Watching {
+): Watcher {
   const { deletedPaths } = gitops;
-  return watchingBy(
+  return watcherOf(
     remindDeletedPaths({
       deletedPaths,
       vault,
@@ -223,7 +223,7 @@ function homeRefresh(options: WatchOptions, work: (call: Call) => Promise<void>,
   });
 }
 
-function watchingBy(loop: Loop): Watching {
+function watcherOf(loop: Loop): Watcher {
   return {
     loops: () => [loop],
     flush: async () => undefined,

@@ -9,7 +9,7 @@ import { findingsFor, listSome } from '../ports/doctor.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Configuration } from './schema.ts';
 
-export interface ConfigurationInspection {
+export interface ConfigurationCheckOptions {
   readonly configuration: Configuration;
   /** The cluster's namespaces; undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
@@ -22,18 +22,18 @@ type SecretReaders = Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'sourceN
 const findings = findingsFor('Configuration');
 
 /** Finds settings that are valid but probably not intended. Invalid ones were refused before. */
-export function createConfigurationInspector({
+export function createConfigurationDoctorCheck({
   configuration,
   namespaces,
   secretSync,
-}: ConfigurationInspection): DoctorCheck {
+}: ConfigurationCheckOptions): DoctorCheck {
   return {
     area: 'Configuration',
     async inspect(call) {
       const found = [
         ...checkGrants(configuration),
         ...checkNamespaces(configuration, await namespaces(call)),
-        ...inspectReach(configuration, secretSync()),
+        ...tryCheckCoverage(configuration, secretSync()),
         ...checkTransport(configuration),
         ...checkReplicas(configuration),
         ...checkApprovers(configuration),
@@ -148,12 +148,12 @@ function checkNamespaces(
   ];
 }
 
-function inspectReach(
+function tryCheckCoverage(
   configuration: Configuration,
   secretSync: SecretReaders | undefined,
 ): readonly Finding[] {
   try {
-    return checkReach(configuration, secretSync);
+    return checkCoverage(configuration, secretSync);
   } catch (error) {
     if (!isKnownError(error, 'cache-not-ready')) throw error;
     return [findings.unknown('which paths the grants reach', error.wrong)];
@@ -161,7 +161,7 @@ function inspectReach(
 }
 
 /** Grants for some namespaces that reach more paths than people would think, or fewer. */
-function checkReach({ grants }: Configuration, secretSync: SecretReaders | undefined): readonly Finding[] {
+function checkCoverage({ grants }: Configuration, secretSync: SecretReaders | undefined): readonly Finding[] {
   return grants.flatMap((grant, index) => {
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;

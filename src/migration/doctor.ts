@@ -14,7 +14,7 @@ const maxShown = 12;
 
 const findings = findingsFor('Kubernetes');
 
-export function createOldRecordInspector(
+export function createOldRecordDoctorCheck(
   store: RecordStore,
   permissions: Pick<Permissions, 'allows'>,
 ): DoctorCheck {

@@ -9,7 +9,7 @@ import { toSlackError } from './api-errors.ts';
 import { createBoltLogger } from './bolt-logger.ts';
 import { isUnknownPerson } from './membership-check.ts';
 
-export interface SlackInspection {
+export interface SlackCheckOptions {
   /** Absent if it can't be read, which the findings about the configuration report. */
   readonly botToken: string | undefined;
   /** For Socket Mode only. */
@@ -35,7 +35,7 @@ const slashCommands = findings.unknown(
 );
 
 /** Checks the bot's tokens and their scopes, and the people whom the configuration names. */
-export function createSlackInspector(inspection: SlackInspection): DoctorCheck {
+export function createSlackDoctorCheck(inspection: SlackCheckOptions): DoctorCheck {
   const { botToken, slackApiUrl: apiUrl, fetch } = inspection;
   const logger = createBoltLogger(inspection.log);
   const callAs = (token: string): SlackCall => createSlackCall({ token, apiUrl, fetch, logger, timeoutMs });
@@ -126,7 +126,7 @@ function checkScopes(scopes: readonly string[] | undefined): readonly Finding[] 
 
 /** An open connection proves the token. Without one, this asks where to connect, but doesn't connect. */
 async function inspectAppToken(
-  { mode, appToken, connectionCount }: SlackInspection,
+  { mode, appToken, connectionCount }: SlackCheckOptions,
   callAs: (token: string) => SlackCall,
 ): Promise<readonly Finding[]> {
   if (mode === 'http') return [];
@@ -152,7 +152,7 @@ async function inspectPeople(
   const unserved: string[] = [];
   for (const [id, where] of checked) {
     const answer = await call('users.info', { user: id }).catch(toSlackError);
-    const why = isSlackError(answer) ? unknownReason(answer) : unservedReason(answer);
+    const why = isSlackError(answer) ? unknownReason(answer) : ineligibleReason(answer);
     if (why !== undefined) unserved.push(`${id} of ${where} ${why}`);
   }
   if (unserved.length > 0) {
@@ -186,7 +186,7 @@ const UserInfo = z.object({
   }),
 });
 
-function unservedReason(answer: unknown): string | undefined {
+function ineligibleReason(answer: unknown): string | undefined {
   const { user } = UserInfo.parse(answer);
   if (user.deleted) return 'is deactivated';
   if (user.is_restricted) return 'is a guest';

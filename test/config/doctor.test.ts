@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { configurationErrorFindings, createConfigurationInspector } from '../../src/config/doctor.ts';
+import { configurationErrorFindings, createConfigurationDoctorCheck } from '../../src/config/doctor.ts';
 import { checkConfigurationFile, readConfiguration } from '../../src/config/load.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
 
@@ -21,7 +21,7 @@ async function problemsIn(changes: object): Promise<readonly string[]> {
     'c.yaml',
     environment,
   );
-  const inspector = createConfigurationInspector({
+  const inspector = createConfigurationDoctorCheck({
     configuration,
     namespaces: async () => existing,
     secretSync: () => cluster,
@@ -128,7 +128,7 @@ describe('the configuration’s inspector', () => {
       externalSecret('media/mail', ['shared/smtp']),
       externalSecret('security/mail', ['shared/smtp']),
     );
-    const inspector = createConfigurationInspector({
+    const inspector = createConfigurationDoctorCheck({
       configuration,
       namespaces: async () => existing,
       secretSync: () => shared,
@@ -144,7 +144,7 @@ describe('the configuration’s inspector', () => {
 
   test('says so if the namespaces can’t be read', async () => {
     const { configuration } = readConfiguration(stringify({ vault, grants }), 'c.yaml', environment);
-    const blind = createConfigurationInspector({
+    const blind = createConfigurationDoctorCheck({
       configuration,
       namespaces: async () => undefined,
       secretSync: () => undefined,

@@ -7,7 +7,7 @@ import type { Actor } from '../../src/core/names.ts';
 import { BranchName } from '../../src/core/names.ts';
 import type { SigningKeys } from '../../src/engine/record-signature.ts';
 import { Freezes, maxFreezes } from '../../src/freeze/freeze.ts';
-import { createOldRecordInspector } from '../../src/migration/doctor.ts';
+import { createOldRecordDoctorCheck } from '../../src/migration/doctor.ts';
 import { migrate } from '../../src/migration/migrate.ts';
 import { assertBotKey } from '../../src/migration/signing-key.ts';
 import type { Permissions } from '../../src/permissions/permissions.ts';
@@ -499,7 +499,10 @@ test('an edit of an encrypted file without a pull request gets its link from the
 
 describe('the doctor', () => {
   async function findings(cluster: Cluster, allows: Permissions['allows'] = () => true): Promise<string> {
-    const found = await createOldRecordInspector(cluster.store, { allows }).inspect({ ...call, actor: ada });
+    const found = await createOldRecordDoctorCheck(cluster.store, { allows }).inspect({
+      ...call,
+      actor: ada,
+    });
     return found.map(({ what, evidence, fix = '' }) => `${what} (${evidence}) ${plainText(fix)}`).join('\n');
   }
 

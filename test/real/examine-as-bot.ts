@@ -3,7 +3,7 @@ import { signing, signingKeys } from '../../playground/configuration.ts';
 import { readConfiguration } from '../../src/config/load.ts';
 import { type Clock, systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { startExamination } from '../../src/doctor.ts';
+import { openDoctorSession } from '../../src/doctor.ts';
 import { type Area, type Finding, runChecks } from '../../src/ports/doctor.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
@@ -37,7 +37,7 @@ export async function examineAsBot(
     grants: grants ?? [{ to: ['U0ADMIN'], may: ['read', 'rotate', 'inspect'], namespaces: ['*'] }],
   });
   const loaded = readConfiguration(text, 'chatelaine.yaml', { env: signingKeys, readFile: () => '' });
-  const examination = await startExamination({ loaded, clock, log: silentLog, version: 'test' }, []);
+  const examination = await openDoctorSession({ loaded, clock, log: silentLog, version: 'test' }, []);
   try {
     const inspectors = examination.inspectors.filter(({ area }) => only === undefined || area === only);
     return await runChecks(inspectors, {

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { app, homelab, people } from '../../playground/slack/seed.ts';
 import { type SlackStandIn, startSlack } from '../../playground/slack/stand-in.ts';
 import type { Finding } from '../../src/ports/doctor.ts';
-import { createSlackInspector, type SlackInspection } from '../../src/slack/doctor.ts';
+import { createSlackDoctorCheck, type SlackCheckOptions } from '../../src/slack/doctor.ts';
 import { type LogLine, recordLog } from './start-bot.ts';
 
 let slack: SlackStandIn;
@@ -13,8 +13,8 @@ beforeEach(async () => {
 });
 afterEach(() => slack.close());
 
-async function inspect(changes: Partial<SlackInspection> = {}): Promise<readonly Finding[]> {
-  const inspector = createSlackInspector({
+async function inspect(changes: Partial<SlackCheckOptions> = {}): Promise<readonly Finding[]> {
+  const inspector = createSlackDoctorCheck({
     botToken: app.botToken,
     appToken: app.appToken,
     mode: 'socket',

@@ -1,3 +1,5 @@
+/** Starts the bot, or the part of it that a terminal needs. */
+
 import type { CommandRunner, Parts } from './assemble.ts';
 import { assemble } from './assemble.ts';
 import { createWebhookReceiver } from './clients/git/webhooks.ts';
@@ -20,14 +22,15 @@ import type { ServedWebhooks } from './web/webhook.ts';
 import { serveWebhooks } from './web/webhook.ts';
 
 export interface Bot {
-  /** Why it isn't ready; empty if it is. */
+  /** The reasons why the bot isn't ready. Empty if it is ready. */
   problems(): readonly string[];
   /** Stops receiving, finishes running work or hands it over, and closes all connections. Never throws. */
   close(): Promise<void>;
 }
 
 /**
- * Starts the bot: it answers Slack, and resumes work that other replicas left. Throws config-invalid, slack-refused.
+ * Starts the bot, which answers Slack and resumes work that other bot pods left. Throws config-invalid,
+ * slack-refused.
  */
 export async function startBot(options: StartOptions): Promise<Bot> {
   const slack = connectToSlack(options);
@@ -38,7 +41,7 @@ export async function startBot(options: StartOptions): Promise<Bot> {
     connectionCount: () => slack.health().connections,
   });
   const shared = { ...options, clock: parts.kubernetes.clock };
-  // Started before Slack is connected: alerts from that time are posted late, with their real times.
+  // The watchers start before Slack is connected. Alerts from that period are posted late, with their real times.
   const watch = startConfiguredWatch(shared, parts, {
     threads: slack.surface,
     checkMember: (user) => slack.checkMember(user),
@@ -139,8 +142,8 @@ async function startMetrics(
 const checkRequestTimeoutMs = 10_000;
 
 /**
- * Serves the Git host's webhook, if one is configured. The proposals that it reports are checked soon, whichever
- * replica is the leader. Throws config-invalid.
+ * Serves the Git host's webhook, if one is configured. The proposals that it reports are checked soon, whichever bot
+ * pod is the leader. Throws config-invalid.
  */
 export async function startWebhook(
   { loaded, clock, log }: StartOptions,
@@ -165,7 +168,10 @@ export async function startWebhook(
   return serveWebhooks(port, receiver);
 }
 
-/** For terminals and agents. They run their own operations, and leave those of others to the replicas. */
+/**
+ * Starts a command runner for a terminal or an agent. It runs its own operations, and leaves other operations to the
+ * bot.
+ */
 export function startTerminal(
   options: StartOptions,
   surface: OperationSurface,
@@ -174,5 +180,5 @@ export function startTerminal(
   return assemble(options, { surface, signer });
 }
 
-/** The same as in package.json, which a test checks: the bundle has no package.json beside it. */
+/** A test checks that this matches package.json. The bundle can't read the version from there at runtime. */
 export const version = '0.1.0';

@@ -49,9 +49,9 @@ import { createRequestStore } from './web/one-time-links.ts';
 
 interface AssembleOptions {
   readonly surface: OperationSurface;
-  /** Whose keys sign its work. Only the bot goes on with what other replicas left. */
+  /** Whose keys sign this process's records. Only the bot resumes work that other processes left. */
   readonly signer: Signer;
-  /** Answers requests that they left. */
+  /** Answers requests that other bot pods left unanswered. */
   readonly answer?: (request: StoredRequest) => Promise<void>;
   /** Number of open connections to Slack. Absent in a terminal. */
   readonly connectionCount?: () => number;
@@ -65,12 +65,12 @@ export type Parts = CommandRunner & {
   readonly vault: VaultAdapter;
   readonly records: RecordStore;
   readonly freezes: Freezes;
-  /** Identifies this process among the replicas. */
+  /** Identifies this process as the holder of Leases. */
   readonly holder: string;
   readonly requestStore: RequestStore | undefined;
-  /** By kind of request: what receives the values that people enter. */
+  /** The handlers for values that users enter on the one-time page, by kind of request. */
   readonly valueHandlers: ReadonlyMap<string, ValueHandler>;
-  /** Absent if nobody reads them. */
+  /** Absent if metrics aren't configured. */
   readonly metrics?: Metrics;
 };
 
@@ -142,7 +142,7 @@ export async function assemble(
     commands,
     records,
     operations,
-    // Threat: an agent that is shown the link to the one-time page, and enters a value itself.
+    // Agents get no links to the one-time page. Threat: an agent opens the link and enters a value itself.
     valueRequests: signer === 'agent' ? undefined : requestStore,
     inspectors: createDoctorChecks(options, {
       vault,
@@ -192,7 +192,7 @@ export async function assemble(
   };
 }
 
-/** Every kind of operation, so that another replica can resume it. */
+/** Lists every kind of operation, so that any bot pod can resume any of them. */
 export function operationKinds(
   options: ApplyOptions & { readonly pendingValues: PendingValues },
 ): readonly Operation[] {
@@ -216,7 +216,7 @@ export function operationKinds(
 
 interface RecordParts {
   readonly records: RecordStore;
-  /** The API server's: replicas compare what they store. */
+  /** The API server's clock, because bot pods compare the times that they store. */
   readonly clock: Clock;
 }
 

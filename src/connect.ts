@@ -1,3 +1,5 @@
+/** Creates the adapters for Git, Kubernetes and Vault from the configuration. */
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { GitAdapter, GitAuth } from './clients/git/connect.ts';
@@ -113,7 +115,7 @@ function clusterAccess({ kubernetes }: Configuration): ClusterAccess {
   };
 }
 
-/** For the schema of one kind. */
+/** The timeout for fetching the schema of one Kubernetes kind. */
 const schemaTimeoutMs = 15_000;
 
 /** Undefined if no Git host is configured: then nothing can be proposed. */

@@ -25,7 +25,7 @@ import { webhookPath } from './web/webhook.ts';
 export interface Adapters {
   /** The operations that a running bot can resume. */
   readonly kinds?: readonly Operation[];
-  /** Absent if the configuration doesn't say how to reach it. */
+  /** Each adapter is absent if it isn't configured or couldn't be created. */
   readonly vault?: VaultAdapter | undefined;
   readonly kubernetes?: KubernetesAdapter | undefined;
   readonly git?: GitAdapter | undefined;
@@ -94,7 +94,7 @@ function readTokens(
       const text = source === undefined ? '' : secret(source)();
       return text === '' ? undefined : text;
     } catch {
-      // The configuration's own findings report it.
+      // The configuration check reports the unreadable token.
       return undefined;
     }
   };

@@ -1,3 +1,5 @@
+/** Runs `chatelaine doctor`. */
+
 import { randomUUID } from 'node:crypto';
 import { doctor, doctorAnswer } from '../commands/vault/doctor.ts';
 import { configurationErrorFindings } from './config/doctor.ts';
@@ -18,9 +20,10 @@ import { exitCodes, print } from './terminal/cli.ts';
 import { reportAnswer, reportUsage } from './terminal/result.ts';
 
 /**
- * Inspects the installation from a terminal, whatever is wrong with it: waits for no cache, and accepts an invalid
- * configuration. Needs no grant: before the first start there is none, and whoever can read the configuration and its
- * credentials could check all of this without us. Returns the exit code: 1 with an error, 3 with warnings only.
+ * Checks the installation from a terminal, however broken it is: this waits for no cache, and accepts an invalid
+ * configuration. It needs no grant, because there is none before the first start, and anyone who can read the
+ * configuration and its credentials could run the same checks by hand. Returns the exit code: 1 for errors, 3 for
+ * warnings only.
  */
 export async function runDoctor(
   options: Omit<StartOptions, 'loaded'> & { readonly config: string },
@@ -87,8 +90,8 @@ const unreadableConfiguration: DoctorCheck = {
 };
 
 /**
- * Connects everything that the configuration names, whatever is wrong with the rest, and starts no work. `fileFindings`: the
- * errors in the configuration file. Without `loaded`, they are all there is to report.
+ * Connects to each configured system, even if others fail, and starts no work. `fileFindings` are the errors in the
+ * configuration file. Without `loaded`, only those are reported.
  */
 export async function openDoctorSession(
   options: Omit<StartOptions, 'loaded'> & { readonly loaded: LoadedConfiguration | undefined },

@@ -17,12 +17,12 @@ export interface CheckOptions {
   readonly log: Log;
   readonly version: string;
   readonly signal: AbortSignal;
-  /** Other addresses of Slack's Web API and of the Git host, for tests. */
+  /** Override the URLs of Slack's Web API and of the Git host, for tests. */
   readonly slackApiUrl?: string | undefined;
   readonly gitAddress?: string | undefined;
 }
 
-/** The first thing that the doctor would find wrong. */
+/** Describes the first error among the doctor's findings. */
 function firstError(findings: readonly Finding[]): string | undefined {
   const error = findings.find(({ state }) => state === 'error');
   return error && `${error.what} (${error.evidence}). ${plainText(error.fix ?? '')}`;

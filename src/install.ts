@@ -1,3 +1,5 @@
+/** Connects `chatelaine init` to the user's terminal, repository and cluster. */
+
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -29,7 +31,7 @@ export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly input: PromptOptions['input'];
   readonly write: (text: string) => void;
-  /** Where the command was typed. */
+  /** The directory in which the user typed the command. */
   readonly folder: string;
   /** The file that Node was started with. */
   readonly script: string;
@@ -80,7 +82,7 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   }
 }
 
-/** What runs `init` again from the folder that the person is in. */
+/** Returns the shell command that runs `init` again from the user's directory. */
 export function commandLine(
   { env, folder, script }: Pick<InstallOptions, 'env' | 'folder' | 'script'>,
   { repository }: Pick<InitArguments, 'repository'>,
@@ -119,7 +121,7 @@ async function runVaultSetup(options: InstallOptions, session: Session): Promise
   }
 }
 
-/** With the address and the token that Vault's own program would take; undefined if one is missing. */
+/** Connects with the address and token that the Vault CLI would use. Returns undefined if either is missing. */
 function openVaultSettings({ env, clock }: InstallOptions, namespace: string | undefined) {
   const address = env['BAO_ADDR'] ?? env['VAULT_ADDR'];
   const file = join(env['HOME'] ?? homedir(), '.vault-token');
@@ -166,14 +168,17 @@ function readAnswers(file: string | undefined): Answers {
   throw new ChatelaineError({
     code: 'config-invalid',
     doing: `reading the answers in ${file}`,
-    // Never with what stands there: somebody may have put a token where its file belongs.
+    // Never quote the file's content: someone may have put a token where a file name belongs.
     wrong: `it can’t be read, or ${answers.error.issues[0]?.path.map(String).join('.') || 'all of it'} is no answer`,
     state: 'Nothing was written.',
     next: 'It has one line an answer, `alerts: C0123456789`, and secrets as `botToken: { env: NAME }` or `{ file: /path }`.',
   });
 }
 
-/** A file as the person names it, who is in another folder than this process. No shell has read what stands in an answer. */
+/**
+ * Resolves a path against the user's directory, which can differ from this process's. Expands `~`, because no shell
+ * has processed the answers.
+ */
 function resolveUserPath({ folder, env }: InstallOptions, file: string): string {
   return resolve(folder, file.replace(/^~(?=\/)/, env['HOME'] ?? homedir()));
 }
@@ -186,7 +191,7 @@ function readSecretSource(source: SecretSource, options: InstallOptions): string
   return text.trim();
 }
 
-/** Connects when it is first asked, so that a kubeconfig that can't be read is told like a cluster that doesn't answer. */
+/** Connects on first use, so that an unreadable kubeconfig is reported in the same way as an unreachable cluster. */
 function openCluster(
   options: InstallOptions,
   { kubeconfig, context }: InitArguments,
@@ -201,7 +206,7 @@ function openCluster(
   return Object.assign(open, { close: async () => surveyor?.close() });
 }
 
-/** As kubectl finds it. Throws config-invalid where there is none. */
+/** Finds the kubeconfig in the same way as kubectl. Throws config-invalid if there is none. */
 function findKubeconfig(options: InstallOptions): string {
   const { env } = options;
   const named = (env['KUBECONFIG'] ?? '')
@@ -220,7 +225,10 @@ function findKubeconfig(options: InstallOptions): string {
   });
 }
 
-/** Releases are published by the owner of the repository that this program's own clone came from. An image has none. */
+/**
+ * Derives the chart's URL from the GitHub owner of the repository that this CLI was cloned from. Returns undefined in
+ * a container image, which has no clone.
+ */
 function publishedChart(): string | undefined {
   const place = parseGitRemote(readRemote(join(import.meta.dirname, '..')) ?? '');
   const owner = place?.address === 'https://github.com' ? place.repository.split('/')[0] : undefined;

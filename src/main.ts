@@ -1,3 +1,8 @@
+/**
+ * The entry point. `chatelaine` starts the bot, `chatelaine secret list` runs one command, and `chatelaine mcp`
+ * serves the commands to coding agents. All of them read the same configuration file.
+ */
+
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
 import type { Bot } from './app.ts';
@@ -23,12 +28,7 @@ import type { Output } from './terminal/terminal-surface.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
 import { serveHealth } from './web/monitoring.ts';
 
-/*
- * `chatelaine` starts the bot; `chatelaine secret list` runs one command; `chatelaine mcp` serves them to coding agents.
- * All read one configuration file.
- */
-
-/** For the caches of a single command. */
+/** How long a single command waits for the caches to fill. */
 const readyTimeoutMs = 15_000;
 
 async function main(): Promise<number> {
@@ -73,12 +73,12 @@ async function runConfigured(
   }
 }
 
-/** Needs no configuration: it makes one. */
+/** Runs `chatelaine init`, which needs no configuration because it creates one. */
 function install(words: readonly string[]): Promise<number> {
   const stop = new AbortController();
   void stopSignal().then(() => stop.abort(interrupted()));
   const { env, stdin: input } = process;
-  // npm starts a script in the folder of its package, and says where it was typed.
+  // npm runs a script in the package's directory, and passes the user's directory as INIT_CWD.
   const folder = env['INIT_CWD'] ?? process.cwd();
   const common = { clock: systemClock, log: terminalLog(), version, signal: stop.signal };
   const script = process.argv[1] ?? '';
@@ -145,10 +145,10 @@ async function serve(loaded: LoadedConfiguration): Promise<number> {
   return exitCodes.done;
 }
 
-/** Caches fill one after another at the start: what lasts for less is no news. */
+/** The caches fill one after another at startup, so problems that end within this time aren't logged. */
 const startTimeoutMs = 10_000;
 
-/** Logs when the bot is ready, and what keeps it from being so: /readyz says only whether it is. */
+/** Logs when the bot becomes ready, and why it isn't. /readyz doesn't give reasons. */
 async function logReadiness(bot: Bot, log: Log): Promise<void> {
   const context = { clock: systemClock, call: { signal: new AbortController().signal } };
   await waitUntil(context, { intervalMs: 50, timeoutMs: startTimeoutMs }, () => bot.problems().length === 0);
@@ -200,7 +200,7 @@ async function runCommand(
     createTerminalSurface(terminalOutput),
   );
   const stop = new AbortController();
-  // An operation doesn't end with the command that started it: closing hands it over to a replica.
+  // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
   void stopSignal().then(() => {
     stop.abort(interrupted());
     return runner.close();
@@ -226,9 +226,9 @@ function interrupted(): ChatelaineError {
 }
 
 /**
- * Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 answers such a burst with large spaces for young
- * objects, and keeps them. The bot mostly waits for others, so it trades a little speed for half of the memory. Set before the
- * libraries are loaded, these flags would slow the start by a third.
+ * Ten thousand ExternalSecrets arrive as about 20 MB of JSON. By default, V8 responds to such a burst by growing its
+ * young generation, and keeps that memory. The bot mostly waits for I/O, so it trades a little speed for half the
+ * memory. Setting these flags before the libraries are loaded would slow startup by a third.
  */
 function saveMemory(): void {
   setFlagsFromString('--optimize-for-size');
@@ -252,8 +252,8 @@ function printError(text: string, code: number): number {
   return code;
 }
 
-// For an uncaught error only its kind is printed: Node would print its message and everything attached to it, which
-// may be a token or a body.
+// Print only the type of an uncaught error. Node would print its message and all its properties, which may contain a
+// token or a request body.
 for (const event of ['unhandledRejection', 'uncaughtException'] as const) {
   process.on(event, (reason: unknown) => {
     process.exitCode = printError(
@@ -271,6 +271,6 @@ try {
     ? printError(`${error.message}\n${error.state} ${error.next}`, exitCodes.failed)
     : printError(`a fault of Chatelaine itself: ${describeUnknown(error)}`, exitCodes.failed);
 }
-// Only if sockets that a library keeps open keep the process running. Called at once, `exit` can hang for ever in Node 24:
-// it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
+// Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in
+// Node 24: it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).
 setTimeout(() => process.exit(), 250).unref();

@@ -1,3 +1,11 @@
+/**
+ * Defines the Prometheus metrics. Each is counted when the event happens or read from memory, so a scrape calls no
+ * other system.
+ *
+ * Threat: a label with the name of a secret, path, namespace or user would show anyone with dashboard access where
+ * the valuable secrets are. Each label therefore has one of a few known values.
+ */
+
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { errorCodes } from './core/errors.ts';
 import type { Command } from './dispatcher/command.ts';
@@ -5,14 +13,7 @@ import type { EndedCommand } from './dispatcher/dispatcher.ts';
 import type { EndedOperation, Operation } from './engine/operation.ts';
 import type { Readings } from './watch.ts';
 
-/*
- * What Prometheus is told. Everything is counted where it happens or read from memory: a scrape asks neither Vault nor
- * anybody else.
- * Threat: a label with the name of a secret, path, namespace or person would be a map of the crown jewels for whoever may
- * look at a dashboard. So each label has one of a few known values.
- */
-
-/** The state of this replica, at the time of a scrape. */
+/** The state of this bot pod at the time of a scrape. */
 export interface ReplicaState {
   readonly isReady: boolean;
   readonly isLeader: boolean;
@@ -24,14 +25,14 @@ export interface Metrics {
   readonly registry: Registry;
   readonly countCommand: (ended: EndedCommand) => void;
   readonly countOperation: (ended: EndedOperation) => void;
-  /** In Prometheus' text format. */
+  /** Returns all metrics in the Prometheus text format. */
   read(state: ReplicaState): Promise<string>;
 }
 
 interface GaugeOfState {
   readonly name: string;
   readonly help: string;
-  /** Undefined for what this replica doesn't know: then the metric has no value. */
+  /** Returns undefined if this bot pod doesn't know the value. The metric is then omitted. */
   readonly read: (state: ReplicaState) => number | undefined;
 }
 
@@ -91,7 +92,7 @@ const gaugesOfState: readonly GaugeOfState[] = [
   },
 ];
 
-/** What the labels can be. Each begins at 0, so that the first failure is an increase too. */
+/** The possible label values. Each series starts at 0, so that the first failure also counts as an increase. */
 export interface LabelValues {
   readonly commands: readonly Pick<Command, 'name'>[];
   readonly kinds: readonly Pick<Operation, 'kind'>[];
@@ -151,7 +152,7 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   }
   for (const code of errorCodes) errors.inc({ code }, 0);
 
-  /** A journal's code can be that of another version. */
+  /** A journal can contain an error code from another release, which counts as `internal`. */
   function countError(code: string | undefined): void {
     if (code !== undefined) errors.inc({ code: errorCodes.find((each) => each === code) ?? 'internal' });
   }
@@ -181,7 +182,10 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   };
 }
 
-/** Without names in the configuration there is one, called by its address, which has a namespace in it. */
+/**
+ * A single Vault node is labelled `vault`. If the configuration lists no nodes, its name is its address, which would
+ * reveal a namespace.
+ */
 function sealsOf({ replicas = [] }: Readings): readonly (readonly [replica: string, isSealed: boolean])[] {
   return replicas
     .filter(({ state }) => state !== 'unreachable')

@@ -1,3 +1,5 @@
+/** Connects `chatelaine migrate` to the cluster and the Git host. */
+
 import { randomUUID } from 'node:crypto';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
@@ -8,8 +10,6 @@ import { RecordStore } from './engine/records.ts';
 import { migrate } from './migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
 import { readSigningKeys } from './signing-keys.ts';
-
-/* Connects `chatelaine migrate` to the cluster and the Git host. */
 
 export const migrateUsage = `Usage: chatelaine migrate [--dry-run]
 

@@ -1,3 +1,5 @@
+/** Lists the kinds of stored records for the doctor. */
+
 import { openHomes } from './dispatcher/home.ts';
 import type { RecordCheck } from './engine/doctor.ts';
 import { checkOf, checkOfJournals } from './engine/doctor.ts';

@@ -9,10 +9,13 @@ import { signers } from './engine/record-signature.ts';
 import { RecordStore } from './engine/records.ts';
 import type { Leases } from './ports/leases.ts';
 
-/** So that it can't be guessed: `openssl rand -hex 32` gives 64 characters. */
+/** Keys must be long enough not to be guessed. `openssl rand -hex 32` gives 64 characters. */
 const minKeyLength = 32;
 
-/** What records in Leases are signed with. Throws config-invalid if a key is missing or short. */
+/**
+ * Reads the keys that sign records in Leases. A process doesn't read the keys of a more trusted signer. Throws
+ * config-invalid if a key is missing or too short.
+ */
 export function readSigningKeys({ configuration, secret }: LoadedConfiguration, reader: Signer): SigningKeys {
   const { signing } = configuration;
   const read = (signer: Signer): readonly string[] => {
@@ -38,8 +41,9 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
 }
 
 /**
- * The error with which a terminal refuses writes if it has no signing key: none is configured, or its file or variable is
- * missing or empty. Undefined if it has one, even an invalid one, and for the bot and agents, which don't start without a key.
+ * Returns the error that refuses writes if a terminal has no signing key: none is configured, or its file or variable
+ * is missing or empty. Returns undefined if it has a key, even an invalid one. Also returns undefined for the bot and
+ * for agents, which don't start without a key.
  */
 export function findMissingTerminalKey(
   { configuration, secret }: LoadedConfiguration,
@@ -70,7 +74,7 @@ export function keylessRecordStore(
   return new RecordStore({ ...options, leases, keys: { bot: [], terminal: [], agent: [] } });
 }
 
-/** In the section `signing` of the configuration. */
+/** The configuration key under `signing` for each signer. */
 const keyNames = { bot: 'keys', terminal: 'terminalKeys', agent: 'agentKeys' } as const;
 
 function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): void {
@@ -85,7 +89,7 @@ function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): v
   });
 }
 
-/** Empty if it can't be read. */
+/** Returns no lines if the source can't be read. */
 function readLines(read: () => string): readonly string[] {
   try {
     return read().split(/\s+/).filter(Boolean);

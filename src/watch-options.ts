@@ -39,17 +39,17 @@ interface WatchParts {
 }
 
 interface Surfaces {
-  /** Resolves with the person if the bot serves them now. */
+  /** Returns the actor if the user is currently a full member of the workspace. */
   readonly checkMember: (user: string) => Promise<Actor>;
-  /** For alerts. */
+  /** The surface for alerts. */
   readonly threads: ThreadedSurface;
-  /** For the cards of operations. */
+  /** The surface for the cards of operations. */
   readonly cards: ThreadedSurface;
-  /** Brings the pages up to date that people have open. */
+  /** Refreshes the Home tabs that users have open. */
   readonly refreshHomes: (call: Call) => Promise<void>;
 }
 
-/** After so long without the API server, followers watch too: the leader may be gone as well. */
+/** After this long without the API server, followers start watching too, because the leader may be gone. */
 const leaderlessGraceMs = 60_000;
 
 export function startConfiguredWatch(options: StartOptions, parts: WatchParts, surfaces: Surfaces): Watch {
@@ -82,7 +82,7 @@ function alertOptions(
   if (alerts === undefined) return undefined;
   const mention = mentionedUsers(loaded.configuration);
   const [first] = mention;
-  // If the bot may not post in the channel, it tells the first of these people.
+  // If the bot can't post in the channel, it sends a direct message to the first of these users.
   const place = {
     surface: 'slack',
     channel: alerts.channel,
@@ -122,13 +122,16 @@ function alertOptions(
 
 interface DueRotations {
   readonly due: readonly OverdueRotation[];
-  /** The person who said that they are rotated by themselves. */
+  /** The ID of the user who enabled scheduled rotation for these secrets. */
   readonly by: string;
   readonly night: string;
   readonly place: ReplyTarget;
 }
 
-/** With the rights that this person has today, if they still are somebody whom the bot serves. */
+/**
+ * Starts the due rotations with that user's current permissions, if they are still a member. Returns a card if the
+ * start is refused.
+ */
 async function rotateDue(
   { loaded, clock, log }: StartOptions,
   { operations, checkMember }: Pick<WatchParts, 'operations'> & Pick<Surfaces, 'checkMember'>,
@@ -160,7 +163,7 @@ async function rotateDue(
 
 const snapshotPollMs = 60_000;
 
-/** Applying manifests takes a moment, and a run of the CronJob some minutes. */
+/** Allows time for the manifests to be applied, and a few minutes for the CronJob to run. */
 const snapshotGraceMs = 5 * 60_000;
 
 function snapshotOptions(
@@ -178,7 +181,7 @@ function snapshotOptions(
   };
 }
 
-/** Gitea takes some seconds after a push. */
+/** How long a reported conflict must last before it counts. Gitea needs a few seconds to recheck after a push. */
 const conflictMs = 10_000;
 
 /** How soon a webhook is followed up. This polls Kubernetes, not the Git host. */

@@ -1,3 +1,5 @@
+/** Runs the background watchers, such as alerts, scheduled rotation and pull request polling. */
+
 import type { Call } from './core/call.ts';
 import type { DailyHours } from './core/time.ts';
 import { isWithin } from './core/time.ts';
@@ -26,22 +28,22 @@ import type { AutoRotationOptions } from './rotation/schedule.ts';
 import { rotateWhatIsDue } from './rotation/schedule.ts';
 
 export interface Watch {
-  /** In words; empty if all is well. */
+  /** Descriptions of the current problems. Empty if healthy. */
   problems(): readonly string[];
   role(): Role;
-  /** From memory, for metrics. */
+  /** The latest readings for metrics, from memory. */
   readings(): Readings;
   /** Stops the loops and releases the leadership. Never throws. */
   close(): Promise<void>;
 }
 
-/** What only the replica that watches knows. The others have none of it. */
+/** The readings that only the leader has. */
 export type Readings = ReturnType<SealWatch['readings']> &
   ReturnType<FailureWatch['readings']> &
   ReturnType<SnapshotWatch['readings']> &
   ReturnType<OverdueCount['readings']> &
   ReturnType<ProposalWatch['readings']> & {
-    /** How many are in force; one of everything while they can't be told apart. */
+    /** The number of active freezes. Counts as 1 while the record is unreadable, which freezes everything. */
     readonly freezes?: number;
   };
 
@@ -54,7 +56,7 @@ export interface WatchOptions extends LeadershipOptions {
     readonly surface: ThreadedSurface;
     readonly vault: Pick<Vault, 'mount' | 'metadata' | 'properties'>;
   };
-  /** In which people are told only what can't wait. */
+  /** The hours in which users get only urgent notifications. */
   readonly quietHours?: DailyHours;
   readonly refreshHomes?: (call: Call) => Promise<void>;
 }
@@ -70,9 +72,9 @@ export interface AlertOptions
   readonly isQuiet: () => boolean;
   /** How long an ExternalSecret must fail before it is reported. */
   readonly failingMs: number;
-  /** What is due and may be rotated by itself; absent if the configuration has no hours for it. */
+  /** The settings for scheduled rotation. Absent if no hours are configured for it. */
   readonly nightly?: Pick<AutoRotationOptions, 'hours' | 'rotate'>;
-  /** Whether somebody wants to know how many rotations are overdue all the time, and not once a week. */
+  /** Whether to count overdue rotations continuously for metrics, and not only for the weekly reminder. */
   readonly countsOverdue?: boolean;
   /** Absent if the configuration names no CronJob for snapshots. */
   readonly snapshots?: Pick<WatchSnapshotsOptions, 'snapshots' | 'rules' | 'pollMs'>;
@@ -80,7 +82,10 @@ export interface AlertOptions
 
 const closeTimeoutMs = 2_000;
 
-/** Watches while this replica is the leader, or while nobody can be elected. Never throws: see `problems`. */
+/**
+ * Runs the watchers while this bot pod is the leader, or while no leader can be elected. Never throws: see
+ * `problems`.
+ */
 export function startWatch(options: WatchOptions): Watch {
   const { records, alerts, proposals, quietHours, refreshHomes, clock } = options;
   const leadership = new Leadership(options);
@@ -115,7 +120,7 @@ export function startWatch(options: WatchOptions): Watch {
     async close() {
       await loops.close();
       await Promise.all(watching.map((each) => each.flush(AbortSignal.timeout(closeTimeoutMs))));
-      // Only now, because the replica that posted a message has to save it.
+      // Step down only after flushing, because the bot pod that posted a message has to save it.
       await electionLoops.close();
       await leadership.stepDown(AbortSignal.timeout(closeTimeoutMs));
     },
@@ -124,14 +129,14 @@ export function startWatch(options: WatchOptions): Watch {
 
 export interface Watcher {
   loops(): readonly Loop[];
-  /** In words; empty if all is well. */
+  /** Descriptions of the current problems. Empty if healthy. */
   problems(): readonly string[];
   readings(): Readings;
   /** Saves unsaved changes. Never throws. */
   flush(signal: AbortSignal): Promise<void>;
 }
 
-/** Everything for the alerts channel. */
+/** Creates all the watchers that post to the alerts channel. */
 export function watchAlerts(options: AlertOptions): Watcher {
   const seals = new SealWatch(options);
   const failures = new FailureWatch({
@@ -163,7 +168,7 @@ export function watchAlerts(options: AlertOptions): Watcher {
   };
 }
 
-/** In quiet hours nobody reminds, so that what is due waits for their end. */
+/** Reports every bot pod as a follower during quiet hours, so that reminders wait until those hours end. */
 function unlessQuiet(role: () => Role, isQuiet: () => boolean): () => Role {
   return () => (isQuiet() ? 'follower' : role());
 }
@@ -178,7 +183,10 @@ function mergeReadings(watching: readonly { readings(): Readings }[]): Readings 
 
 const signaturePollMs = 5 * 60_000;
 
-/** So that an old key can be thrown away some minutes after a new one was put before it. Every replica may do it. */
+/**
+ * Re-signs records, so that an old key can be removed a few minutes after a new one is listed before it. Every bot
+ * pod runs this.
+ */
 function signatureRenewal(options: WatchOptions): Loop {
   return everyWhileLeading(options, {
     name: 'the renewal of signatures',
@@ -189,7 +197,7 @@ function signatureRenewal(options: WatchOptions): Loop {
   });
 }
 
-/** Grace periods last for days. */
+/** Hourly checks are enough, because grace periods last for days. */
 const reminderPollMs = 60 * 60_000;
 
 function deletedPathReminders(
@@ -210,7 +218,10 @@ function deletedPathReminders(
   );
 }
 
-/** Soon enough for who looks at it, and within Slack's limits for as many pages as are kept up to date. */
+/**
+ * Often enough for a user who is looking at the page, and within Slack's rate limits for the number of pages that are
+ * refreshed.
+ */
 const homePollMs = 10_000;
 
 function homeRefresh(options: WatchOptions, work: (call: Call) => Promise<void>, role: () => Role): Loop {

@@ -1,3 +1,5 @@
+/** The doctor check for settings that are valid but probably not intended. */
+
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { ObjectName, VaultPath } from '../core/names.ts';
@@ -13,7 +15,7 @@ export interface ConfigurationCheckOptions {
   readonly configuration: Configuration;
   /** The cluster's namespaces; undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
-  /** Undefined if nothing is known of its ExternalSecrets. */
+  /** Returns undefined if the cluster's ExternalSecrets aren't known. */
   readonly secretSync: () => SecretReaders | undefined;
 }
 
@@ -21,7 +23,7 @@ type SecretReaders = Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'sourceN
 
 const findings = findingsFor('Configuration');
 
-/** Finds settings that are valid but probably not intended. Invalid ones were refused before. */
+/** Invalid settings aren't reported here, because loading the file already rejects them. */
 export function createConfigurationDoctorCheck({
   configuration,
   namespaces,
@@ -160,7 +162,7 @@ function tryCheckCoverage(
   }
 }
 
-/** Grants for some namespaces that reach more paths than people would think, or fewer. */
+/** Finds grants for specific namespaces that cover more or fewer Vault paths than an admin would expect. */
 function checkCoverage({ grants }: Configuration, secretSync: SecretReaders | undefined): readonly Finding[] {
   return grants.flatMap((grant, index) => {
     const { namespaces, paths, may } = grant;
@@ -175,7 +177,8 @@ function checkCoverage({ grants }: Configuration, secretSync: SecretReaders | un
       .externalSecrets()
       .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
       .flatMap(pathsOf);
-    // For thousands of paths: what could read each by another store is looked up only when somebody writes there.
+    // There can be thousands of paths, so only direct readers count here. Readers through other stores are looked up
+    // only when someone writes to a path.
     const readers = {
       possibleReadersOf: (path: VaultPath) => secretSync.readersOf(path),
       readersOfRole: () => [],
@@ -218,8 +221,8 @@ function pathsToPaste(paths: readonly VaultPath[]): string {
 }
 
 /**
- * Threat: values and tokens sent unencrypted over a network that others can listen to, or to another host than
- * intended.
+ * Checks the connections to Vault and Slack. Threat: values and tokens are sent unencrypted over a network that
+ * others can listen to, or to an unintended host.
  */
 export function checkTransport({ vault, slack }: Configuration): readonly Finding[] {
   const named: readonly (readonly [key: string, address: string])[] = [
@@ -261,7 +264,7 @@ function isLoopback(hostname: string): boolean {
   return /^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname);
 }
 
-/** Names of services: `vault`, `vault.security`, `vault-0.vault-internal.security.svc.cluster.local`. */
+/** Whether the host looks like a Kubernetes Service: `vault`, `vault-0.vault-internal.security.svc.cluster.local`. */
 function isInCluster(hostname: string): boolean {
   return (
     /^[a-z0-9-]+$/.test(hostname) || /\.svc(?:\.|$)/.test(hostname) || hostname.endsWith('.cluster.local')
@@ -295,7 +298,7 @@ function checkReplicas({ vault }: Configuration): readonly Finding[] {
   ];
 }
 
-/** Who is alone would wait for an approval for ever. */
+/** With the second-person rule, a single admin would wait forever for an approval. */
 function checkApprovers({ git }: Configuration): readonly Finding[] {
   if (git === undefined || git.approval === 'anybody') return [];
   const known = Object.keys(git.people).length;
@@ -309,7 +312,7 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
   ];
 }
 
-/** The errors of an invalid file as findings. Each names its key. */
+/** Converts the errors of an invalid file to findings. Each error names its key. */
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
   const fix = 'Fix the key that is named; docs/configuration.md describes each.';
   return faults.map((fault) => findings.error(fault, 'the configuration file', fix));

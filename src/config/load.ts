@@ -1,3 +1,5 @@
+/** Loads the configuration file, reporting all its errors at once. */
+
 import { readFileSync } from 'node:fs';
 import { type Document, LineCounter, parseDocument } from 'yaml';
 import { ChatelaineError } from '../core/errors.ts';
@@ -33,7 +35,7 @@ export function loadConfiguration(path: string, environment: Partial<Environment
   return readConfiguration(readText(path, all), path, all);
 }
 
-/** For a text; `path` is only for messages. */
+/** Like `loadConfiguration`, for text that is already read. `path` is only used in messages. */
 export function readConfiguration(
   text: string,
   path: string,
@@ -44,11 +46,11 @@ export function readConfiguration(
   return loaded;
 }
 
-/** What can be used of a configuration, and everything that is wrong with it. */
+/** The usable part of a configuration, with all its errors. */
 export interface CheckedConfiguration {
   /** Also set if a secret can't be read or a grant names nobody: everything else can still be inspected. */
   readonly loaded?: LoadedConfiguration;
-  /** One line of text each, with line number and key. */
+  /** The errors, one line each, with line number and key. */
   readonly faults: readonly string[];
 }
 
@@ -90,8 +92,8 @@ function checkConfiguration(text: string, environment: Environment): CheckedConf
 }
 
 /**
- * Threat: aliases of aliases that expand without end. The library counts them and throws; this returns undefined
- * then.
+ * Converts the document to plain data. Threat: nested YAML aliases that expand without limit. The library counts them
+ * and throws, and this function then returns undefined.
  */
 function plainObject(document: Document): unknown {
   try {
@@ -257,7 +259,7 @@ export function checkConfigurationFile(
   return checkConfiguration(readText(path, all), all);
 }
 
-/** User ids of those who are mentioned in an emergency. */
+/** The IDs of the users to mention in an emergency. */
 export function mentionedUsers({ alerts, groups }: Configuration): readonly string[] {
   return resolveUserIds(alerts?.mention ?? [], groups);
 }
@@ -271,7 +273,7 @@ export function shareHolderIds({ recovery, groups }: Configuration): readonly st
   return resolveUserIds(recovery?.shareHolders ?? [], groups);
 }
 
-/** In milliseconds. */
+/** The age in milliseconds at which the last good snapshot counts as too old. */
 export function maxSnapshotAge({ recovery }: Configuration): number {
   return (recovery?.snapshots.maxAgeHours ?? 13) * 3_600_000;
 }

@@ -1,3 +1,8 @@
+/**
+ * The schema of the configuration. The reference page, the JSON schema for editors and the checks at startup are all
+ * generated from it.
+ */
+
 import { z } from 'zod';
 import {
   BranchName,
@@ -16,11 +21,6 @@ import { permissionNames, renamedPermissions } from '../permissions/permissions.
 import { weekdays } from '../rotation/reminder.ts';
 import { maxVersionRecords } from '../secrets/metadata.ts';
 
-/*
- * The schema of the configuration. The reference page, the JSON schema for editors and the checks at startup are all
- * generated from it.
- */
-
 /** Where to read a secret when it is needed. The secret is never in the configuration itself. */
 export const secretSource = z
   .union(
@@ -34,7 +34,7 @@ export const secretSource = z
 
 export type SecretSource = z.infer<typeof secretSource>;
 
-/** Threat: a name and password in a URL, which is logged and shown to people. */
+/** An HTTP or HTTPS URL. Threat: a username and password in the URL would be logged and shown to users. */
 export const url = z
   .url({ protocol: /^https?$/, error: 'must be a URL that begins with http:// or https://' })
   .refine((text) => !text.includes('@'), 'must not have a name or password in it');
@@ -196,7 +196,10 @@ export const Gitops = z
   .prefault({})
   .meta({ description: 'the manifests that proposals hold' });
 
-/** Threats: values sent unencrypted; a page below a path that an Ingress rewrites, so that its links break. */
+/**
+ * The URL of the one-time page. Threats: values are sent unencrypted, or an Ingress rewrites the page's path and
+ * breaks its links.
+ */
 const publicUrl = url
   .refine(
     (text) => text.startsWith('https:') || /^http:\/\/(?:127\.0\.0\.1|localhost)(?::|\/|$)/.test(text),
@@ -500,7 +503,7 @@ const Recovery = z.strictObject({
   snapshots: z
     .strictObject({
       namespace: Namespace.default('vault-snapshots' as Namespace).meta({ description: 'the CronJob’s' }),
-      // The Job's name is longer, and also a label of its pods.
+      // The Job's name is longer than this one, and must fit in a label on its pods.
       cronJob: ResourceName.refine((name) => name.length <= 40, 'is longer than 40 characters')
         .default('vault-snapshots' as ResourceName)
         .meta({ description: 'which takes Raft snapshots, as the chart makes it' }),

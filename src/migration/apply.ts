@@ -1,3 +1,8 @@
+/**
+ * Applies an admin's answers to one old Lease. The signed record is always saved before the old one is removed, so an
+ * interrupted run loses nothing. Every change to the old Lease names the resourceVersion that was shown.
+ */
+
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { journalName } from '../engine/journal-entry.ts';
@@ -13,11 +18,6 @@ import type { Confirmation } from '../recovery/confirmations.ts';
 import { confirmationRecords } from '../recovery/confirmations.ts';
 import type { OldLease, OldRecord } from './old-leases.ts';
 import { isOldFormat, oldFreezesAnnotation } from './old-leases.ts';
-
-/*
- * Applies an admin's answers to one old Lease. The signed record is always saved before the old one is removed, so an
- * interrupted run loses nothing. Every change to the old Lease names the resourceVersion that was shown.
- */
 
 /** A record in the current format, exactly as it was shown. */
 export type Signable =
@@ -39,7 +39,7 @@ export async function applyDecision(store: RecordStore, decision: Decision, call
   const current = await store.leases.get(old.lease.name, call);
   if (current?.resourceVersion !== old.lease.resourceVersion) throw changedMeanwhile(old.lease.name);
   const [first] = sign;
-  // These two kinds keep their Lease.
+  // Proposals and freezes are signed in their existing Lease.
   if (first?.kind === 'proposal') return signProposal(store, old.lease, first.proposal, call);
   if (first?.kind === 'freeze' || old.hasSignedFreezes) return signFreezes(store, decision, call);
   for (const record of sign) await signInNewLease(store, record, call);

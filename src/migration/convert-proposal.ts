@@ -1,3 +1,11 @@
+/**
+ * Converts an old proposal to the current format, after comparing it with its pull request.
+ *
+ * Threat: a forged record that names another requester, so that the real requester can approve their own change, or that
+ * attaches another Vault path to an approved pull request. The result never contains an approval, a merge or a pushed
+ * commit, so only a review or an `/approve` comment on the Git host can satisfy the second-person rule.
+ */
+
 import type { Call, Clock } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -10,14 +18,6 @@ import type { ProposalServices } from '../proposals/services.ts';
 import { plannedWrite } from '../proposals/write-values.ts';
 import { propertyNames } from '../secrets/sources.ts';
 import type { OldProposal } from './old-formats.ts';
-
-/*
- * Converts an old proposal to the current format, after comparing it with its pull request.
- *
- * Threat: a forged record that names another requester, so that the real requester can approve their own change, or that
- * attaches another Vault path to an approved pull request. The result never contains an approval, a merge or a pushed
- * commit, so only a review or an `/approve` comment on the Git host can satisfy the second-person rule.
- */
 
 export interface ProposalSources {
   /** Absent if no Git host is configured. */

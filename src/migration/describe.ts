@@ -1,3 +1,5 @@
+/** The wording for old records. Everything is a plain string, so no surface renders a mention or a link from it. */
+
 import type { Actor } from '../core/names.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';
 import type { Proposal } from '../ports/git-host.ts';
@@ -7,9 +9,7 @@ import { describeValueSources } from '../secrets/sources.ts';
 import type { OldJournal, OldProposal } from './old-formats.ts';
 import type { OldContent, OldLease } from './old-leases.ts';
 
-/* The wording for old records. Everything is a plain string, so no surface renders a mention or a link from it. */
-
-/** One sentence without a full stop. */
+/** Summarises a record in one sentence, without a full stop. */
 export function summarise(record: OldContent): string {
   switch (record.kind) {
     case 'freeze': {
@@ -87,7 +87,10 @@ function describePlace(place: Readonly<Record<string, string>>): string {
     .join(', ');
 }
 
-/** Every stored field of the record that would be signed, except those in the summary and those from the configuration. */
+/**
+ * Lists every stored field of the record to be signed, except fields in the summary and fields taken from the
+ * configuration.
+ */
 export function describeConvertedProposal(
   record: ProposalRecord,
   state?: Proposal['state'],
@@ -133,7 +136,7 @@ function checkPullRequest(): string {
   return 'Look for its pull request on the Git host. If the bot has no record of it, close it and request the change again.';
 }
 
-/** By the journal's kind. */
+/** The wording for each kind of journal. */
 const operations: ReadonlyMap<string, OperationWords> = new Map<string, OperationWords>([
   ['rotate', { noun: 'rotation', howToFinish: finishWrite }],
   ['set', { noun: 'value change', howToFinish: finishWrite }],

@@ -1,3 +1,5 @@
+/** The doctor check that shows what the old release left unsigned. */
+
 import { isKnownError } from '../core/errors.ts';
 import { Namespace } from '../core/names.ts';
 import { count } from '../core/text.ts';
@@ -6,8 +8,6 @@ import type { Permissions, Scope } from '../permissions/permissions.ts';
 import { type DoctorCheck, type Finding, findingsFor } from '../ports/doctor.ts';
 import { summarise, targetOf } from './describe.ts';
 import { findOldLeases, type OldContent, type OldLease } from './old-leases.ts';
-
-/* The doctor check that shows what the old release left unsigned. */
 
 /** Threat: many forged records that push the other findings out of a Slack message. */
 const maxShown = 12;

@@ -1,3 +1,5 @@
+/** The dialogue of `chatelaine migrate`: review every record, confirm once, then apply the answers. */
+
 import { createInterface } from 'node:readline';
 import type { Call } from '../core/call.ts';
 import { untilAborted } from '../core/call.ts';
@@ -14,8 +16,6 @@ import type { OldLease } from './old-leases.ts';
 import { findForeignLeases, findOldLeases } from './old-leases.ts';
 import type { Reviewer } from './review.ts';
 import { reviewOldLeases } from './review.ts';
-
-/* The dialogue of `chatelaine migrate`: review every record, confirm once, then apply the answers. */
 
 export interface MigrateOptions extends ProposalSources {
   readonly store: RecordStore;

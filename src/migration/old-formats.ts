@@ -1,3 +1,10 @@
+/**
+ * Schemas for the unsigned records of release d520297.
+ *
+ * Threat: anyone who can write Leases can forge these records. The schemas therefore drop every field that the
+ * migration doesn't show, and remove control characters while parsing, so the text that is shown is the text that is signed.
+ */
+
 import { z } from 'zod';
 import { BranchName, Namespace, PropertyName, RepoPath, ResourceName, VaultPath } from '../core/names.ts';
 import { maxFreezes, maxReasonLength } from '../freeze/freeze.ts';
@@ -8,13 +15,6 @@ import { confirmable } from '../recovery/confirmations.ts';
 import { alphabets, maxValueLength, recipeProblem, valueKinds } from '../secrets/generate.ts';
 import { keyPairKinds } from '../secrets/key-pairs.ts';
 import { sanitise } from '../terminal/render-card.ts';
-
-/*
- * Schemas for the unsigned records of release d520297.
- *
- * Threat: anyone who can write Leases can forge these records. The schemas therefore drop every field that the
- * migration doesn't show, and remove control characters while parsing, so the text that is shown is the text that is signed.
- */
 
 function text(maxLength: number): z.ZodType<string> {
   return z.string().min(1).max(maxLength).transform(sanitise);
@@ -43,7 +43,10 @@ const OldReplyTarget = z.union([
 
 const OldMessageRef = z.union([z.object({ channel: SlackId, ts: SlackTimestamp }), NotInSlack]);
 
-/** `media/jellyfin`. It appears in commands that an admin may paste into a shell. */
+/**
+ * A secret name such as `media/jellyfin`. It is validated strictly, because it appears in commands that an admin may
+ * paste into a shell.
+ */
 const Target = z
   .string()
   .max(320)
@@ -134,7 +137,7 @@ export const OldRetiredPath = z
   })
   .transform(({ place, ...rest }) => ({ ...rest, replyTo: place }));
 
-/** Only what is needed to describe the operation. A journal is never signed. */
+/** The journal fields needed to describe the operation. A journal is never signed. */
 export const OldJournal = z.object({
   kind: text(40),
   actor: OldActor,

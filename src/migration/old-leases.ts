@@ -1,3 +1,5 @@
+/** Finds and parses the Leases that release d520297 left unsigned. Nothing that this file returns is trusted. */
+
 import type { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { journalName } from '../engine/journal-entry.ts';
@@ -9,8 +11,6 @@ import type { Lease } from '../ports/leases.ts';
 import type { DeletedPath } from '../proposals/deleted-paths.ts';
 import type { Confirmation } from '../recovery/confirmations.ts';
 import { OldAttestation, OldFreezes, OldJournal, OldProposal, OldRetiredPath } from './old-formats.ts';
-
-/* Finds and parses the Leases that release d520297 left unsigned. Nothing that this file returns is trusted. */
 
 export type OldContent =
   | { readonly kind: 'freeze'; readonly freeze: Freeze }
@@ -47,7 +47,10 @@ type Reader = (lease: Lease, now: number) => readonly OldRecord[];
 
 const bookkeeping: Reader = () => [];
 
-/** By the role label. Journals come first: an old one must be gone before its proposal can be signed. */
+/**
+ * The parser for each role label. Journals come first, because an old journal must be gone before its proposal can be
+ * signed.
+ */
 const readers: ReadonlyMap<string, Reader> = new Map([
   ['journal', readJournal],
   ['freeze', readFreezes],

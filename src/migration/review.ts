@@ -1,11 +1,11 @@
+/** Shows the old records to an admin and collects the answers. Changes nothing. */
+
 import type { Call } from '../core/call.ts';
 import { count } from '../core/text.ts';
 import type { Decision, Signable } from './apply.ts';
 import { convertProposal, type ProposalSources } from './convert-proposal.ts';
 import { describeConvertedProposal, describeDetails, summarise } from './describe.ts';
 import type { OldLease, OldRecord } from './old-leases.ts';
-
-/* Shows the old records to an admin and collects the answers. Changes nothing. */
 
 export type Choice = 'sign' | 'delete' | 'skip';
 

@@ -1,14 +1,14 @@
+/**
+ * Checks that the configured key is the running bot's own. The bot would ignore records signed with any other key, and
+ * their originals would be gone by then.
+ */
+
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { RecordStoreOptions } from '../engine/records.ts';
 import { RecordStore } from '../engine/records.ts';
 import type { Lease } from '../ports/leases.ts';
 import { signatureAnnotation } from './old-leases.ts';
-
-/*
- * Checks that the configured key is the running bot's own. The bot would ignore records signed with any other key, and
- * their originals would be gone by then.
- */
 
 export const runInBotPod =
   'Run this command in a bot pod, where the key is mounted. docs/upgrading.md shows how.';

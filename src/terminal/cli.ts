@@ -1,3 +1,5 @@
+/** Runs one command from a terminal. */
+
 import { randomUUID } from 'node:crypto';
 import type { Answer, Card } from '../core/card.ts';
 import type { CommandResult } from '../core/result.ts';
@@ -16,7 +18,7 @@ export interface CliContext {
   readonly write: (text: string) => void;
 }
 
-/** 0: done, or answered. 1: not done. 2: wrong arguments. 3: partly done, or not proven. */
+/** 0: done or answered. 1: failed. 2: invalid arguments. 3: partly done, or not verified. */
 export const exitCodes = { done: 0, failed: 1, usage: 2, partial: 3 } as const;
 
 /** Runs one command as the shell's user, prints its card, and returns the exit code. */

@@ -10,7 +10,10 @@ export interface CliOptions {
   readonly words: readonly string[];
 }
 
-/** Separates `--config FILE` and `--output text|json` from the command's words. No words start the bot. */
+/**
+ * Separates `--config FILE` and `--output text|json` from the command and its arguments. An empty command starts the
+ * bot.
+ */
 export function readCommandLine(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,

@@ -31,7 +31,7 @@ export function answerWithoutConfiguration(
   return reportUsage({ ...reading.card, fields: [...(reading.card.fields ?? []), ...terminalOnlyCommands] });
 }
 
-/** What there is in a terminal alone. */
+/** The commands that exist only in a terminal. */
 const terminalOnlyCommands: readonly Field[] = [
   { label: 'init', value: 'Look at your cluster, and write the files that have Flux install Chatelaine' },
   { label: 'init vault', value: 'Let Vault know the bot' },

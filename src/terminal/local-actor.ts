@@ -3,7 +3,10 @@
 import { userInfo } from 'node:os';
 import type { Actor } from '../core/names.ts';
 
-/** Whoever has the configuration and its credentials can do this anyway. The name is for the record. */
+/**
+ * The actor isn't authenticated, because anyone with the configuration and its credentials could do the same without
+ * the CLI. The name is only recorded.
+ */
 export function localActor(id: 'terminal' | 'agent'): Actor {
   const user = safeUserName();
   return { id, name: id === 'agent' ? `agent of ${user}` : user, surface: 'terminal' };

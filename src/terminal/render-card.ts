@@ -6,11 +6,11 @@ import { describeDuration } from '../core/time.ts';
 
 export interface TerminalStyle {
   readonly colours: boolean;
-  /** In columns. */
+  /** The terminal's width in columns. */
   readonly width: number;
 }
 
-/** A card as text, ending in a line break. Colours only repeat what the mark and the words say. */
+/** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
 export function renderCard(card: Card, style: TerminalStyle): string {
   const lines = [
     ...(card.lines ?? []).map((line) => plainText(line)),
@@ -53,7 +53,7 @@ function stepLines(steps: readonly Step[], width: number): readonly string[] {
 
 const colourCodes = { working: 36, waiting: 36, success: 32, warning: 33, failure: 31, info: 0 } as const;
 
-/** The only escape sequences in the output are ours, around text that is already sanitised. */
+/** The colour codes added here are the only escape sequences in a card. The text inside them is already sanitised. */
 function titleLine(card: Card, { colours }: TerminalStyle): string {
   const title = sanitise(`${stateMark(card.state)} ${plainText(card.title)}`);
   const askedBy = card.askedBy === undefined ? '' : sanitise(`   asked by @${card.askedBy.name}`);
@@ -62,8 +62,8 @@ function titleLine(card: Card, { colours }: TerminalStyle): string {
 }
 
 /**
- * Threat: text from the cluster, from Vault or from the person asking could move the cursor, recolour earlier
- * output, forge further lines or reverse the reading direction. Every such character becomes a dot.
+ * Replaces control and formatting characters with a dot. Threat: text from the cluster, Vault or the requester could
+ * move the cursor, recolour earlier output, forge lines or reverse the reading direction.
  */
 export function sanitise(line: string): string {
   return line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{Cs}]/gu, '·');

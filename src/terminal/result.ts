@@ -1,9 +1,9 @@
+/** Builds the `result` object that scripts and coding agents read. */
+
 import type { Answer, Card, CardState } from '../core/card.ts';
 import type { ErrorCode } from '../core/errors.ts';
 import { type CommandResult, resultVersion } from '../core/result.ts';
 import { type Command, isReadOnly } from '../dispatcher/command.ts';
-
-/* Builds the `result` object that scripts and coding agents read. */
 
 /** The final card of a command, with the same outcome as data. Only for output: it must never be stored. */
 export interface Report extends Card {
@@ -28,14 +28,14 @@ export function reportInProgress({ name }: Command, card: Card): Report {
   return { ...card, result: { version: resultVersion, command: name, outcome: 'in-progress' } };
 }
 
-/** For help, or for arguments that were rejected before any command ran. */
+/** Reports help, or arguments that were rejected before any command ran. */
 export function reportUsage(card: Card, code: ErrorCode = 'bad-argument'): Report {
   if (card.state === 'info') return { ...card, result: { version: resultVersion, outcome: 'answered' } };
   const error = { code, mayHaveChanged: false };
   return { ...card, result: { version: resultVersion, outcome: 'invalid', error } };
 }
 
-/** For an error outside any command, such as an invalid configuration. */
+/** Reports an error outside any command, such as an invalid configuration. */
 export function reportError(card: Card, code: ErrorCode): Report {
   const error = { code, mayHaveChanged: code === 'internal' };
   return { ...card, result: { version: resultVersion, outcome: 'failed', error } };

@@ -42,7 +42,7 @@ export function createTerminalSurface(output: Output): OperationSurface {
     },
     // Nothing to remove: no other process shows the operations of a terminal.
     remove: () => Promise.resolve(),
-    // Whoever asked in a terminal sees the card itself.
+    // Replies aren't needed, because the user in the terminal sees the card itself.
     reply: () => Promise.resolve(),
   };
 }

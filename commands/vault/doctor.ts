@@ -2,7 +2,9 @@ import { z } from 'zod';
 import type { Answer, Card, Text } from '../../src/core/card.ts';
 import { count, plural } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { areas, type Finding, runChecks } from '../../src/ports/doctor.ts';
+import type { Finding } from '../../src/ports/doctor.ts';
+import { areas } from '../../src/ports/doctor.ts';
+import { runChecks } from '../../src/ports/run-checks.ts';
 
 /** Checks the whole installation with the bot's own credentials. Changes nothing. */
 export const doctor = defineCommand({

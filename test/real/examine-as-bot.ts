@@ -1,10 +1,12 @@
 import { stringify } from 'yaml';
 import { signing, signingKeys } from '../../playground/configuration.ts';
 import { readConfiguration } from '../../src/config/load.ts';
-import { type Clock, systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { openDoctorSession } from '../../src/doctor.ts';
-import { type Area, type Finding, runChecks } from '../../src/ports/doctor.ts';
+import type { Area, Finding } from '../../src/ports/doctor.ts';
+import { runChecks } from '../../src/ports/run-checks.ts';
 import type { RealCluster } from '../servers/cluster.ts';
 import type { BotFiles } from './support.ts';
 

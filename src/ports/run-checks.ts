@@ -1,0 +1,36 @@
+/** Runs the doctor checks, each with its own timeout. */
+
+import type { Call } from '../core/call.ts';
+import { untilAborted, within } from '../core/call.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import type { DoctorCheck, Finding } from './doctor.ts';
+import { areas, findingsFor } from './doctor.ts';
+
+/** The timeout of each check. The slowest case is a server that accepts connections but never responds. */
+const defaultTimeoutMs = 30_000;
+
+/**
+ * Runs all checks in parallel, and sorts their findings by area. A check that fails or times out becomes a finding
+ * itself. Throws only the call's abort reason.
+ */
+export async function runChecks(
+  checks: readonly DoctorCheck[],
+  call: Call,
+  timeoutMs = defaultTimeoutMs,
+): Promise<readonly Finding[]> {
+  const found = await Promise.all(checks.map((check) => runCheck(check, call, timeoutMs)));
+  call.signal.throwIfAborted();
+  return found.flat().toSorted((a, b) => areas.indexOf(a.area) - areas.indexOf(b.area));
+}
+
+async function runCheck(check: DoctorCheck, call: Call, timeoutMs: number): Promise<readonly Finding[]> {
+  const { area } = check;
+  try {
+    return await within(call, timeoutMs, `inspecting ${area}`, (limited) =>
+      untilAborted(check.inspect(limited), limited.signal),
+    );
+  } catch (error) {
+    const why = isKnownError(error) ? error.message : describeUnknown(error);
+    return [findingsFor(area).unknown('could not be looked at to the end', why)];
+  }
+}

@@ -5,7 +5,7 @@ import { PropertyName } from '../../src/core/names.ts';
 import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
 import { PostgresUser } from '../../src/proposals/database-login.ts';
 import { planAdoption } from '../../src/proposals/plan-adoption.ts';
-import { planDualLogin } from '../../src/proposals/plan-dual-login.ts';
+import { planDualLoginAdoption } from '../../src/proposals/plan-dual-login.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 
 export const adopt = defineCommand({
@@ -49,7 +49,7 @@ export const adopt = defineCommand({
     const secret = context.secrets.find(target, 'propose', [property]);
     const state =
       overlap === true
-        ? await planDualLogin(context, { secret, ...rest })
+        ? await planDualLoginAdoption(context, { secret, ...rest })
         : await planAdoption(context, { secret, property, ...rest });
     return { operationCard: await startProposal(context, state) };
   },

@@ -18,7 +18,7 @@ import { requireProposalServices } from './services.ts';
  * The app then alternates between two database users instead of using one. Changes nothing. Throws unless a Vault
  * admin has already created both static roles.
  */
-export async function planDualLogin(
+export async function planDualLoginAdoption(
   context: ProposalContext,
   { secret, reason }: Pick<AdoptionRequest, 'secret' | 'reason'>,
 ): Promise<ProposeState> {

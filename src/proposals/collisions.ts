@@ -31,7 +31,7 @@ type CollisionContext = Pick<
 
 /** Also accepts a namespace that the repository is about to create. Throws manifest-refused. */
 export async function assertNamespaceExists(
-  { actor, call, permissions, cluster }: CollisionContext,
+  { actor, call, permissions, cluster, deployer }: CollisionContext & Pick<ProposalContext, 'deployer'>,
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,
   object: { readonly target: ObjectName; readonly category: Category },
@@ -50,7 +50,7 @@ export async function assertNamespaceExists(
   throw new ChatelaineError({
     code: 'manifest-refused',
     doing: 'planning a new secret',
-    wrong: `there is no namespace ${namespace}, so Flux couldn’t apply it`,
+    wrong: `there is no namespace ${namespace}, so ${deployer.name} couldn’t apply it`,
     state: 'Nothing changed.',
     next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}Add a new namespace to Git first.`,
   });

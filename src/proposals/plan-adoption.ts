@@ -59,7 +59,7 @@ export async function planAdoption(
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
       wrong: `Git has all that ${found.database.operator} needs, and the cluster doesn’t yet`,
-      next: say`See why Flux hasn’t applied it: ${suggest('/vault doctor')}.`,
+      next: say`See why ${context.deployer.name} hasn’t applied it: ${suggest('/vault doctor')}.`,
     });
   }
   const facts: Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'> = {

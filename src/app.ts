@@ -125,7 +125,15 @@ async function startPage(
 ): Promise<ServedPage | undefined> {
   const page = loaded.configuration.web?.page;
   if (page === undefined || parts.requestStore === undefined) return undefined;
-  return servePage({ ...page, store: parts.requestStore, handlers: parts.valueHandlers, clock, log });
+  const commandNames = loaded.configuration.slack?.commands;
+  return servePage({
+    ...page,
+    store: parts.requestStore,
+    handlers: parts.valueHandlers,
+    commandNames,
+    clock,
+    log,
+  });
 }
 
 /** Throws config-invalid if the port is taken. */

@@ -14,6 +14,7 @@ import { errorCard } from './core/card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { createLog, silentLog } from './core/log.ts';
+import { say, suggest } from './core/message.ts';
 import { waitUntil } from './core/poll.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
@@ -221,7 +222,7 @@ function interrupted(): ChatelaineError {
     doing: 'running the command',
     wrong: 'it was interrupted',
     state: 'What it began is saved, and a replica of the bot carries on.',
-    next: '`/secret status` shows where things stand.',
+    next: say`${suggest('/secret status')} shows where things stand.`,
   });
 }
 

@@ -147,9 +147,9 @@ function doneCard(
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `${covered === undefined ? '' : `That covers ${covered}. `}Reason: “${reason}”.`,
-      may === ''
+      may.text === ''
         ? 'Nobody may thaw this: add a grant with the right thaw to the configuration.'
-        : [...[formatWords(may)].flat(), ' may thaw it: ', { code: `/${thawCommand(scope)}` }],
+        : [...formatWords(may.text, may.mentions), ' may thaw it: ', { code: `/${thawCommand(scope)}` }],
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     details: [

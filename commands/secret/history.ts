@@ -1,9 +1,11 @@
 import { z } from 'zod';
-import { type Inline, mentionPeople, type Text } from '../../src/core/card.ts';
+import type { Inline, Text } from '../../src/core/card.ts';
+import { mentionActor } from '../../src/core/card.ts';
 import type { ResultEntry } from '../../src/core/result.ts';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
-import { readProvenVersion, readVersionRecords, type VersionRecord } from '../../src/secrets/metadata.ts';
+import type { VersionRecord } from '../../src/secrets/metadata.ts';
+import { readProvenVersion, readVersionRecords } from '../../src/secrets/metadata.ts';
 
 /** Reads metadata only. */
 export const history = defineCommand({
@@ -81,6 +83,6 @@ function linesOf({ versions, custom }: SecretMetadata): readonly Text[] {
 function byWhom(record: VersionRecord | undefined): readonly Inline[] {
   if (record === undefined) return [', author unknown'];
   const { actor, operation } = record;
-  const who = actor === '?' ? [', perhaps somebody else’s'] : [' by ', ...mentionPeople(actor)];
+  const who = actor === '?' ? [', perhaps somebody else’s'] : [' by ', ...mentionActor(actor)];
   return [...who, ` (request ${operation})`];
 }

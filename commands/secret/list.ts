@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { Card, Table, Text } from '../../src/core/card.ts';
-import { lazyRows, mentionPeople } from '../../src/core/card.ts';
+import { lazyRows, mentionActor } from '../../src/core/card.ts';
 import { formatObjectName, Namespace } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import { count, plural } from '../../src/core/text.ts';
@@ -163,7 +163,7 @@ function tableWithPaths(
 }
 
 function lineOf(each: OverdueRotation, now: number): Text {
-  const by = each.by === undefined ? [] : [' by ', ...mentionPeople(each.by)];
+  const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
   return [
     `${each.property === undefined ? '' : `${each.property} of `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
     ...by,

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { renewCertificate } from '../../src/certificates/renew.ts';
 import type { Answer, Card } from '../../src/core/card.ts';
 import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
+import { say, suggest } from '../../src/core/message.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { errorFacts } from '../../src/core/result.ts';
 import { plural } from '../../src/core/text.ts';
@@ -259,7 +260,7 @@ function roleMeant(
     doing: `rotating ${name}`,
     wrong: `it has ${names.length} ${plural(names.length, 'password', 'passwords')} that Vault sets in a database (${names.join(', ')})${paths.length === 0 ? '' : ', and others'}`,
     state: 'Nothing changed.',
-    next: `Say which: \`/secret rotate ${name} ${commands[0]}\`.`,
+    next: say`Say which: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
     candidates: commands.map((each) => `${name} ${each}`),
   });
 }

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { showCertificate } from '../../src/certificates/status-cards.ts';
 import type { Action, Card, Field, Text } from '../../src/core/card.ts';
-import { mentionPeople } from '../../src/core/card.ts';
+import { mentionActor } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import type { VaultPath } from '../../src/core/names.ts';
 import { formatObjectName, PropertyName } from '../../src/core/names.ts';
@@ -323,7 +323,7 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
   const state = current === undefined || current.state === 'live' ? '' : `, and is ${current.state}`;
   const by =
     record === undefined || record.actor === '?' ? ', author unknown' : `, asked for by ${record.actor}`;
-  return mentionPeople(`v${currentVersion} of ${where}${age}${by}${state}.`);
+  return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
 }
 
 function describeLocation(location: StoredLocation | undefined): string {
@@ -375,7 +375,8 @@ function dueField({ property, days, last, by, due }: RotationPolicy, now: number
   const who = by === undefined ? '' : ` by ${by}`;
   return {
     label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
-    value: mentionPeople(
+    value: mentionActor(
+      by,
       `every ${days === 1 ? 'day' : `${days} days`}, ${when}; last ${last.slice(0, 10)}${who}`,
     ),
   };

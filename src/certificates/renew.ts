@@ -3,6 +3,7 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer, Card, Step, Text } from '../core/card.ts';
 import { errorLines } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus, RequestContext, StepContext } from '../engine/operation.ts';
@@ -28,7 +29,7 @@ export async function renewCertificate(
       doing: `renewing certificate ${name}`,
       wrong: `cert-manager issues certificates, and takes no ${notApplicable.join(', ')}`,
       state: 'Nothing changed.',
-      next: `Renew it: \`/secret rotate ${name}\``,
+      next: say`Renew it: ${suggest(`/secret rotate ${name}`)}`,
     });
   }
   const { actor, requestId, replyTo } = context;

@@ -1,4 +1,6 @@
+import type { ErrorCode } from './errors.ts';
 import { ChatelaineError, isUserError } from './errors.ts';
+import { quotation } from './message.ts';
 import type { Actor } from './names.ts';
 import type { ResultFacts } from './result.ts';
 
@@ -99,24 +101,65 @@ export function plainText(text: Text): string {
   return text.map(plainInline).join('');
 }
 
-/** Turns Slack user ids, by which the configuration names people, into mentions. */
-export function mentionPeople(text: string): readonly Inline[] {
-  return text.split(/\b([UW][A-Z0-9]{7,20})\b/).map((part, index) => {
-    return index % 2 === 0 ? part : { person: { id: part, name: part, surface: 'slack' } };
-  });
+const userId = /\b[UW][A-Z0-9]{7,20}\b/;
+
+const isoTime = /\b\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?Z/;
+
+const markup = new RegExp(`${quotation.source}|\`([^\`]+)\`|(${isoTime.source})|(${userId.source})`, 'g');
+
+/**
+ * The only parser of message text (docs/decisions/0016-structured-messages.md): finds code between backticks, times,
+ * and the given Slack user IDs. Quotations stay text.
+ */
+export function formatWords(words: string, mentions: readonly string[] = []): readonly Inline[] {
+  const parts: Inline[] = [];
+  let end = 0;
+  for (const match of words.matchAll(markup)) {
+    const part = inlineOf(match, mentions);
+    if (part === undefined) continue;
+    parts.push(words.slice(end, match.index), part);
+    end = match.index + match[0].length;
+  }
+  return [...parts, words.slice(end)];
 }
 
-/** An error's words, with mentions, with times as each surface shows them, and with text between backticks as code. */
-export function formatWords(words: string): Text {
-  return words
-    .split(/`([^`]+)`/)
-    .flatMap((part, index) => (index % 2 === 0 ? formatTimes(part) : [{ code: part }]));
+function inlineOf([, code, time, id]: RegExpExecArray, mentions: readonly string[]): Inline | undefined {
+  if (code !== undefined) return { code };
+  if (time !== undefined) return { time };
+  return id !== undefined && mentions.includes(id) ? slackPerson(id) : undefined;
 }
 
-function formatTimes(text: string): readonly Inline[] {
-  return text
-    .split(/\b(\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?Z)/)
-    .flatMap((part, index) => (index % 2 === 0 ? mentionPeople(part) : [{ time: part }]));
+function slackPerson(id: string): Inline {
+  return { person: { id, name: id, surface: 'slack' } };
+}
+
+/** Plain text in which only this actor becomes a mention, and only if it is a Slack user ID. */
+export function mentionActor(actor: string | undefined, text = actor ?? ''): readonly Inline[] {
+  if (actor === undefined || userId.exec(actor)?.[0] !== actor) return [text];
+  const at = text.lastIndexOf(actor);
+  return at < 0 ? [text] : [text.slice(0, at), slackPerson(actor), text.slice(at + actor.length)];
+}
+
+/**
+ * The people in advice that was read from a record, which doesn't list its mentions. A word without a digit, such as
+ * USERNAME, is not taken for an ID.
+ */
+export function storedMentions(text: string): readonly string[] {
+  return [...text.matchAll(markup)].flatMap(([, , , id = '']) => (/\d/.test(id) ? [id] : []));
+}
+
+/** An error, or what a record keeps of one. */
+type FaultText = Pick<ChatelaineError, 'wrong' | 'state' | 'next'> & {
+  readonly code?: string;
+  readonly mentions?: readonly string[];
+};
+
+/** Only these errors say whom to ask. */
+const codesWithMentions: readonly string[] = ['not-permitted', 'frozen'] satisfies ErrorCode[];
+
+/** What to do about an error. */
+export function adviceLine({ code = '', next, mentions }: FaultText): readonly Inline[] {
+  return formatWords(next, mentions ?? (codesWithMentions.includes(code) ? storedMentions(next) : []));
 }
 
 /** For the thread of a card: mentions whoever asked, since an edit of the card notifies nobody. */
@@ -163,24 +206,20 @@ export function stepMark(state: StepState): string {
  * to do. A refusal speaks for itself, and so does what went wrong before it was clear what they want.
  */
 export function errorCard(error: ChatelaineError, requestId?: string, notDone?: string): Card {
-  const { code, wrong, state, next } = error;
+  const { code, wrong, state } = error;
   const title = code === 'not-permitted' ? undefined : notDone;
   return {
     state: 'failure',
     title: title ?? capitalise(wrong),
     isQuiet: isUserError(error),
-    lines: title === undefined ? [formatWords(state), formatWords(next)] : errorLines(error),
+    lines: title === undefined ? [formatWords(state), adviceLine(error)] : errorLines(error),
     requestId,
   };
 }
 
 /** Why it was not done and what state things are in, then what to do. */
-export function errorLines({
-  wrong,
-  state,
-  next,
-}: Pick<ChatelaineError, 'wrong' | 'state' | 'next'>): readonly Text[] {
-  return [formatWords(`${sentence(wrong)} ${state}`), formatWords(next)];
+export function errorLines(fault: FaultText): readonly Text[] {
+  return [formatWords(`${sentence(fault.wrong)} ${fault.state}`), adviceLine(fault)];
 }
 
 /** What people see instead of an unexpected error. The request id finds its log lines. */

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import type { Answer, Card, Text } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
 import type { ChatelaineError, ErrorCode } from '../core/errors.ts';
 import type { Actor, RoleName } from '../core/names.ts';
 import { PropertyName, tidyName } from '../core/names.ts';
@@ -520,7 +521,12 @@ export function refusalForPastedKeys(given: RawArguments): Card | undefined {
 export interface Dispatcher {
   readonly commands: readonly Command[];
   /** Parses words such as `secret rotate media/jellyfin`. Makes no request: it answers from caches. */
-  parse(words: readonly string[], actor: Actor, isQuoted?: (index: number) => boolean): ParseResult;
+  parse(
+    words: readonly string[],
+    actor: Actor,
+    isQuoted?: (index: number) => boolean,
+    commandNames?: CommandNames,
+  ): ParseResult;
   /** For the fields of a form. */
   parseFields(command: Command, given: RawArguments, actor: Actor): ParseResult;
   /**

@@ -8,6 +8,7 @@ import { errorCard, internalError } from '../core/card.ts';
 import type { ErrorCode } from '../core/errors.ts';
 import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
+import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
@@ -77,8 +78,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   });
   return {
     commands: options.commands,
-    parse: (words, actor, isQuoted) =>
-      onlyIfAllowed(options, actor, parseCommand(reading, words, actor, isQuoted)),
+    parse: (words, actor, isQuoted, commandNames) =>
+      onlyIfAllowed(options, actor, parseCommand({ ...reading, commandNames }, words, actor, isQuoted)),
     parseFields: (command, given, actor) =>
       onlyIfAllowed(options, actor, resolveArguments(reading, command, given, actor)),
     choices: (request) => findChoices(request, secretsFor(request.actor), options.vault),
@@ -211,7 +212,7 @@ async function runCommand(
     reportFailure(options, { ...fields, ms: elapsedMs(clock, started) }, error);
     const refusal = isKnownError(error) && error.outcomeUnknown !== true ? error : undefined;
     const card = refusedCard(request, reported, requestId);
-    const actions = card.actions ?? nextActions(options, request, reported);
+    const actions = card.actions ?? errorButtons(options, request, reported);
     return { card: { ...card, actions }, refusal, facts: () => errorFacts(reported) };
   } finally {
     deadline.clear();
@@ -244,14 +245,14 @@ const buttonLabels: Readonly<Record<string, string>> = {
   'vault status': 'Vault status',
 };
 
-/** What an error says to do next, as buttons for who may do it; and the same again, if it passes by itself. */
-function nextActions(
+/** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
+function errorButtons(
   { commands, permissions }: Pick<DispatchOptions, 'commands' | 'permissions'>,
   { command, given, actor }: DispatchRequest,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
   const again = { label: 'Try again', command: typedCommand(command, given).slice(1) };
-  const named = [...error.next.matchAll(/`\/([^`]+)`/g)].flatMap(([, line = '']) => {
+  const named = error.suggestions.flatMap((line) => {
     const meant = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
     const label = buttonLabels[meant?.name ?? ''];
     const mayUse = meant !== undefined && permissions.allows(actor, meant.permission, {});
@@ -354,7 +355,7 @@ function assertPersonAsks({ command, given, actor }: DispatchRequest): void {
     doing: `running /${command.name}`,
     wrong: 'this takes a person: an agent can’t do it for them',
     state: 'Nothing changed.',
-    next: `Ask yours to type \`${typedCommand(command, given)}\` in Slack, or without the slash in a terminal.`,
+    next: say`Ask yours to type ${suggest(typedCommand(command, given))} in Slack, or without the slash in a terminal.`,
   });
 }
 
@@ -366,7 +367,7 @@ function argsOf(command: Command, { given }: DispatchRequest): unknown {
     doing: `reading the arguments of /${command.name}`,
     wrong: describeProblems(problems, missing),
     state: 'Nothing changed.',
-    next: `\`/${command.name} --help\` shows what it takes.`,
+    next: say`${suggest(`/${command.name} --help`)} shows what it takes.`,
   });
 }
 

@@ -1,6 +1,8 @@
 import type { Card } from '../core/card.ts';
+import type { CommandLine } from '../core/message.ts';
 import { quoteWord } from '../core/text.ts';
-import { argumentName, type Command, type FormField, fieldsOf, type RawArguments } from './command.ts';
+import type { Command, FormField, RawArguments } from './command.ts';
+import { argumentName, fieldsOf } from './command.ts';
 
 export function helpFor(command: Command): Card {
   const { name, summary, details = '', permission, examples, aliases = [] } = command;
@@ -31,7 +33,7 @@ export function usageOf(command: Command): string {
 }
 
 /** What a person types to run the command with these arguments. */
-export function typedCommand(command: Command, given: RawArguments): string {
+export function typedCommand(command: Command, given: RawArguments): CommandLine {
   const fields = fieldsOf(command);
   const words = (key: string): readonly string[] =>
     [given[key] ?? []].flat().map((value) => quoteWord(String(value)));
@@ -40,7 +42,7 @@ export function typedCommand(command: Command, given: RawArguments): string {
     if (typeof given[key] === 'boolean') return [given[key] ? `--${flag}` : `--no-${flag}`];
     return words(key).map((word) => `--${flag} ${word}`);
   });
-  return [`/${command.name}`, ...command.positional.flatMap(words), ...flags].join(' ');
+  return `/${[command.name, ...command.positional.flatMap(words), ...flags].join(' ')}`;
 }
 
 function placeholder(field: FormField): string {

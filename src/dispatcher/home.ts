@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Inline, Link, Text } from '../core/card.ts';
-import { errorCard, mentionPeople } from '../core/card.ts';
+import { errorCard, mentionActor } from '../core/card.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -446,6 +446,6 @@ export function listActivity(
 }
 
 export function activityLine({ at, by, what }: Happened): Text {
-  const who = by === undefined ? ['somebody'] : mentionPeople(by);
+  const who = by === undefined ? ['somebody'] : mentionActor(by);
   return [{ time: at }, ' ', ...who, ` ${what}`];
 }

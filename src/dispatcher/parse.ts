@@ -1,24 +1,28 @@
 import type { Card } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
-import { type Actor, formatObjectName, lowerCase, type PropertyName } from '../core/names.ts';
+import type { Actor, PropertyName } from '../core/names.ts';
+import { formatObjectName, lowerCase } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import type { Vault } from '../ports/vault.ts';
+import type {
+  Choice,
+  ChoicesRequest,
+  Command,
+  FieldNaming,
+  FormField,
+  IsQuoted,
+  ParseResult,
+  RawArguments,
+} from './command.ts';
 import {
   argumentName,
-  type Choice,
-  type ChoicesRequest,
-  type Command,
   checkArguments,
-  type FieldNaming,
-  type FormField,
   fieldsOf,
-  type IsQuoted,
   isReadOnly,
-  type ParseResult,
   parseWords,
-  type RawArguments,
   refusalForPastedKeys,
 } from './command.ts';
 import { helpFor, helpOverview, usageOf } from './help.ts';
@@ -27,6 +31,8 @@ import { currentCommandName } from './old-spellings.ts';
 export interface ParseOptions {
   readonly commands: readonly Command[];
   readonly secretsFor: (actor: Actor) => Secrets;
+  /** For quoting a command as the user typed it. */
+  readonly commandNames?: CommandNames;
 }
 
 /** Returns a command with its arguments, or the help or refusal that answers the words. Makes no request. */
@@ -39,12 +45,12 @@ export function parseCommand(
   const refusal = pastedKeyRefusal(words.join(' '));
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
   const [first = 'help', ...rest] = words;
-  if (isHelp(first)) return readOverallHelp(options.commands, rest);
+  if (isHelp(first)) return readOverallHelp(options, rest);
   const family = options.commands.some((command) => command.name.startsWith(`${first} `)) ? first : undefined;
-  if (family === undefined) return unknownCommand(options.commands, words);
-  if (isHelp(rest[0] ?? 'help')) return readHelp(options.commands, family, rest.slice(1));
+  if (family === undefined) return unknownCommand(options, words);
+  if (isHelp(rest[0] ?? 'help')) return readHelp(options, family, rest.slice(1));
   const command = commandNamed(options.commands, [family, ...rest]);
-  if (command === undefined) return unknownCommand(options.commands, words);
+  if (command === undefined) return unknownCommand(options, words);
   return readArguments(options, command, words, { actor, isQuoted });
 }
 
@@ -53,22 +59,28 @@ function isHelp(word: string): boolean {
 }
 
 /** `help`, or `help secret rotate` from a terminal, where the slash command doesn't supply the first word. */
-function readOverallHelp(commands: readonly Command[], words: readonly string[]): ParseResult {
+function readOverallHelp(options: ParseOptions, words: readonly string[]): ParseResult {
+  const { commands } = options;
   const [family, ...rest] = words;
   if (family === undefined) return { kind: 'answer', card: helpOverview(commands) };
   if (!commands.some((command) => command.name.startsWith(`${family} `)))
-    return unknownCommand(commands, words);
-  return readHelp(commands, family, rest);
+    return unknownCommand(options, words);
+  return readHelp(options, family, rest);
 }
 
 /** A suggestion by spelling never leads to a command that changes something. */
-function unknownCommand(commands: readonly Command[], words: readonly string[]): ParseResult {
+function unknownCommand(
+  { commands, commandNames = {} }: ParseOptions,
+  words: readonly string[],
+): ParseResult {
   const [family = '', word = '', ...more] = words;
   const siblings = commands.filter(({ name }) => name.startsWith(`${family} `));
   const harmless = siblings.filter(isReadOnly).map(wordOf);
   const likely = closestMatch(lowerCase(word), harmless);
   const rest = more.every((each) => /^[\w./-]+$/.test(each)) ? more : [];
   const known = siblings.length === 0 ? commands.map(({ name }) => name.split(' ')[0]) : siblings.map(wordOf);
+  const slash = (siblings.length > 0 ? commandNames[family] : undefined) ?? `/${family}`;
+  const typed = [slash, ...words.slice(1, 2)].join(' ');
   const help = siblings.length === 0 ? 'secret help' : `${family} help`;
   return {
     kind: 'answer',
@@ -76,7 +88,7 @@ function unknownCommand(commands: readonly Command[], words: readonly string[]):
     card: {
       state: 'failure',
       isQuiet: true,
-      title: `There is no command ${quote(`/${words.slice(0, 2).join(' ')}`)}`,
+      title: `There is no command ${quote(typed)}`,
       lines: [`There is: ${[...new Set(known)].join(', ')}. Nothing changed.`],
       actions: [
         ...(likely === undefined
@@ -92,10 +104,11 @@ function wordOf({ name }: Command): string {
   return name.slice(name.lastIndexOf(' ') + 1);
 }
 
-function readHelp(commands: readonly Command[], family: string, words: readonly string[]): ParseResult {
+function readHelp(options: ParseOptions, family: string, words: readonly string[]): ParseResult {
+  const { commands } = options;
   if (words.length === 0) return { kind: 'answer', card: helpOverview(commands, family) };
   const command = commandNamed(commands, words[0] === family ? words : [family, ...words]);
-  if (command === undefined) return unknownCommand(commands, [family, ...words]);
+  if (command === undefined) return unknownCommand(options, [family, ...words]);
   return { kind: 'answer', card: helpFor(command) };
 }
 

@@ -4,7 +4,8 @@ import type { Call } from '../core/call.ts';
 import { retryWhileUnavailable, within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
-import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
+import { adviceOf, ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import type { StoredRequest } from '../ports/surface.ts';
 import type { JournalOptions } from './journal.ts';
 import { Journal } from './journal.ts';
@@ -328,7 +329,7 @@ function withShortTimeout(call: Call): Call {
 
 /** No operation starts without its journal. But if only the responses were lost, the journal may exist. */
 function journalNotWritten(error: ChatelaineError): ChatelaineError {
-  const { code, wrong, next } = error;
+  const { code, wrong } = error;
   return new ChatelaineError({
     code,
     doing: 'saving this request',
@@ -337,19 +338,20 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
     state: isTransient(error)
       ? 'The request may have been saved all the same: then it starts by itself, and shows its card.'
       : 'Nothing was changed.',
-    next,
+    next: adviceOf(error),
   });
 }
 
 /** The locks couldn't be acquired and the journal couldn't be removed, so a pod may still find it and take over. */
-function journalNotRemoved({ code, doing, wrong, next }: ChatelaineError): ChatelaineError {
+function journalNotRemoved(error: ChatelaineError): ChatelaineError {
+  const { code, doing, wrong } = error;
   return new ChatelaineError({
     code,
     doing,
     wrong,
     state:
       'Nothing was changed so far, but the request could not be withdrawn: it may still start, and then shows its card.',
-    next,
+    next: adviceOf(error),
     outcomeUnknown: true,
   });
 }
@@ -378,7 +380,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
     doing: 'showing how this request ended',
     wrong: 'Slack refused the card that says how it ended',
     state: `It says: ${plainText(title)}.`,
-    next: `\`/secret status\` shows where things stand. The log has the rest, by the request id ${requestId ?? ''}.`,
+    next: say`${suggest('/secret status')} shows where things stand. The log has the rest, by the request id ${requestId ?? ''}.`,
     outcomeUnknown: true,
   });
 }

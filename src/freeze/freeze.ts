@@ -6,6 +6,7 @@ import { formatWords } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
+import { commandExample, Message, quoted, say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { StoredActor } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
@@ -150,7 +151,7 @@ export class Freezes {
       doing,
       wrong: `others changed the freezes ${maxTries} times in the meantime`,
       state: 'Nothing changed.',
-      next: '`/vault status` shows what is frozen. Then ask again.',
+      next: say`${suggest('/vault status')} shows what is frozen. Then ask again.`,
     });
   }
 }
@@ -244,7 +245,7 @@ function readError({ code, wrong }: ChatelaineError): ChatelaineError {
     doing: 'asking whether writes are frozen',
     wrong,
     state: 'Whether writes are frozen can’t be checked, so nothing was changed.',
-    next: 'Ask again once the API server answers. `/vault doctor` says what is wrong.',
+    next: say`Ask again once the API server answers. ${suggest('/vault doctor')} says what is wrong.`,
   });
 }
 
@@ -255,7 +256,7 @@ function describeUnreadable(rejected: RejectedRecord): string {
 /** How to end the freeze of everything that a rejected record causes. */
 export function unreadableRemedy(rejected: RejectedRecord): string {
   return rejected.problem === 'unsigned'
-    ? `${remedyFor(rejected)} To lift every freeze in it instead, run \`/${thawCommand(everything)}\`.`
+    ? `${remedyFor(rejected)} To lift every freeze in it instead, run ${commandExample(`/${thawCommand(everything)}`)}.`
     : remedyFor(rejected);
 }
 
@@ -320,20 +321,20 @@ export function frozenError(
 
 /** `secret changes in media/** have been frozen since … by @ada: “…”`. */
 export function describeFreeze({ scope, since, by, reason }: Freeze): string {
-  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name}: “${reason}”`;
+  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name}: ${quoted(reason)}`;
 }
 
 function withoutMilliseconds(iso: string): string {
   return `${iso.slice(0, 19)}Z`;
 }
 
-function nextStep(freeze: Freeze, may: string): string {
+function nextStep(freeze: Freeze, may: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
-    may === ''
+    may.text === ''
       ? 'Nobody may thaw it: no grant in the configuration has the right `thaw`. Whoever maintains it can add one.'
-      : `${may} may thaw it: \`/${command}\``;
-  return `Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
+      : say`${may} may thaw it: ${commandExample(`/${command}`)}`;
+  return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }
 
 export interface GateOptions {

@@ -2,6 +2,7 @@
 
 import type { Action, Card, Inline, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
+import { commandExample } from '../core/message.ts';
 import { count } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { duplicateCard, lateLine } from './cards.ts';
@@ -58,7 +59,9 @@ function repairLine({ says, fix, members, beyond, missing }: FailureIncident): T
   const cause = `${capitalise(says)}.${fix === undefined ? '' : ` ${fix}.`}`;
   if (members.length + beyond > 1)
     return formatWords(`${cause} Then External Secrets syncs all of them by itself, within minutes.`);
-  return formatWords(first === undefined ? cause : `${cause} Then: \`/secret sync ${first.name}\``);
+  return formatWords(
+    first === undefined ? cause : `${cause} Then: ${commandExample(`/secret sync ${first.name}`)}`,
+  );
 }
 
 /** A missing value can be written right away. Any other cause has to be fixed first. */

@@ -1,5 +1,6 @@
 /** Checks whether the configured grants give an actor a permission. */
 
+import { joinMessages } from '../core/message.ts';
 import type { Actor, ObjectName, VaultPath } from '../core/names.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
@@ -41,7 +42,7 @@ export function permissionsFrom(grants: readonly Grant[], secretSync: PathReader
       if (!giving.some((grant) => appliesTo(grant, actor)))
         throw notPermittedError(permission, ` ${describeWrites(scope)}`, giving);
     },
-    whoMay: (permission, scope) => namesOf(grantsOver(permission, scope)),
+    whoMay: (permission, scope) => joinMessages(namesOf(grantsOver(permission, scope)), ', '),
   };
 }
 

@@ -1,6 +1,8 @@
 /** Words the error for a missing permission, including whom to ask. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { joinMessages, mention, say } from '../core/message.ts';
 import { plural } from '../core/text.ts';
 import type { Grant, Permission, Scope } from './permissions.ts';
 
@@ -27,6 +29,7 @@ export function notPermittedError(
   remedy = `Nobody may: no grant in the configuration has the right \`${permission}\` here. Whoever maintains it can add one.`,
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
+  const names = namesOf(grantsToPeople);
   const rules = plural(grantsToPeople.length, 'The rule:', 'The rules:');
   return new ChatelaineError({
     code: 'not-permitted',
@@ -36,7 +39,7 @@ export function notPermittedError(
     next:
       grants.length === 0
         ? remedy
-        : `Ask ${namesOf(grantsToPeople).replace(/^(?=.*, )/, 'one of ')}. ${rules} ${grantsToPeople.map(({ key }) => key).join(', ')} in the configuration.`,
+        : say`Ask ${names.length > 1 ? 'one of ' : ''}${joinMessages(names, ', ')}. ${rules} ${grantsToPeople.map(({ key }) => key).join(', ')} in the configuration.`,
   });
 }
 
@@ -46,20 +49,20 @@ function withPeople(grants: readonly Grant[]): readonly Grant[] {
   return people.length === 0 ? grants : people;
 }
 
-export function namesOf(grants: readonly Grant[]): string {
+export function namesOf(grants: readonly Grant[]): readonly Wording[] {
   const names = [...new Set(grants.flatMap(({ to }) => to))];
   const people = names.filter(isPerson);
-  return (people.length === 0 ? names : people).map(describeName).join(', ');
+  return (people.length === 0 ? names : people).map(describeName);
 }
 
 function isPerson(name: string): boolean {
   return name !== 'terminal' && name !== 'agent';
 }
 
-function describeName(name: string): string {
+function describeName(name: string): Wording {
   if (name === '*') return 'the full members of the workspace';
   if (name === 'agent') return 'coding agents';
-  return name === 'terminal' ? 'those who may use the terminal' : name;
+  return name === 'terminal' ? 'those who may use the terminal' : mention(name);
 }
 
 export function describeScope({ namespace, path, role }: Scope): string {

@@ -1,3 +1,4 @@
+import { Message } from '../core/message.ts';
 import type { Actor, Namespace, ObjectName, VaultPath } from '../core/names.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
@@ -26,8 +27,8 @@ export interface Permissions {
   require(actor: Actor, permission: Permission, scope: Scope): void;
   /** Throws not-permitted unless one grant gives the right over everything that this freeze would stop. */
   requireForFreeze(actor: Actor, permission: Permission, scope: FreezeScope): void;
-  /** Who has the right over all of it, as text; empty if nobody has. */
-  whoMay(permission: Permission, scope: FreezeScope): string;
+  /** Who has the right over all of it. The text is empty if nobody has. */
+  whoMay(permission: Permission, scope: FreezeScope): Message;
 }
 
 /** What a command works on: the path of a secret, and the namespace of the ExternalSecret that names it. */

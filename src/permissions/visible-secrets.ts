@@ -1,4 +1,5 @@
 import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { closestMatch, quote } from '../core/text.ts';
@@ -193,7 +194,10 @@ function noSuchSecret(target: string, similarNames: readonly string[]): Chatelai
     doing: `looking for ${quote(target)}`,
     wrong: 'there is no secret of that name, or you don’t have access to it',
     state: 'Nothing changed.',
-    next: similarNames.length === 0 ? '`/secret list` shows what there is.' : `Did you mean ${shown}?`,
+    next:
+      similarNames.length === 0
+        ? say`${suggest('/secret list')} shows what there is.`
+        : `Did you mean ${shown}?`,
     ...(similarNames.length === 0 ? {} : { candidates: similarNames }),
   });
 }
@@ -312,7 +316,7 @@ export function singlePath(secret: Secret, mount: string): VaultPath {
       doing: `looking for ${secret.name}`,
       wrong: `${secret.staticRoles.length > 0 ? 'Vault itself sets its password in a database' : 'Vault itself makes its user'}, so nobody can enter or change it in ${mount}`,
       state: 'Nothing changed.',
-      next: `Have Vault ${secret.staticRoles.length > 0 ? 'set' : 'make'} a new one: \`/secret rotate ${secret.name}\``,
+      next: say`Have Vault ${secret.staticRoles.length > 0 ? 'set' : 'make'} a new one: ${suggest(`/secret rotate ${secret.name}`)}`,
     });
   }
   const described = secret.paths.map((each) => {

@@ -1,7 +1,7 @@
 /** The cards of the operation that applies a merged proposal. */
 
 import type { Action, Card, Text } from '../core/card.ts';
-import { formatWords, sentence } from '../core/card.ts';
+import { adviceLine, formatWords, sentence } from '../core/card.ts';
 import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/sources.ts';
@@ -38,7 +38,7 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
         `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'What is in Git stays, and Flux applies it.'}`,
       ),
       ...(hasConflict ? [] : missingValueLines(state)),
-      formatWords(fault.next),
+      adviceLine(fault),
     ],
     actions: actionsOf(progress),
   });

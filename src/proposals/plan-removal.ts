@@ -1,6 +1,7 @@
 /** Plans a pull request that removes a secret, or some of its keys. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import type { ObjectName, PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
@@ -163,7 +164,7 @@ function refused(wrong: string): ChatelaineError {
     doing: 'planning a removal',
     wrong,
     state: 'Nothing changed.',
-    next: '`/secret remove --help` shows what it can do. Otherwise edit it in a pull request of your own.',
+    next: say`${suggest('/secret remove --help')} shows what it can do. Otherwise edit it in a pull request of your own.`,
   });
 }
 

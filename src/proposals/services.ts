@@ -1,6 +1,7 @@
 /** The services that proposals need, which exist only if Git is configured. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
 import type { ObjectName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import type { Ports, RequestContext } from '../engine/operation.ts';
@@ -49,7 +50,7 @@ function gitNotConfigured(): ChatelaineError {
     doing: 'proposing a change in Git',
     wrong: 'the configuration has no section git',
     state: 'Nothing changed.',
-    next: 'Add the repository and a token for it to the configuration, then check them with `/vault doctor`.',
+    next: say`Add the repository and a token for it to the configuration, then check them with ${suggest('/vault doctor')}.`,
   });
 }
 

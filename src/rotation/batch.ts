@@ -1,9 +1,10 @@
 import pLimit from 'p-limit';
 import { z } from 'zod';
 import type { Action, Answer, Card, Step, StepState, Text } from '../core/card.ts';
-import { capitalise, formatWords } from '../core/card.ts';
+import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { commandExample, say, suggest, toMessage } from '../core/message.ts';
 import { formatObjectName, Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { count, plural, quoteWord } from '../core/text.ts';
 import { findProblem } from '../delivery/cards.ts';
@@ -96,10 +97,19 @@ export interface ManyRequest extends Pick<BatchState, 'isLeak' | 'reason' | 'loc
   readonly before?: string | undefined;
 }
 
+interface BatchPlan {
+  readonly state: BatchState;
+  /** Whether a key was left out only because nobody has said where else its value lives. */
+  readonly hasUnknownLocation: boolean;
+}
+
+/** The code is never stored: earlier releases would reject the journal. */
+type PlannedManualStep = ManualStep & { readonly code?: 'location-unknown' };
+
 const maxConcurrentPlans = 8;
 
 /** Finds out what happens to each value in the scope. Changes nothing. */
-export async function planMany(context: RequestContext, request: ManyRequest): Promise<BatchState> {
+export async function planMany(context: RequestContext, request: ManyRequest): Promise<BatchPlan> {
   const { scopes, isLeak, reason, location, before } = request;
   const meant = secretsIn(context, scopes);
   const targets = targetsByPath(meant);
@@ -120,16 +130,22 @@ export async function planMany(context: RequestContext, request: ManyRequest): P
     ...[...targets].map(([path, target]) => limit(() => planPath(context, request, { path, target }))),
     ...roles.map((planned) => limit(() => planRole(context, request, planned))),
   ]);
-  return {
+  const state = {
     scope,
     isLeak,
     reason,
     location,
     rotations: plans.flatMap(({ rotation }) => rotation ?? []),
-    left: [...plans.flatMap(({ left }) => left), ...madeByVault(meant), ...foundBySearch(meant)],
+    left: [
+      ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
+      ...madeByVault(meant),
+      ...foundBySearch(meant),
+    ],
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
   };
+  const hasUnknownLocation = plans.some(({ left }) => left.some(({ code }) => code === 'location-unknown'));
+  return { state, hasUnknownLocation };
 }
 
 /** A secret, and those of its paths and roles that are meant. */
@@ -174,7 +190,7 @@ function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): rea
       doing: `looking for ${scope}`,
       wrong: `no secret that you can see is in ${scope}`,
       state: 'Nothing changed.',
-      next: 'Name a namespace, a secret, a path in Vault or a pattern such as `media/*`. See what there is with `/secret list`.',
+      next: say`Name a namespace, a secret, a path in Vault or a pattern such as \`media/*\`. See what there is with ${suggest('/secret list')}.`,
     });
   });
 }
@@ -208,7 +224,7 @@ function madeByVault(all: readonly Selection[]): readonly ManualStep[] {
   );
   return [...new Map(roles)].map(([name, role]) => ({
     what: `the database user of ${name}`,
-    next: `Have Vault make another one: \`/secret rotate ${name} ${role}\`. The old one lives on; the details of that card say how to end it.`,
+    next: `Have Vault make another one: ${commandExample(`/secret rotate ${name} ${role}`)}. The old one lives on; the details of that card say how to end it.`,
   }));
 }
 
@@ -239,7 +255,7 @@ function isReplaced(
 
 interface OnePlan {
   readonly rotation?: Rotation;
-  readonly left: readonly ManualStep[];
+  readonly left: readonly PlannedManualStep[];
 }
 
 type PlannedPath = Pick<PathRotation, 'path' | 'target'>;
@@ -291,22 +307,23 @@ async function planPath(
     const left = await Promise.all(
       existing
         .filter((name) => !properties.includes(name))
-        .map(async (name) => {
+        .map(async (name): Promise<PlannedManualStep> => {
           const what = `${name} of ${target}`;
           const protection = found.protections.get(name);
           if (protection !== undefined)
-            return { what, next: `${capitalise(protection.wrong)}. ${protection.next}` };
+            return { what, next: `${capitalise(protection.wrong)}. ${toMessage(protection.next).text}` };
           const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
             ? await whyRefused(context, { ...request, path, target, properties: [name] })
             : undefined;
           const next =
             refusal ?? nextFor(target, name, location) + whomToAsk(context, { path, target }, location);
-          return { what, next };
+          const isUnknown = refusal === undefined && location === undefined;
+          return isUnknown ? { what, next, code: 'location-unknown' } : { what, next };
         }),
     );
     if (unnamed > 0) {
-      const next = `Chatelaine can’t address a key with unsupported characters, or a nested key with a dot. ${changeInVault(target)}`;
+      const next = `Chatelaine can’t address a key with unsupported characters, or a nested key with a dot. ${changeInVault(target).text}`;
       left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
     }
     if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, tree }));
@@ -337,7 +354,7 @@ function droppedKeys(
       .filter((key) => !hasKey(tree, key))
       .map((key) => ({
         what: `${key} of ${name}`,
-        next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: \`/secret set ${name} ${key}\`.`,
+        next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
       }));
   });
   if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
@@ -364,18 +381,16 @@ function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error:
   return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;
 }
 
-const unknownLocation = 'Say whether only apps have it';
-
 function nextFor(target: string, name: PropertyName, location: StoredLocation | undefined): string {
   switch (location) {
     case 'shared':
-      return `Change it in the database or API first, then enter it: \`/secret set ${target} ${name}\`.`;
+      return `Change it in the database or API first, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'external':
-      return `Get a new one from whoever issued it, then enter it: \`/secret set ${target} ${name}\`.`;
+      return `Get a new one from whoever issued it, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
     case 'vault-only':
       return 'It is half of a key pair: make a new pair under another name, and have both sides use it.';
     default:
-      return `${unknownLocation}: \`/secret policy ${target} ${name} --location vault-only\`.`;
+      return `Say whether only apps have it: ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
   }
 }
 
@@ -410,7 +425,7 @@ function planOne(
       doing: `rotating ${target}`,
       wrong: `Vault no longer has all of ${properties.join(', ')}`,
       state: 'Nothing changed.',
-      next: `See what it has with \`/secret status ${target}\`.`,
+      next: say`See what it has with ${suggest(`/secret status ${target}`)}.`,
     });
   };
   return planRotation(
@@ -646,9 +661,9 @@ export async function answerMany(
   context: RequestContext,
   { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
 ): Promise<Answer> {
-  const state = await planMany(context, request);
+  const { state, hasUnknownLocation } = await planMany(context, request);
   if (!confirm || state.rotations.length === 0) {
-    const card = previewCard(state);
+    const card = previewCard({ state, hasUnknownLocation });
     // The user asked for a rotation that didn't happen, so a script must not see success.
     const isRefused = confirm && state.left.length > 0;
     return {
@@ -670,12 +685,11 @@ function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: re
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
 
-function previewCard(state: BatchState): Card {
-  const { scope, isLeak, location, rotations, left } = state;
-  const confirmUnknown: Action[] =
-    location === undefined && left.some(({ next }) => next.startsWith(unknownLocation))
-      ? [{ label: 'Only Vault has the others', command: commandFor({ ...state, location: 'vault-only' }) }]
-      : [];
+function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
+  const { scope, isLeak, rotations, left } = state;
+  const confirmUnknown: Action[] = hasUnknownLocation
+    ? [{ label: 'Only Vault has the others', command: commandFor({ ...state, location: 'vault-only' }) }]
+    : [];
   const values = valuesIn(rotations);
   const names = rotations.map(describe);
   if (values === 0) {
@@ -729,7 +743,9 @@ function leftLines(left: readonly ManualStep[]): readonly Text[] {
   const more = left.length - maxLeftLines;
   return [
     `${left.length === 1 ? 'One needs' : `${left.length} others need`} a person first:`,
-    ...left.slice(0, maxLeftLines).map(({ what, next }) => formatWords(`• ${what}: ${next}`)),
+    ...left
+      .slice(0, maxLeftLines)
+      .map(({ what, next }) => formatWords(`• ${what}: ${next}`, storedMentions(next))),
     ...(more > 0 ? [`… and ${more} more.`] : []),
   ];
 }
@@ -754,7 +770,10 @@ function rotateManyCard(state: BatchState, { phase, fault }: OperationStatus): C
   const next = rotations.find((each) => each.state === 'waiting');
   const steps = rotations.map((each): Step => {
     const isCurrent = phase === 'working' && current !== undefined && each === next;
-    const text = each.why === undefined ? describe(each) : formatWords(`${describe(each)}: ${each.why}`);
+    const text =
+      each.why === undefined
+        ? describe(each)
+        : formatWords(`${describe(each)}: ${each.why}`, storedMentions(each.why));
     return { text, state: isCurrent ? 'working' : stepStates[each.state] };
   });
   const done = rotations.filter((each) => each.state === 'rotated');
@@ -771,7 +790,12 @@ function rotateManyCard(state: BatchState, { phase, fault }: OperationStatus): C
     lines: [
       ...(fault === undefined
         ? []
-        : [formatWords(`${capitalise(fault.wrong)}: ${count(waiting, 'secret')} not begun. ${fault.next}`)]),
+        : [
+            formatWords(
+              `${capitalise(fault.wrong)}: ${count(waiting, 'secret')} not begun. ${fault.next}`,
+              storedMentions(fault.next),
+            ),
+          ]),
       ...leftLines(stillOpen(state)),
     ],
     steps,

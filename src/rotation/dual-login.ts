@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import type { Action, Card, Step } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
+import { say, suggest } from '../core/message.ts';
 import { formatObjectName, Namespace, VaultPath } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -116,7 +117,7 @@ function assertWorks(target: string, { idle, isIdleUnsure }: ActiveLogin): void 
   if (!isIdleUnsure) return;
   throw refused(target, {
     wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
-    next: `Have it set another one: \`/secret rotate ${target} --overlap\`.`,
+    next: say`Have it set another one: ${suggest(`/secret rotate ${target} --overlap`)}.`,
   });
 }
 

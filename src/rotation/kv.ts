@@ -2,6 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import { Namespace } from '../core/names.ts';
 import type { DatabaseSide } from '../delivery/databases.ts';
@@ -204,14 +206,14 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   if (shared !== undefined) {
     throw notRotatable(target, shared, {
       reason: 'It must also be changed somewhere else, or the app is locked out.',
-      next: `Change it in the database or API first, then enter the new value: \`/secret set ${target} ${shared}\`.`,
+      next: say`Change it in the database or API first, then enter the new value: ${suggest(`/secret set ${target} ${shared}`)}.`,
     });
   }
   const external = findByLocation('external');
   if (external !== undefined) {
     throw notRotatable(target, external, {
       reason: 'Somebody gave it to us: a value of our own making would not be accepted there.',
-      next: `Ask whoever issues it for a new one, then enter it: \`/secret set ${target} ${external}\`.`,
+      next: say`Ask whoever issues it for a new one, then enter it: ${suggest(`/secret set ${target} ${external}`)}.`,
     });
   }
   const unclassified = properties.filter((name) => existing.includes(name) && !locations.has(name));
@@ -229,14 +231,14 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
 function notRotatable(
   target: string,
   property: PropertyName,
-  { reason, next }: { readonly reason: string; readonly next: string },
+  { reason, next }: { readonly reason: string; readonly next: Wording },
 ): ChatelaineError {
   return new ChatelaineError({
     code: 'not-rotatable',
     doing: `rotating ${target}`,
     wrong: `\`${property}\` can’t be rotated from here`,
     state: `${reason} Nothing changed.`,
-    next: `${next} If no database or API checks it: \`/secret policy ${target} ${property} --location vault-only\`, then rotate it again.`,
+    next: say`${next} If no database or API checks it: ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then rotate it again.`,
   });
 }
 

@@ -4,6 +4,7 @@ import type { Card, Step } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { say, suggest } from '../core/message.ts';
 import { formatObjectName, Namespace, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { nameOrCount, plural } from '../core/text.ts';
@@ -216,8 +217,8 @@ function notSet({ target, user, role, path }: StaticRoleState): ChatelaineError 
     state: 'The old one works until Vault, which goes on trying, has set the new one.',
     next:
       path === undefined
-        ? `Look whether the database is up, then rotate it again, or the apps of ${user} will be locked out: \`/secret rotate ${target}\``
-        : `Look whether the database is up, then end it again: \`/secret rotate ${target} ${role.name}\``,
+        ? say`Look whether the database is up, then rotate it again, or the apps of ${user} will be locked out: ${suggest(`/secret rotate ${target}`)}`
+        : say`Look whether the database is up, then end it again: ${suggest(`/secret rotate ${target} ${role.name}`)}`,
   });
 }
 

@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { Message, say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
@@ -175,12 +176,12 @@ export function unansweredNestedKey(target: string, name: PropertyName): Protect
   return {
     code: 'not-rotatable',
     wrong: `\`${name}\` is a nested key, so it needs a location of its own`,
-    next: `If it is a secret that only apps have: \`/secret policy ${target} ${name} --location vault-only\`.`,
+    next: say`If it is a secret that only apps have: ${suggest(`/secret policy ${target} ${name} --location vault-only`)}.`,
   };
 }
 
-export function changeInVault(target: string): string {
-  return `Change it in Vault with your own login, then run \`/secret sync ${target}\`.`;
+export function changeInVault(target: string): Message {
+  return say`Change it in Vault with your own login, then run ${suggest(`/secret sync ${target}`)}.`;
 }
 
 /** Throws if a new top-level key would hide a nested one: External Secrets would read the new key instead. */
@@ -192,7 +193,7 @@ export function assertNoneHidesNested(tree: KeyTree, names: readonly PropertyNam
     doing,
     wrong: `\`${name}\` refers to a key inside the object \`${name.split('.')[0]}\``,
     state: 'Nothing changed.',
-    next: 'Choose another name for the new key. To change a nested key, use `/secret rotate` or `/secret set`.',
+    next: say`Choose another name for the new key. To change a nested key, use ${suggest('/secret rotate')} or ${suggest('/secret set')}.`,
     argument: 'properties',
   });
 }

@@ -1,5 +1,8 @@
 /** Finds the keys that no generated value may replace, whatever location the request claims for them. */
+
+import type { ErrorDetails } from '../core/errors.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { commandExample, say, suggest } from '../core/message.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import type { Ports } from '../engine/operation.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
@@ -8,7 +11,7 @@ import type { CustomMetadata } from './metadata.ts';
 import { hasUnreadableRecipe } from './metadata.ts';
 
 /** Why a key is left alone, and what to do about it. */
-export type Protection = Pick<ChatelaineError, 'code' | 'wrong' | 'next'>;
+export type Protection = Pick<ErrorDetails, 'code' | 'wrong' | 'next'>;
 
 export interface ProtectionQuery {
   /** `media/jellyfin` */
@@ -54,7 +57,7 @@ export function assertUnprotected(doing: string, protections: ReadonlyMap<Proper
   }
 }
 
-// A full command in `next` becomes a button. None is given here, because replacing the key must be deliberate.
+// No command is suggested here, because replacing the key must be deliberate.
 export function encryptionKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',
@@ -67,7 +70,7 @@ export function unreadableLocation(target: string, name: PropertyName): Protecti
   return {
     code: 'not-rotatable',
     wrong: `the location stored for \`${name}\` is not recognised`,
-    next: `A newer release or a manual edit may have written it. Check the path’s custom metadata, then set it again with \`/secret policy ${target} ${name} --location LOCATION\` (${locations.join(', ')}).`,
+    next: say`A newer release or a manual edit may have written it. Check the path’s custom metadata, then set it again with ${commandExample(`/secret policy ${target} ${name} --location LOCATION`)} (${locations.join(', ')}).`,
   };
 }
 
@@ -75,7 +78,7 @@ function suspectedKey(target: string, name: PropertyName): Protection {
   return {
     code: 'location-unknown',
     wrong: `\`${name}\` looks like an encryption key, so a new value could make the app’s stored data unreadable`,
-    next: `Run \`/secret rotate ${target} ${name}\` to say whether it is one.`,
+    next: say`Run ${suggest(`/secret rotate ${target} ${name}`)} to say whether it is one.`,
   };
 }
 

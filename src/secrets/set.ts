@@ -5,6 +5,7 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step, Text } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { say, suggest } from '../core/message.ts';
 import { Namespace, PropertyName, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { plural } from '../core/text.ts';
@@ -186,7 +187,7 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
     doing: `setting ${target}`,
     wrong: `${target} now reads ${path}, but the value was entered for ${shown}`,
     state: 'Nothing was written.',
-    next: `Check who changed the ExternalSecret, then ask again: \`/secret set ${target}\``,
+    next: say`Check who changed the ExternalSecret, then ask again: ${suggest(`/secret set ${target}`)}`,
   });
 }
 
@@ -430,7 +431,7 @@ function changedMeanwhile({ mount, path, target }: SetByHandState, version: numb
     doing: `restoring ${target}`,
     wrong: `${mount}/${path} got v${version} meanwhile, which going back would undo as well`,
     state: 'Nothing was restored.',
-    next: `Look at what was changed with \`/secret history ${target}\`, then ask again: \`/secret undo ${target}\`.`,
+    next: say`Look at what was changed with ${suggest(`/secret history ${target}`)}, then ask again: ${suggest(`/secret undo ${target}`)}.`,
   });
 }
 
@@ -440,7 +441,7 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
     doing: `waiting for a new version of ${mount}/${path}`,
     wrong: `nobody wrote ${describeSubject({ ...state, target })}`,
     state: `${before === 0 ? '' : `Vault had v${before} when last seen. `}Nothing changed.`,
-    next: `Ask again when you have the value: \`/secret set ${target}\``,
+    next: say`Ask again when you have the value: ${suggest(`/secret set ${target}`)}`,
   });
 }
 

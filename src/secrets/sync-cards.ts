@@ -1,7 +1,7 @@
 /** The cards of `/secret sync`. */
 
 import type { Card } from '../core/card.ts';
-import { formatWords, sentence } from '../core/card.ts';
+import { adviceLine, formatWords, sentence } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -36,7 +36,7 @@ export function syncCard(state: SyncState, { phase, fault, tookMs }: OperationSt
     title: `${target} was ${isPartly ? 'only partly' : 'not'} synced`,
     lines: [
       formatWords(`${sentence(fault.wrong)} ${isFrozen ? '' : fault.state}`.trim()),
-      ...(isFrozen ? nextLines(state, target, isFrozen) : [formatWords(fault.next)]),
+      ...(isFrozen ? nextLines(state, target, isFrozen) : [adviceLine(fault)]),
     ],
     steps,
     details,

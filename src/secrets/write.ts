@@ -4,6 +4,7 @@ import type { Call } from '../core/call.ts';
 import { retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { isInterruption, isRecoverableOrFrozen } from '../core/interruption.ts';
+import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
@@ -201,7 +202,7 @@ async function assertNew(
     doing: `writing ${vault.mount}/${path}`,
     wrong: `somebody else wrote ${taken} in the meantime`,
     state: `${taken} stays as it is.`,
-    next: `\`/secret history ${target}\` shows who wrote it.`,
+    next: say`${suggest(`/secret history ${target}`)} shows who wrote it.`,
   });
 }
 
@@ -244,7 +245,7 @@ async function valuesLost(
     doing: `writing ${vault.mount}/${path}`,
     wrong: 'the replica that had the value stopped before Vault got it',
     state: `${newest === 0 ? 'Vault has nothing there' : `Vault still has v${newest}`}. The value wasn’t kept anywhere.`,
-    next: `Enter it again: \`/secret set ${target}\``,
+    next: say`Enter it again: ${suggest(`/secret set ${target}`)}`,
   });
 }
 
@@ -255,7 +256,7 @@ function noAnswer({ vault }: WriteContext, options: WriteOptions): ChatelaineErr
     doing: `writing ${vault.mount}/${path}`,
     wrong: `Vault answered none of ${maxRequests(options)} requests`,
     state: 'A new version may have been written or not.',
-    next: `Before you ask again, check the version: \`/secret status ${target}\``,
+    next: say`Before you ask again, check the version: ${suggest(`/secret status ${target}`)}`,
   });
 }
 

@@ -2,6 +2,8 @@
 
 import type { ModalView } from '@slack/types';
 import type { Card } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
+import { renameCommandsInCard } from '../core/command-names.ts';
 import type { SlackMessage } from './render.ts';
 import { renderCard } from './render.ts';
 
@@ -76,19 +78,19 @@ export class Acknowledger {
 }
 
 /** Replaces the form with a card, without its buttons: a modal has no message to reply to. */
-export function replaceForm(card: Card): Acknowledgement {
-  return { response_action: 'update', view: toModal({ ...card, actions: [] }, 'Not run') };
+export function replaceForm(card: Card, names: CommandNames): Acknowledgement {
+  return { response_action: 'update', view: toModal({ ...card, actions: [] }, 'Not run', names) };
 }
 
-export function toModal(card: Card, title: string): ModalView {
+export function toModal(card: Card, title: string, names: CommandNames): ModalView {
   return {
     type: 'modal',
     title: { type: 'plain_text', text: title, emoji: false },
     close: { type: 'plain_text', text: 'Close', emoji: false },
-    blocks: [...renderCard(card).blocks],
+    blocks: [...renderCard(renameCommandsInCard(card, names)).blocks],
   };
 }
 
-export function ephemeralResponse(card: Card): Acknowledgement {
-  return { response_type: 'ephemeral', ...renderCard(card) };
+export function ephemeralResponse(card: Card, names: CommandNames): Acknowledgement {
+  return { response_type: 'ephemeral', ...renderCard(renameCommandsInCard(card, names)) };
 }

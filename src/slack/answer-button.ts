@@ -68,7 +68,7 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
     .call('views.update', {
       view_id: view.id,
       hash: view.hash,
-      view: buildForm({ command, given, why, problems: {}, channel, thread }),
+      view: buildForm({ command, given, why, problems: {}, channel, thread }, context.commandNames),
     })
     .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
 }

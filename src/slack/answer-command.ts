@@ -47,9 +47,9 @@ export async function answerLine(
     const actor = await context.members.check(interaction.claimedUser);
     const split = splitWords(line);
     if ('refusal' in split) throw split.refusal;
-    const reading = context.dispatcher.parse([...leadingWords, ...split.words], actor, (index) =>
-      split.quoted.has(index - leadingWords.length),
-    );
+    const isQuoted = (index: number): boolean => split.quoted.has(index - leadingWords.length);
+    const words = [...leadingWords, ...split.words];
+    const reading = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
     if (reading.kind === 'answer') await replyPrivately(context, interaction, reading.card);
     else if (reading.kind === 'ask') await openForm(context, interaction, reading, [...leadingWords, line]);
     else if (interaction.opensForm === true)

@@ -2,6 +2,7 @@
 
 import { waitAtMost } from '../core/call.ts';
 import { errorCard, internalError, plainText } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import type { ParseResult } from '../dispatcher/command.ts';
@@ -36,7 +37,7 @@ export async function answerSubmission(
   const read = await readSubmission(context, submission, deliveryId);
   const { reading, actor } = read;
   if (reading.kind !== 'ready') {
-    await acknowledger.acknowledge(acknowledgementFor(reading, view));
+    await acknowledger.acknowledge(acknowledgementFor(reading, view, context.commandNames));
     return;
   }
   if (actor === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
@@ -123,9 +124,12 @@ function memberCheckTimeout(): ChatelaineError {
 function acknowledgementFor(
   reading: Exclude<ParseResult, { kind: 'ready' }>,
   view: FormView,
+  names: CommandNames,
 ): Acknowledgement {
-  if (reading.kind === 'answer') return replaceForm(reading.card);
+  if (reading.kind === 'answer') return replaceForm(reading.card, names);
   const { problems, why } = reading;
   const hasProblems = Object.keys(problems).length > 0;
-  return errorsAt(view, hasProblems ? problems : { '': plainText(why) }) ?? replaceForm(reading.card);
+  return (
+    errorsAt(view, hasProblems ? problems : { '': plainText(why) }, names) ?? replaceForm(reading.card, names)
+  );
 }

@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
 import type { Text } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
+import { renameCommands, renameCommandsInText } from '../core/command-names.ts';
 import type { Command, FormField, RawArguments, RawValue } from '../dispatcher/command.ts';
 import { applicabilityOf, fieldsOf } from '../dispatcher/command.ts';
 import { renderPlain, renderText } from './mrkdwn.ts';
@@ -35,8 +37,8 @@ const optionalHeading: KnownBlock[] = [
  * The modal for a command, built from its schema: required fields first, known values filled in. Fields that
  * don't apply to what was chosen are hidden, and so are those that might not apply.
  */
-export function buildForm(form: Form): ModalView {
-  const all = fieldsOf(form.command);
+export function buildForm(form: Form, names: CommandNames = {}): ModalView {
+  const all = fieldsOf(form.command).map((field) => ({ ...field, hint: renameCommands(field.hint, names) }));
   const fields = all.filter((field) => isShown(field, form, all));
   const required = fields.filter((field) => isNeeded(field, form));
   const optional = fields.filter((field) => !isNeeded(field, form));
@@ -50,11 +52,11 @@ export function buildForm(form: Form): ModalView {
     type: 'modal',
     callback_id: formCallbackId,
     private_metadata: JSON.stringify(metadata),
-    title: plainTextElement(`/${form.command.name}`, 24),
+    title: plainTextElement(renameCommands(`/${form.command.name}`, names), 24),
     submit: plainTextElement(verb.charAt(0).toUpperCase() + verb.slice(1), 24),
     close: plainTextElement('Cancel', 24),
     blocks: [
-      ...introduction(form, fields),
+      ...introduction(form, fields, names),
       ...required.map((field) => inputBlock(field, form, fields)),
       ...(optional.length === 0 ? [] : optionalHeading),
       ...optional.map((field) => inputBlock(field, form, fields)),
@@ -83,14 +85,19 @@ function plainTextElement(text: string, maxLength: number): PlainTextElement {
   return { type: 'plain_text', text: rendered === '' ? '…' : rendered, emoji: false };
 }
 
-function introduction({ why, problems }: Form, fields: readonly FormField[]): KnownBlock[] {
+function introduction(
+  { why, problems }: Form,
+  fields: readonly FormField[],
+  names: CommandNames,
+): KnownBlock[] {
   const said = plainText(why);
   const unsaid = Object.entries(problems).filter(([, problem]) => !said.includes(problem));
   const faults = unsaid.map(([key, problem]) => {
     const label = fields.find((field) => field.key === key)?.label ?? key;
-    return `✗ ${renderText(`${label}: ${problem}`, 300)}`;
+    return `✗ ${renderText(`${label}: ${renameCommands(problem, names)}`, 300)}`;
   });
-  const lines = [renderText(why, 1_000), ...faults.slice(0, 5)].filter((line) => line !== '');
+  const reason = renderText(renameCommandsInText(why, names), 1_000);
+  const lines = [reason, ...faults.slice(0, 5)].filter((line) => line !== '');
   if (lines.length === 0) return [];
   return [{ type: 'section', text: { type: 'mrkdwn', text: lines.join('\n'), verbatim: true } }];
 }

@@ -3,6 +3,7 @@ import type { Call, Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
+import { say, suggest } from '../core/message.ts';
 import type { MessageRef, OperationSurface, ReplyTarget } from '../ports/surface.ts';
 import type { SlackCall } from './api-client.ts';
 import { describeSlackFailure, SlackError, toSlackError } from './api-errors.ts';
@@ -215,7 +216,7 @@ function notSlackTargetError(): ChatelaineError {
     doing: 'showing a card in Slack',
     wrong: 'this card doesn’t belong to Slack',
     state: 'The work goes on without a card.',
-    next: '`/secret status` shows where things stand.',
+    next: say`${suggest('/secret status')} shows where things stand.`,
   });
 }
 

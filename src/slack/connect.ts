@@ -21,6 +21,7 @@ import { createNotifyPerson } from './notify-person.ts';
 import { createPoster } from './post.ts';
 import type { SlackMode } from './receive.ts';
 import { createSlackReceiver } from './receive.ts';
+import { notifyWithNames, surfaceWithNames } from './renamed-commands.ts';
 import { resumeStoredRequest } from './run-command.ts';
 import { createTurnQueue } from './turn-queue.ts';
 import { createWorkTracker } from './work-tracker.ts';
@@ -90,7 +91,13 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
   const posting = createSlackCall({ ...client, timeoutMs: postTimeoutMs });
   const poster = createPoster(posting, clock);
   const identity = createIdentity({ call: interactive, expected: options.teamId, clock, log });
-  const notify = createNotifyPerson({ call: interactive, poster, clock, fetch, apiUrl, log });
+  const commandNames = Object.fromEntries(
+    Object.entries(options.commands).map(([name, word]) => [word, name]),
+  );
+  const notify = notifyWithNames(
+    createNotifyPerson({ call: interactive, poster, clock, fetch, apiUrl, log }),
+    commandNames,
+  );
   // Slack's response URLs expire after 30 minutes.
   const responseUrls = new LRUCache<string, string>({ max: 1_000, ttl: 29 * 60_000 });
   const surface = createCardSurface({
@@ -125,6 +132,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
   function contextFor(dispatcher: Dispatcher): SlackContext {
     return {
       dispatcher,
+      commandNames,
       members: createMemberCheck({
         call: interactive,
         teamId: () => identity.teamId() ?? options.teamId,
@@ -145,7 +153,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
   }
 
   return {
-    surface,
+    surface: surfaceWithNames(surface, commandNames),
     async start(dispatcher) {
       await identity.load(shutdown.signal);
       const slackContext = contextFor(dispatcher);

@@ -2,6 +2,7 @@
 
 import type { LRUCache } from 'lru-cache';
 import type { Clock } from '../core/call.ts';
+import type { CommandNames } from '../core/command-names.ts';
 import type { Log } from '../core/log.ts';
 import type { Dispatcher } from '../dispatcher/command.ts';
 import { Acknowledger } from './acknowledge.ts';
@@ -16,6 +17,8 @@ export interface SlackContext {
   /** Awaited before a command runs, so that the requests that came with it are acknowledged first. */
   readonly waitForTurn: WaitForTurn;
   readonly dispatcher: Dispatcher;
+  /** Messages get these names from `notify` and the surface. Modals and acknowledgements need them explicitly. */
+  readonly commandNames: CommandNames;
   readonly members: MemberCheck;
   readonly deliveries: Deliveries;
   readonly notify: NotifyPerson;

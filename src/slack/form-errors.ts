@@ -1,6 +1,8 @@
 /** Shows validation errors at the fields of an open form. */
 
 import { z } from 'zod';
+import type { CommandNames } from '../core/command-names.ts';
+import { renameCommands } from '../core/command-names.ts';
 import type { Acknowledgement } from './acknowledge.ts';
 import { renderPlain } from './mrkdwn.ts';
 import type { FormView } from './payloads.ts';
@@ -13,12 +15,13 @@ import { parseFieldKey } from './read-form.ts';
 export function errorsAt(
   view: FormView,
   problems: Readonly<Record<string, string>>,
+  names: CommandNames,
 ): Acknowledgement | undefined {
   const blocks = inputBlockIds(view);
   const errors: Record<string, string> = {};
   for (const [key, problem] of Object.entries(problems)) {
     const block = blocks.find((id) => parseFieldKey(id) === key) ?? blocks[0];
-    if (block !== undefined) errors[block] ??= errorText(problem);
+    if (block !== undefined) errors[block] ??= errorText(renameCommands(problem, names));
   }
   return Object.keys(errors).length === 0 ? undefined : { response_action: 'errors', errors };
 }

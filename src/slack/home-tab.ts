@@ -3,6 +3,7 @@
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { errorCard, internalError } from '../core/card.ts';
+import { renameCommandsInCard } from '../core/command-names.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { Acknowledger } from './acknowledge.ts';
@@ -40,7 +41,8 @@ async function publishHome(
   const cards = await homeCards(context, person, call);
   const shown = JSON.stringify([since, cards]);
   if (since !== undefined && context.shownHomes.get(person) === shown) return;
-  const view = renderHome(cards, new Date(context.clock.now()).toISOString());
+  const renamed = cards.map((card) => renameCommandsInCard(card, context.commandNames));
+  const view = renderHome(renamed, new Date(context.clock.now()).toISOString());
   try {
     await context.call('views.publish', { user_id: person, view });
     context.shownHomes.set(person, shown);

@@ -112,7 +112,7 @@ export function listen(app: App, options: ListenOptions): void {
       const first = options.commands[slash.command] ?? slash.command.replace(/^\//, '');
       return answerCommand(slackContext, slash, first, acknowledger);
     },
-    { render: ephemeralResponse },
+    { render: (card) => ephemeralResponse(card, slackContext.commandNames) },
   );
   const onAction = handle(BlockActions, (pressed, acknowledger) =>
     answerAction(slackContext, pressed, acknowledger),
@@ -120,7 +120,7 @@ export function listen(app: App, options: ListenOptions): void {
   const onSubmission = handle(
     ViewSubmission,
     (sent, acknowledger) => answerSubmission(slackContext, sent, acknowledger),
-    { render: replaceForm },
+    { render: (card) => replaceForm(card, slackContext.commandNames) },
   );
   const onShortcut = handle(Shortcut, (used, acknowledger) =>
     answerShortcut(slackContext, used, acknowledger),

@@ -33,7 +33,7 @@ export async function openForm(
 ): Promise<void> {
   const { command, given, why, problems } = ask;
   const { channel, thread } = interaction;
-  const view = buildForm({ command, given, why, problems, channel, thread });
+  const view = buildForm({ command, given, why, problems, channel, thread }, context.commandNames);
   try {
     if (interaction.triggerId === undefined) throw new Error('no trigger');
     const opened = OpenedView.safeParse(

@@ -63,12 +63,12 @@ export async function replyPrivately(
 
 /** False if it was asked elsewhere, or too long ago for a window: then it comes as a message. */
 async function tryShowModal(
-  { call }: SlackContext,
+  { call, commandNames }: SlackContext,
   { isAtHome = false, triggerId }: Interaction,
   card: Card,
 ): Promise<boolean> {
   if (!isAtHome || triggerId === undefined) return false;
-  return call('views.open', { trigger_id: triggerId, view: toModal(card, 'Chatelaine') }).then(
+  return call('views.open', { trigger_id: triggerId, view: toModal(card, 'Chatelaine', commandNames) }).then(
     () => true,
     () => false,
   );

@@ -2,7 +2,8 @@
 
 import { waitAtMost } from '../core/call.ts';
 import type { Answer, Card } from '../core/card.ts';
-import { errorCard, sentence } from '../core/card.ts';
+import { errorCard, formatWords, plainText, sentence } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isHandover } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
@@ -119,7 +120,9 @@ async function runSubmitted(
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
     // First, or another replica would run later what the person thinks was refused.
     await closeStoredRequest(context, stored);
-    const isShown = await acknowledger.acknowledge(showRefusalInForm(form, request, early.refusal));
+    const isShown = await acknowledger.acknowledge(
+      showRefusalInForm(form, request, early.refusal, context.commandNames),
+    );
     // Any later, a replica that has a copy may have closed the form.
     if (isShown && timeLeftMs(context, interaction) > 0) return;
   }
@@ -144,10 +147,11 @@ function showRefusalInForm(
   form: FormView,
   { command }: DispatchRequest,
   error: ChatelaineError,
+  names: CommandNames,
 ): Acknowledgement {
   const { wrong, next, argument = command.positional[0] ?? '' } = error;
-  const problem = `${sentence(wrong)} ${next}`.replaceAll('`', '');
-  return errorsAt(form, { [argument]: problem }) ?? replaceForm(errorCard(error));
+  const problem = plainText(formatWords(`${sentence(wrong)} ${next}`));
+  return errorsAt(form, { [argument]: problem }, names) ?? replaceForm(errorCard(error), names);
 }
 
 function withBackToFormButton(card: Card, { command, given }: DispatchRequest): Card {

@@ -23,7 +23,7 @@ export function shownCommands({ parsed }: Source): readonly string[] {
   });
 }
 
-function textsIn(node: unknown): readonly string[] {
+export function textsIn(node: unknown): readonly string[] {
   if (Array.isArray(node)) return node.flatMap(textsIn);
   if (typeof node !== 'object' || node === null) return [];
   const { type, value, quasis } = node as Record<string, unknown>;

@@ -31,6 +31,8 @@ export interface BotWorldOptions extends WorldOptions {
   readonly editsPerMinute?: number;
   /** The bot's. Five seconds go by in each, unless told: nobody wants to see its pauses. */
   readonly clock?: Clock;
+  /** `slack.commands` of the configuration. */
+  readonly slackCommands?: object;
   /** Puts the world out of order before the bot starts; then the bot need not become ready. */
   readonly outOfOrder?: (world: World) => void;
 }
@@ -113,7 +115,7 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
   };
 }
 
-interface ReplicaOptions extends Pick<BotWorldOptions, 'editsPerMinute' | 'clock'> {
+interface ReplicaOptions extends Pick<BotWorldOptions, 'editsPerMinute' | 'clock' | 'slackCommands'> {
   readonly log?: Log;
   /** Over the configuration of the world. */
   readonly configuration?: object;
@@ -122,10 +124,16 @@ interface ReplicaOptions extends Pick<BotWorldOptions, 'editsPerMinute' | 'clock
 /** One more replica of the bot in this process, which need not be ready yet. */
 export function startReplicaOf(
   world: World,
-  { log = silentLog, editsPerMinute = 200, clock = hastyClock(5), configuration }: ReplicaOptions = {},
+  {
+    log = silentLog,
+    editsPerMinute = 200,
+    clock = hastyClock(5),
+    configuration,
+    slackCommands,
+  }: ReplicaOptions = {},
 ): Promise<Bot> {
   const { slack, ...rest } = world.configuration as { readonly slack: object };
-  const quick = { ...rest, ...configuration, slack: { editsPerMinute, ...slack } };
+  const quick = { ...rest, ...configuration, slack: { editsPerMinute, commands: slackCommands, ...slack } };
   const loaded = readConfiguration(stringify(quick), world.config, {
     env: world.env,
     readFile: (path) => readFileSync(path, 'utf8'),

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { say, suggest } from '../../core/message.ts';
 import type { Annotation, KubernetesApi } from './api.ts';
 import { ownAnnotations, restartAnnotation } from './api.ts';
 import { unexpectedResponse } from './errors.ts';
@@ -97,7 +98,7 @@ function annotatedByOtherError({ doing }: Pick<Annotation, 'doing'>): Chatelaine
     doing,
     wrong: 'somebody else changed it in the meantime',
     state: 'Nothing changed.',
-    next: '`/secret status` shows who is working on it.',
+    next: say`${suggest('/secret status')} shows who is working on it.`,
   });
 }
 

@@ -5,6 +5,7 @@ import type { Probe } from '../../clients/kubernetes/probes.ts';
 import type { Call, Clock } from '../../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
+import { say, suggest } from '../../core/message.ts';
 import type { AdmissionGuard, PolicyStatus } from '../../ports/admission.ts';
 import type { GuardedKind } from '../../ports/cluster.ts';
 
@@ -57,7 +58,7 @@ export class PolicyGuard implements AdmissionGuard<ProtectedKind> {
       doing,
       wrong: guard.why,
       state: 'Nothing changed: the bot writes nothing to the cluster until the policy is in force.',
-      next: 'The chart installs it: `/vault doctor` shows the command.',
+      next: say`The chart installs it: ${suggest('/vault doctor')} shows the command.`,
     });
   }
 

@@ -1,5 +1,6 @@
 /** Translates the error text of External Secrets into an explanation that is safe to show. */
 
+import { commandExample } from '../../core/message.ts';
 import type { Warning } from './events.ts';
 import type { SecretSummary } from './external-secret.ts';
 
@@ -35,7 +36,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /Vault is sealed/i,
     says: 'Vault is sealed',
     causedByVault: true,
-    fix: 'Unseal it: `/vault unseal`',
+    fix: `Unseal it: ${commandExample('/vault unseal')}`,
   },
   {
     pattern: /unable to log ?in|auth\/[\w/-]+\/login/i,
@@ -69,7 +70,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /SecretStore "[^"]*" is not ready/i,
     says: 'its store is not ready',
     causedByVault: true,
-    fix: 'Look why the store can’t reach or log in to Vault: `/vault doctor`',
+    fix: `Look why the store can’t reach or log in to Vault: ${commandExample('/vault doctor')}`,
   },
   {
     pattern: /denied by spec\.condition/i,
@@ -106,7 +107,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     says: 'Vault could not be reached',
     causedByVault: true,
     isTransient: true,
-    fix: 'Look whether Vault is up: `/vault status`',
+    fix: `Look whether Vault is up: ${commandExample('/vault status')}`,
   },
   {
     pattern: /quota exceeded|Code: 429/i,
@@ -118,7 +119,7 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     says: 'Vault answered with an error',
     causedByVault: true,
     isTransient: true,
-    fix: 'Look at Vault: `/vault status`',
+    fix: `Look at Vault: ${commandExample('/vault status')}`,
   },
   {
     pattern: /object has been modified|Operation cannot be fulfilled/i,

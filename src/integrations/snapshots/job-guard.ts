@@ -3,6 +3,7 @@
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
+import { say, suggest } from '../../core/message.ts';
 import type { PolicyStatus } from '../../ports/admission.ts';
 import type { SnapshotContext } from './jobs.ts';
 import { buildJob, findCronJob } from './jobs.ts';
@@ -52,7 +53,7 @@ export class SnapshotGuard {
       doing,
       wrong: guard.why,
       state: 'Nothing changed: no snapshot is asked for until the policy is in force.',
-      next: 'The chart installs it: `/vault doctor` shows the command.',
+      next: say`The chart installs it: ${suggest('/vault doctor')} shows the command.`,
     });
   }
 

@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest';
+import { renameCommands } from '../../src/core/command-names.ts';
+import { readSources, type Source, sourceOf } from './read-source.ts';
+import { textsIn } from './shown-commands.ts';
+
+/** These folders write only to a terminal or into the documentation, where commands keep their default names. */
+const sources = readSources('src', 'commands').filter(
+  ({ path }) => !/^src\/(?:config|init|terminal)\//.test(path),
+);
+
+function textsOf({ parsed }: Source): readonly string[] {
+  return textsIn(parsed.program).map((text) => text.replaceAll('${}', 'x'));
+}
+
+/** Commands that Slack would show under their default name. */
+function notRenamed(source: Source): readonly string[] {
+  const names = { secret: '/a', vault: '/b' };
+  return textsOf(source).filter((text) =>
+    /(?<![\w./-])\/(?:secret|vault)(?![\w/-])/.test(renameCommands(text, names)),
+  );
+}
+
+/** Commands whose author has not chosen between `suggest` and `commandExample`. */
+function betweenBackticks(source: Source): readonly string[] {
+  if (source.path === 'src/core/message.ts') return [];
+  return textsOf(source).filter((text) => /`\/(?:secret|vault|x)\b/.test(text));
+}
+
+test('every slash command in the source follows slack.commands', () => {
+  expect(sources.flatMap(notRenamed)).toEqual([]);
+});
+
+test('no message puts a slash command between backticks by hand', () => {
+  expect(sources.flatMap(betweenBackticks)).toEqual([]);
+});
+
+test.each([
+  [notRenamed, "const text = 'Type /secret.';"],
+  [notRenamed, "const text = 'Type “/vault status”.';"],
+  [betweenBackticks, "const next = 'Run `/secret sync`.';"],
+  [betweenBackticks, 'const next = `Run \\`/${name}\\`.`;'],
+])('the rules find what they are for: %#', (rule, text) => {
+  expect(rule(sourceOf('src/x.ts', text))).toHaveLength(1);
+});

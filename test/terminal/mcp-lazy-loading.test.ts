@@ -1,28 +1,23 @@
 /** The MCP library is large, and only `chatelaine mcp` needs it. */
 
-import { Readable } from 'node:stream';
-import { expect, test, vi } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
-import { serveMcp } from '../../src/terminal/mcp.ts';
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, test } from 'vitest';
 
-const library = vi.hoisted(() => ({ isLoaded: false }));
+const printImports = `
+  import { registerHooks } from 'node:module';
+  registerHooks({
+    resolve(specifier, context, next) {
+      if (!specifier.startsWith('.')) console.log(specifier);
+      return next(specifier, context);
+    },
+  });`;
 
-vi.mock('@modelcontextprotocol/server', (importOriginal) => {
-  library.isLoaded = true;
-  return importOriginal();
-});
-
-test('the MCP library is loaded only when the server starts', async () => {
-  expect(library.isLoaded).toBe(false);
-  const server = serveMcp({
-    commands: [],
-    clock: systemClock,
-    version: 'test',
-    input: Readable.from([]),
-    write: () => undefined,
-    connect: () => Promise.reject(new Error('no tool is called')),
-  });
-  await server.ended;
-  await server.close();
-  expect(library.isLoaded).toBe(true);
+test('starting the CLI does not load the MCP library', async () => {
+  const hook = `data:text/javascript,${encodeURIComponent(printImports)}`;
+  const main = join(import.meta.dirname, '../../src/main.ts');
+  const { stdout } = await promisify(execFile)(process.execPath, ['--import', hook, main, '--version']);
+  expect(stdout).toContain('@slack/bolt');
+  expect(stdout).not.toContain('@modelcontextprotocol/');
 });

@@ -10,7 +10,7 @@ import { describeScope, namesOf, notPermittedError } from './permission-errors.t
 import type { Grant, PathReaders, Permission, Permissions, Scope } from './permissions.ts';
 
 export function permissionsFrom(grants: readonly Grant[], secretSync: PathReaders): Permissions {
-  // Compiled once: a list checks thousands of secrets.
+  // The patterns are compiled once, because listing checks thousands of secrets.
   const rules = grants.map(compileGrant);
   const gives = (rule: Rule, permission: Permission, { namespace }: Scope): boolean =>
     rule.grant.may.has(permission) && inScope(rule.namespaces, namespace);
@@ -26,7 +26,7 @@ export function permissionsFrom(grants: readonly Grant[], secretSync: PathReader
     allows,
     require(actor, permission, scope) {
       if (allows(actor, permission, scope)) return;
-      // Whoever has the right in the namespace is told why it doesn't reach the path.
+      // If the actor has the permission in the namespace, explain why the grant doesn't cover the path.
       const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope));
       const reason = near && `: ${near.grant.key} ${whyNotCovered(near, permission, scope, secretSync)}`;
       throw notPermittedError(
@@ -49,7 +49,7 @@ export function permissionsFrom(grants: readonly Grant[], secretSync: PathReader
 interface Rule {
   readonly grant: Grant;
   readonly namespaces: readonly RegExp[];
-  /** Absent: the paths that belong to its namespaces alone. */
+  /** If absent, the grant can only write to paths that its namespaces alone read. */
   readonly paths: readonly RegExp[] | undefined;
 }
 
@@ -69,7 +69,7 @@ export function reachesEveryPath({ namespaces, paths }: Pick<Grant, 'namespaces'
   return paths?.includes('**') ?? namespaces.some((each) => each === '*' || each === '**');
 }
 
-/** Undefined if the grant reaches the path, or the role. */
+/** Returns why the grant doesn't cover the path or role, or undefined if it does. */
 function whyNotCovered(
   rule: Rule,
   permission: Permission,
@@ -89,7 +89,10 @@ function whyNotCovered(
   return reason && `names no paths, and ${reason}`;
 }
 
-/** Threat: `database/**` means a folder of the KV engine, not every password of the database engine. */
+/**
+ * A role matches only patterns that spell out its directory. Threat: `database/**` is meant for a directory in the KV
+ * engine, and must not grant every password in the database engine.
+ */
 function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
   if (role === undefined || reachesEveryPath(grant)) return inScope(paths, path);
   const place = credentialsPath(role);
@@ -99,16 +102,17 @@ function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): 
 }
 
 /**
- * Rights to change a value or its metadata directly. The others only look, have External Secrets read again,
- * or propose changes that people approve in Git: for those the right in the namespace is enough.
+ * The permissions that change a value or its metadata directly. The others only read, force a sync, or propose
+ * changes that are approved in Git. For those, having the permission in the namespace is enough.
  */
 const writePermissions: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
 
 /**
- * Undefined if a path belongs to these namespaces alone: no other namespace reads it, and Flux applies its
- * readers from the reviewed repository, through a source that is not theirs to change.
- * Threat: somebody who may write an ExternalSecret points it at other people's path, and the bot writes
- * there.
+ * Returns why a path isn't exclusive to these namespaces, or undefined if it is. A path is exclusive if no other
+ * namespace reads it, and Flux applies all its ExternalSecrets from the reviewed repository, through a source outside
+ * these namespaces.
+ *
+ * Threat: a user who can write an ExternalSecret points it at another team's path, and gets the bot to write there.
  */
 function whyNotExclusive(
   namespaces: readonly RegExp[],
@@ -140,7 +144,10 @@ function inScope(patterns: readonly RegExp[], name: string | undefined): boolean
   return name === undefined || patterns.some((pattern) => pattern.test(name));
 }
 
-/** `*` means people. Terminals and agents act with the bot's own credentials: they have only rights that name them. */
+/**
+ * `*` covers only Slack users. Terminals and agents act with the bot's own credentials, so a grant must name them
+ * explicitly.
+ */
 function appliesTo(grant: Grant, actor: Actor): boolean {
   return grant.actors.has(actor.id) || (actor.surface === 'slack' && grant.actors.has('*'));
 }

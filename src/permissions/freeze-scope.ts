@@ -1,14 +1,17 @@
+/** Defines which writes a freeze covers. */
+
 import { z } from 'zod';
 import { coversPattern } from './patterns.ts';
 
 /**
- * What a freeze stops: a pattern like those of grants. It is matched against the namespace, the name and the
- * path of everything that a write touches. `media` is a namespace, `media/jellyfin` a secret or a path,
- * `media/**` everything below it, `**` everything.
+ * The scope of a freeze, as a pattern like those in grants. It is matched against the namespace, name and path of
+ * everything that a write affects. `media` is a namespace, `media/jellyfin` is a secret or a path, `media/**` is
+ * everything under `media`, and `**` is everything.
  */
 export const FreezeScope = z
   .string()
-  // Slack replaces an asterisk that might begin bold text with this character, and people copy it from cards.
+  // Cards in Slack show this character instead of an asterisk that might start bold text, and users copy scopes from
+  // cards.
   .overwrite((text) => text.replaceAll('\u2217', '*'))
   .superRefine((text, context) => {
     const problem = scopeProblem(text);
@@ -37,25 +40,26 @@ function scopeProblem(text: string): string | undefined {
 }
 
 /**
- * What a write touches: namespaces, secrets as `namespace/name`, and paths. Undefined if that is unknown:
- * then any freeze stops it.
+ * The namespaces, secrets (`namespace/name`) and paths that a write affects. Undefined if they are unknown, in which
+ * case any freeze blocks the write.
  */
 export type Touched = readonly string[] | undefined;
 
 export const everything = '**' as FreezeScope;
 
 /**
- * Whether a freeze of this scope stops a write. One match is enough.
- * Threat: a pattern with many wildcards, which would take a regular expression forever. Names have no
- * wildcards, so comparing them as patterns gives the same answer.
+ * Whether a freeze with this scope blocks a write. One match is enough.
+ *
+ * Threat: a regular expression for a pattern with many wildcards could take practically forever. Names contain no
+ * wildcards, so `coversPattern` gives the same answer safely.
  */
 export function blocks(scope: FreezeScope, touched: Touched): boolean {
   return scope === everything || touched === undefined || touched.some((each) => coversPattern(scope, each));
 }
 
 /**
- * Whether a grant covers the whole scope. If in doubt the answer is no: without paths it covers only
- * namespaces, since others may read a path that begins like one.
+ * Whether a grant covers the whole scope. The answer is conservative: a grant without paths covers only namespaces,
+ * because other teams may read a path that starts with the namespace's name.
  */
 export function grantCovers(
   grant: { readonly namespaces: readonly string[]; readonly paths?: readonly string[] | undefined },
@@ -69,12 +73,12 @@ export function grantCovers(
   return named && (isNamespace || (grant.paths ?? []).some((each) => coversPattern(each, scope)));
 }
 
-/** `all secret changes`, `secret changes in media/**`. */
+/** Describes a scope: `all secret changes`, `secret changes in media/**`. */
 export function describeWrites(scope: FreezeScope): string {
   return scope === everything ? 'all secret changes' : `secret changes in ${scope}`;
 }
 
-/** For the beginning of a sentence. */
+/** Like `describeWrites`, for the start of a sentence. */
 export function describeWritesFirst(scope: FreezeScope): string {
   return scope === everything ? 'All secret changes' : `Secret changes in ${scope}`;
 }

@@ -1,14 +1,15 @@
 /** Matches the wildcard patterns that grants and freezes use. */
 
 /**
- * Whether everything that `inner` matches is also matched by `outer`. Both are patterns as for
- * `matchesPattern`. If in doubt the answer is no: never true for a pattern that reaches further, but false
- * for a few that don't.
+ * Whether `outer` matches everything that `inner` matches. Both are patterns as in `matchesPattern`. The answer is
+ * conservative: it is never true if `inner` matches more, but it is false for a few patterns that are in fact
+ * covered.
  */
 export function coversPattern(outer: string, inner: string): boolean {
   const outers = tokensOf(outer);
   const inners = tokensOf(inner);
-  // One row for each token of `inner`, from its end: whether the rest of `outer` covers the rest of `inner`.
+  // Dynamic programming over the tokens of `inner`, from last to first. Each row says whether each suffix of `outer`
+  // covers the rest of `inner`.
   let after = rowFor(outers, undefined, undefined);
   for (const token of inners.toReversed()) after = rowFor(outers, token, after);
   return after[0] === true;

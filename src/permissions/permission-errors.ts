@@ -43,7 +43,7 @@ export function notPermittedError(
   });
 }
 
-/** Leaves out grants to terminals and agents alone, if others name people to ask. */
+/** Leaves out grants that are only for terminals and agents, if other grants name users to ask. */
 function withPeople(grants: readonly Grant[]): readonly Grant[] {
   const people = grants.filter(({ to }) => to.some(isPerson));
   return people.length === 0 ? grants : people;

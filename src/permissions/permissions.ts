@@ -1,3 +1,5 @@
+/** The types for permissions and grants. check-permission.ts implements the check. */
+
 import { Message } from '../core/message.ts';
 import type { Actor, Namespace, ObjectName, VaultPath } from '../core/names.ts';
 import type { StaticRole } from '../ports/vault.ts';
@@ -5,7 +7,7 @@ import type { FreezeScope } from './freeze-scope.ts';
 
 /** One entry of `grants` in the configuration, with groups resolved to user ids. */
 export interface Grant {
-  /** Its place in the configuration: `grants[2]`. */
+  /** The grant's key in the configuration: `grants[2]`. */
   readonly key: string;
   /** `to` as configured, to tell people whom to ask. */
   readonly to: readonly string[];
@@ -13,43 +15,52 @@ export interface Grant {
   readonly actors: ReadonlySet<string>;
   readonly may: ReadonlySet<Permission>;
   readonly namespaces: readonly string[];
-  /** Absent: all if its namespaces are `*`, otherwise the paths that belong to its namespaces alone. */
+  /**
+   * Path patterns. If absent, a grant for the namespaces `*` covers all paths. Any other grant can then only write to
+   * paths that its namespaces alone read.
+   */
   readonly paths?: readonly string[] | undefined;
 }
 
 export type Permission = (typeof permissionNames)[number];
 
-/** Who may do what, from the configuration. Without a grant the answer is no. */
+/** Answers permission questions from the configured grants. Anything that no grant allows is denied. */
 export interface Permissions {
-  /** Whether a grant gives the right in this scope. A missing namespace or path is not checked. */
+  /**
+   * Whether a grant gives the permission in this scope. If the scope has no namespace or no path, that part isn't
+   * checked.
+   */
   allows(actor: Actor, permission: Permission, scope: Scope): boolean;
-  /** Throws not-permitted, with whom to ask. */
+  /** Throws not-permitted unless `allows` is true. The error says whom to ask. */
   require(actor: Actor, permission: Permission, scope: Scope): void;
-  /** Throws not-permitted unless one grant gives the right over everything that this freeze would stop. */
+  /** Throws not-permitted unless a single grant gives the permission for everything that this freeze would block. */
   requireForFreeze(actor: Actor, permission: Permission, scope: FreezeScope): void;
-  /** Who has the right over all of it. The text is empty if nobody has. */
+  /** Lists who has the permission for the whole scope. The text is empty if nobody has. */
   whoMay(permission: Permission, scope: FreezeScope): Message;
 }
 
-/** What a command works on: the path of a secret, and the namespace of the ExternalSecret that names it. */
+/** The target of a command: a secret's Vault path, and the namespace of the ExternalSecret that reads it. */
 export interface Scope {
   readonly namespace?: Namespace;
   readonly path?: VaultPath;
-  /** Instead of a path: a password that Vault itself sets in a database. */
+  /** A Vault static role, for commands that target a database password instead of a path. */
   readonly role?: StaticRole;
 }
 
-/** What the cluster knows about a path. Both throw cache-not-ready. */
+/** Looks up which ExternalSecrets read a path or a role. All methods throw cache-not-ready. */
 export interface PathReaders {
-  /** Every ExternalSecret that could read it, through any store. */
+  /** Every ExternalSecret that could read the path, through any store. */
   possibleReadersOf(path: VaultPath): readonly ObjectName[];
   /** Every ExternalSecret that reads the role's password. */
   readersOfRole(role: StaticRole): readonly ObjectName[];
-  /** Namespaces of the Flux sources an ExternalSecret comes from; empty unless it is as approved in Git. */
+  /**
+   * The namespaces of the Flux sources that an ExternalSecret comes from. Empty unless it matches what was approved
+   * in Git.
+   */
   sourceNamespaces(secret: ObjectName): readonly Namespace[];
 }
 
-/** Every right, as named in the configuration. */
+/** All permissions, as they are named in the configuration. */
 export const permissionNames = [
   'read',
   'rotate',

@@ -44,7 +44,7 @@ async function findCertificate(
   target: string,
 ): Promise<Certificate | undefined> {
   const result = await certificates.list(call).catch((error: unknown) => {
-    // Somebody who asked for a secret needs no error about certificates.
+    // The user probably asked for a secret, so an error about certificates would only confuse them.
     if (isRecoverable(error, call)) return undefined;
     throw error;
   });
@@ -65,7 +65,7 @@ async function findCertificate(
   });
 }
 
-/** With the namespace and without. */
+/** The names of the Certificate and of its Secret, with and without the namespace. */
 function acceptedNames({ namespace, name, secret }: Certificate): readonly string[] {
   return [name, secret].flatMap((each) => [each, `${namespace}/${each}`]);
 }

@@ -1,3 +1,5 @@
+/** Finds secrets by name, among those that the actor has permission to use. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
@@ -17,33 +19,39 @@ export interface SecretsOptions {
   readonly mount: string;
 }
 
-/** Finds secrets by what people type, in the caches, and returns only those that the actor has a right to. */
+/**
+ * Looks up secrets in the caches by the names that users type. Returns only those that the actor has permission for.
+ */
 export interface Secrets {
   /**
-   * Finds a secret by `namespace/name`, by a name that is unique among those the actor may see, by its path in Vault with
-   * the mount (`kv/media/jellyfin`), or by the name of the Secret that it makes, as pods and events have it. Properties
-   * decide between several paths of one ExternalSecret; if they can't, `paths` has all of them.
-   * Throws no-such-secret, ambiguous-secret (with candidates), not-permitted.
+   * Finds a secret by one of:
+   * - `namespace/name`
+   * - a name that is unique among the secrets that the actor may read
+   * - its Vault path including the mount (`kv/media/jellyfin`)
+   * - the name of the Kubernetes Secret that it creates, as shown in pods and events
+   *
+   * If the ExternalSecret reads several paths, `properties` selects among them. If that is ambiguous, `paths` has all
+   * candidates. Throws no-such-secret, ambiguous-secret (with candidates), not-permitted.
    */
   find(target: string, permission: Permission, properties?: readonly PropertyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
   all(namespace?: Namespace): readonly SyncedSecret[];
-  /** Workloads that use the Secrets of these readers. */
+  /** The workloads that use the Kubernetes Secrets of these ExternalSecrets. */
   consumersOf(readers: readonly SyncedSecret[]): readonly Consumer[];
 }
 
-/** What people mean by a secret: what one ExternalSecret reads from Vault. */
+/** A secret as users think of it: everything that one ExternalSecret reads from Vault. */
 export interface Secret {
-  /** Always with its namespace: `media/jellyfin`. */
+  /** The name including the namespace: `media/jellyfin`. */
   readonly name: string;
   readonly target: SyncedSecret;
-  /** The paths that it names; usually one. */
+  /** The Vault paths that the ExternalSecret reads; usually one. */
   readonly paths: readonly VaultPath[];
-  /** Whose passwords it reads, that Vault itself sets in a database. */
+  /** The Vault static roles whose database passwords it reads. */
   readonly staticRoles: readonly StaticRole[];
-  /** For whom each of its reads makes another user. */
+  /** The Vault dynamic roles that create a new database user each time it syncs. */
   readonly dynamicRoles: readonly DynamicRole[];
-  /** `kv/media/jellyfin`, for people. */
+  /** The location in Vault, for display: `kv/media/jellyfin`. */
   readonly where: string;
   /** Every ExternalSecret in this cluster that reads these paths, including the target. */
   readonly readers: readonly SyncedSecret[];
@@ -66,7 +74,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
       permissions.require(actor, permission, { namespace: found.namespace });
       const paths = choosePaths(found, properties, options.mount);
       for (const path of paths) permissions.require(actor, permission, { namespace: found.namespace, path });
-      // Of several things that a secret has, the right to change one is enough; each is checked again.
+      // To change a secret that has both paths and roles, permission for its paths is enough here. Each is checked
+      // again before it is changed.
       const roles = permission === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
       for (const role of roles) permissions.require(actor, permission, { namespace: found.namespace, role });
       return secretOf(options, found, paths);
@@ -76,15 +85,21 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
 }
 
 interface VisibleByActor {
-  /** The cached list that they were chosen from. */
+  /** The cached list that the results were filtered from. */
   readonly all: readonly SyncedSecret[];
   readonly byActor: Map<string, readonly SyncedSecret[]>;
 }
 
-/** The last results: a list, or a menu of names while typing, would check ten thousand secrets each time. */
+/**
+ * Caches the last results. Otherwise each listing, and each keystroke in a select menu, could check ten thousand
+ * secrets.
+ */
 const lastVisible = new WeakMap<Permissions, VisibleByActor>();
 
-/** All that the actor may read, sorted. This can be cached: it depends only on the grants and the secrets. */
+/**
+ * Returns the secrets that the actor may read, sorted. The result depends only on the grants and the secrets, so it
+ * is cached.
+ */
 function findVisible({ actor, secretSync, permissions }: SecretsOptions): readonly SyncedSecret[] {
   const all = secretSync.externalSecrets();
   const last = lastVisible.get(permissions);
@@ -97,7 +112,10 @@ function findVisible({ actor, secretSync, permissions }: SecretsOptions): readon
   return visible;
 }
 
-/** One grant has to cover both: the namespace of one and the paths of another don't add up to a right. */
+/**
+ * A single grant must cover both the namespace and a path. The namespace of one grant can't be combined with the
+ * paths of another.
+ */
 function canRead(permissions: Permissions, actor: Actor, secret: SyncedSecret): boolean {
   const { namespace } = secret;
   const paths = pathsOf(secret);
@@ -119,7 +137,7 @@ function byName(a: SyncedSecret, b: SyncedSecret): number {
   return compare(a.namespace, b.namespace) || compare(a.name, b.name);
 }
 
-/** By code units: names are ASCII, and localeCompare is many times slower for thousands of them. */
+/** Compares by code units. Names are ASCII, and localeCompare is many times slower for thousands of them. */
 function compare(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
@@ -137,12 +155,12 @@ function findByName(
     return findByFullName(options, target, permission, visible);
   const path = target.slice(prefix.length);
   const readers = visible.filter((each) => pathsOf(each).some((read) => lowerCase(read) === path));
-  // Several may read it. The one that is named like the path is meant.
+  // If several ExternalSecrets read the path, prefer the one with the same name as the path.
   const found = readers.find((each) => formatObjectName(each) === path) ?? onlyOne(target, readers);
   return found ?? findByName(options, path, permission, visible);
 }
 
-/** Undefined if there is none. Throws ambiguous-secret. */
+/** Returns the only match, or undefined if there is none. Throws ambiguous-secret if there are several. */
 function onlyOne(target: string, found: readonly SyncedSecret[]): SyncedSecret | undefined {
   if (found.length < 2) return found[0];
   const candidates = found.map(formatObjectName);
@@ -166,7 +184,7 @@ function findByFullName(
   const namespace = Namespace.safeParse(first);
   const name = ResourceName.safeParse(second);
   if (!namespace.success || !name.success || more.length > 0) throw invalidTarget(target);
-  // The right is checked first: without it nobody learns what is in the namespace.
+  // Check the permission first, so that the error doesn't reveal what is in the namespace.
   permissions.require(actor, permission, { namespace: namespace.data });
   const objectName = { namespace: namespace.data, name: name.data };
   const makes = (each: SyncedSecret): boolean =>
@@ -283,7 +301,7 @@ function secretOf(
   for (const role of staticRoles) {
     for (const reader of secretSync.readersOfRole(role)) readers.set(formatObjectName(reader), reader);
   }
-  // Each reader has users of its own.
+  // Each ExternalSecret gets its own database users, so other readers of a dynamic role aren't affected.
   if (dynamicRoles.length > 0) readers.set(formatObjectName(target), target);
   return {
     name: formatObjectName(target),

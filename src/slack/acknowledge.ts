@@ -7,16 +7,16 @@ import { renameCommandsInCard } from '../core/command-names.ts';
 import type { SlackMessage } from './render.ts';
 import { renderCard } from './render.ts';
 
-/** What Slack shows the person when a request is acknowledged: a message, or what becomes of their form. */
+/** The body of an acknowledgement: a private message, errors for a form, or a modal that replaces the form. */
 export type Acknowledgement =
   | ({ readonly response_type: 'ephemeral' } & SlackMessage)
   | { readonly response_action: 'errors'; readonly errors: Record<string, string> }
   | { readonly response_action: 'update'; readonly view: ModalView };
 
 /**
- * The acknowledgement that Slack expects within three seconds. It is sent once the request is stored, so that
- * another replica answers it if this one dies. If that takes too long, the request is refused and never runs:
- * if this replica died, nobody would hear of it.
+ * Sends the acknowledgement that Slack expects within three seconds. It is sent after the request is stored, so that
+ * another bot pod can answer if this one dies. If storing takes too long, the request is refused and never runs,
+ * because nobody would learn its outcome if this pod died.
  */
 export class Acknowledger {
   readonly #send: (body?: Acknowledgement) => Promise<void>;
@@ -27,15 +27,15 @@ export class Acknowledger {
   #body: Acknowledgement | undefined;
   readonly #outcome = Promise.withResolvers<boolean>();
 
-  /** `render`: a card as the acknowledgement's body. Absent for buttons: Slack shows nothing of it then. */
+  /** `render` turns a card into the acknowledgement's body. Buttons have none, because Slack wouldn't show it. */
   constructor(send: (body?: Acknowledgement) => Promise<void>, render?: (card: Card) => Acknowledgement) {
     this.#send = send;
     this.#render = render;
   }
 
   /**
-   * Tells Slack that we have the request. Returns false if Slack can't be told or the request was refused:
-   * the person sees that, and nothing may run. Safe to repeat.
+   * Tells Slack that the bot has the request. Returns false if Slack can't be reached or the request was refused. The
+   * user then sees a failure, so nothing may run. Safe to call more than once.
    */
   acknowledge(body?: Acknowledgement): Promise<boolean> {
     if (this.#acknowledged === undefined) {
@@ -49,20 +49,26 @@ export class Acknowledger {
     return this.#acknowledged;
   }
 
-  /** Waits for what Slack is told of the first delivery of the same request. */
+  /** Acknowledges a duplicate delivery in the same way as the first delivery, once that has been decided. */
   async follow(first: Acknowledger | undefined): Promise<void> {
     if (first === undefined) await this.acknowledge();
     else if (await first.#outcome.promise) await this.acknowledge(first.#body);
     else this.#acknowledged ??= Promise.resolve(false);
   }
 
-  /** Records the answer that is about to be sent. False if the person was already told it took too long. */
+  /**
+   * Records the answer that is about to be sent. Returns false if the user was already told that the request timed
+   * out.
+   */
   recordAnswer(card: Card): boolean {
     this.#answer = card;
     return !this.#isRefused;
   }
 
-  /** Refuses the request as too slow, unless Slack was already told. An answer in flight is sent along. */
+  /**
+   * Refuses the request as too slow, unless it is already acknowledged. If an answer is being sent, that answer is
+   * shown instead.
+   */
   async refuse(tooSlow: Card): Promise<void> {
     if (this.#acknowledged !== undefined || (this.#answer !== undefined && this.#render === undefined)) {
       await this.acknowledge();

@@ -15,7 +15,10 @@ import { parseFieldKey } from './read-form.ts';
 import { detailsAction, formActionPrefix, linkActionPrefix, renderDetails, unpackDetails } from './render.ts';
 import { reportErrors } from './reply.ts';
 
-/** A button on a card, or a choice in a form. The command runs with the rights of whoever pressed it. */
+/**
+ * Handles a button on a card, or a choice in a form. A command runs with the permissions of the user who pressed the
+ * button.
+ */
 export async function answerAction(
   context: SlackContext,
   payload: BlockActions,
@@ -29,7 +32,7 @@ export async function answerAction(
   const [action] = payload.actions;
   if (action === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   if (payload.view !== undefined && action.action_id.startsWith(fieldPrefix)) {
-    // Acknowledged right away: nothing is lost if this replica dies.
+    // Acknowledge right away, because nothing is lost if this bot pod dies.
     await acknowledger.acknowledge();
     await updateForm(context, payload.view, action.action_id);
   } else if (action.action_id.startsWith(linkActionPrefix)) {
@@ -42,7 +45,7 @@ export async function answerAction(
   }
 }
 
-/** Whoever sees a card may see its details: they are in the message. */
+/** Needs no permission check: the details are stored in the message, which the user can already see. */
 async function showDetails(context: SlackContext, interaction: Interaction, value: string): Promise<void> {
   await interaction.acknowledger.acknowledge();
   const text = unpackDetails(value);
@@ -55,12 +58,14 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   });
 }
 
-/** Updates a form after a choice that others depend on. Properties of another secret are deselected. */
+/**
+ * Updates a form after a choice that other fields depend on. Choosing another secret clears the selected properties.
+ */
 async function updateForm(context: SlackContext, view: FormView, actionId: string): Promise<void> {
   const found = commandFromForm(context, view);
   if (found === undefined) return;
   const { command, given, channel, thread } = found;
-  // The form holds a key that somebody pasted. Filling it in again would send it once more.
+  // The form contains a pasted key. Updating the form would send that key to Slack again.
   if (refusalForPastedKeys(given) !== undefined) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The properties are those of the secret chosen.' : '';

@@ -1,3 +1,5 @@
+/** Answers a command that a user typed, or that a button contains. */
+
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { Acknowledger } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
@@ -9,7 +11,7 @@ import { replyPrivately, reportErrors } from './reply.ts';
 import { runCommand } from './run-command.ts';
 import { readSlackText, splitWords } from './tokenize-input.ts';
 
-/** Answers a slash command. `first` is the word that the slash command stands for. */
+/** Answers a slash command. `first` is the command group that the slash command maps to, such as `secret`. */
 export async function answerCommand(
   context: SlackContext,
   slash: SlashCommand,
@@ -31,8 +33,8 @@ export async function answerCommand(
 }
 
 /**
- * Answers the text of a slash command or a button: checks who is asking, parses the text with that person's
- * rights, then runs the command, opens a form for what is missing, or replies. Never throws.
+ * Answers the text of a slash command or a button. Checks the user's membership and parses the text with that user's
+ * permissions. Then runs the command, opens a form for missing arguments, or replies. Never throws.
  */
 export async function answerLine(
   context: SlackContext,

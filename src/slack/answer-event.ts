@@ -17,7 +17,10 @@ import { readSlackText } from './tokenize-input.ts';
  * that somebody opened its Home tab. The bot is told of no other message.
  */
 
-/** `slashCommands` maps a slash command to its first word. */
+/**
+ * `slashCommands` maps a slash command to its command group. The bot receives no messages other than mentions and
+ * direct messages.
+ */
 export async function answerEvent(
   context: SlackContext,
   { event }: EventCallback,
@@ -35,7 +38,7 @@ async function answerMessage(
   acknowledger: Acknowledger,
 ): Promise<void> {
   const { user, ts } = posted;
-  // The same in every replica, and however often Slack delivers it.
+  // The ID is the same in every bot pod, and for every redelivery.
   const deliveryId = createDeliveryId({ trigger: `${posted.channel} ${ts}`, team: '', user });
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
   const isDirect = posted.type === 'message';
@@ -48,10 +51,10 @@ async function answerMessage(
     responseUrl: undefined,
     deliveryId,
     acknowledger: {
-      // It runs also if Slack can't be told: nobody is shown a failure, and copies of it are dropped.
+      // The command runs even if the acknowledgement fails: the user sees no failure, and redeliveries are dropped.
       acknowledge: () => acknowledger.acknowledge().then(() => true),
       recordAnswer(card) {
-        // The answer is on its way, which can take longer than Slack waits.
+        // Acknowledge now, because sending the answer can take longer than Slack waits.
         void acknowledger.acknowledge();
         return acknowledger.recordAnswer(card);
       },
@@ -64,22 +67,25 @@ async function answerMessage(
   return answerLine(context, interaction, words, rest);
 }
 
-/** Threat: somebody who tells others about a command (“don’t ask @chatelaine secret remove …”), and runs it. */
+/**
+ * Returns the text only if the message starts with the mention. Threat: a user tells others about a command (“don’t
+ * ask @chatelaine secret remove …”) and runs it by accident.
+ */
 function textAfterMention(text: string, botUserId: string | undefined): string {
   const mention = `@${botUserId}`;
   const posted = text.trim();
   return posted.startsWith(mention) ? posted.slice(mention.length).replace(/^[\s:,]+/, '') : '';
 }
 
-/** The first words of a command, and the rest of the line. Whatever is none asks for help. */
+/** Splits a message into the command's name and the rest of the line. A message that isn't a command gets the help. */
 function readRequest(
   commands: readonly Command[],
   line: string,
   slashCommands: Readonly<Record<string, string>>,
 ): { readonly words: readonly string[]; readonly rest: string } {
-  // Copied from a card, a command comes as code.
+  // A command that was copied from a card is wrapped in backticks.
   const [, first = '', rest = ''] = /^\/?(\S*)([^]*)$/.exec(line.replaceAll('`', '').trim()) ?? [];
-  // Phones begin with a capital.
+  // Phones capitalise the first word.
   const word = first.toLowerCase();
   const family = Object.hasOwn(slashCommands, `/${word}`) ? (slashCommands[`/${word}`] ?? word) : word;
   if (commands.some(({ name }) => name.startsWith(`${family} `))) return { words: [family], rest };

@@ -9,10 +9,10 @@ import type { SlackContext } from './context.ts';
 import type { BlockSuggestion } from './payloads.ts';
 import { parseFieldKey } from './read-form.ts';
 
-/** Slack waits three seconds for the options of a select. */
+/** Slack waits three seconds for the options of a select menu. */
 const optionsTimeoutMs = 2_500;
 
-/** The options of a select, or none if they can't be found in time. Never throws. */
+/** Returns the options of a select menu, or none if they can't be found in time. Never throws. */
 export async function findChoices(
   context: SlackContext,
   suggestion: BlockSuggestion,
@@ -50,7 +50,9 @@ export async function findChoices(
   }
 }
 
-/** The last option says how many names are too long to be options, so that nobody thinks they don't exist. */
+/**
+ * If some names are too long to be options, the last option counts them, so that users don't think they are missing.
+ */
 function toOptions(choices: readonly { value: string; label: string }[]): unknown[] {
   const options = choices
     .map(({ value, label }) => toOption(value, label))

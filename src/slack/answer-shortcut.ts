@@ -9,7 +9,7 @@ import { openForm } from './open-form.ts';
 import type { Shortcut } from './payloads.ts';
 import { replyPrivately, reportErrors } from './reply.ts';
 
-/** Opens the form of a command for a shortcut. A secret that its message names is filled in. */
+/** Opens the form of the shortcut's command. If the message names a secret, that secret is preselected. */
 export async function answerShortcut(
   context: SlackContext,
   shortcut: Shortcut,
@@ -18,7 +18,7 @@ export async function answerShortcut(
   const { user, trigger_id: trigger, message } = shortcut;
   const deliveryId = createDeliveryId({ trigger, team: user.team_id ?? '', user: user.id });
   if (!(await isFirstDelivery(context, deliveryId, acknowledger))) return;
-  // Nothing is lost if this replica dies: no form opens, and whoever waits for it asks again.
+  // Nothing is lost if this bot pod dies: no form opens, and the user tries again.
   await acknowledger.acknowledge();
   const interaction: Interaction = {
     claimedUser: { user: user.id, team: user.team_id },
@@ -47,7 +47,7 @@ export async function answerShortcut(
   });
 }
 
-/** `secret_rotate`, or `message_secret_rotate` for the one in a message's menu, is `secret rotate`. */
+/** Maps the callback IDs `secret_rotate` and `message_secret_rotate` (the message shortcut) to `secret rotate`. */
 export function commandOfShortcut(callbackId: string): readonly string[] {
   return callbackId.replace(/^message_/, '').split('_');
 }

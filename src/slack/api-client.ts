@@ -9,7 +9,7 @@ export interface ClientOptions {
   readonly apiUrl?: string | undefined;
   readonly fetch?: Fetch | undefined;
   readonly logger: NonNullable<WebClientOptions['logger']>;
-  /** For a single attempt. */
+  /** The timeout for a single attempt. */
   readonly timeoutMs: number;
 }
 
@@ -33,8 +33,8 @@ export function createSlackCall(options: ClientOptions): SlackCall {
 }
 
 /**
- * The options of all our clients. None of them retries: web-api would repeat a post whose answer was lost,
- * and a rate limit on one method would hold up all others.
+ * The options for all Slack clients. Retries are off: web-api would repeat a post whose response was lost, and a rate
+ * limit on one method would delay all other methods.
  */
 export function clientOptions(options: Omit<ClientOptions, 'token'>): WebClientOptions {
   return {
@@ -66,7 +66,10 @@ export const methodScopes = {
   'apps.connections.open': undefined,
 } as const;
 
-/** The events that we subscribe to, with their scopes. None lets the bot read what isn't written to it. */
+/**
+ * The events that the bot subscribes to, with their scopes. None of them lets the bot read messages that aren't
+ * addressed to it.
+ */
 export const eventScopes = {
   app_mention: 'app_mentions:read',
   'message.im': 'im:history',

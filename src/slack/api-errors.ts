@@ -21,8 +21,11 @@ export function toSlackError(error: unknown): SlackError {
 }
 
 /**
- * Why a call failed, and whether it may be retried. limited: not done, wait; unsent: it never reached Slack;
- * unanswered: it may have been done; refused: retrying won't help.
+ * Why a call failed, which decides whether it may be retried.
+ * - limited: Slack didn't carry it out. Wait and retry.
+ * - unsent: it never reached Slack.
+ * - unanswered: Slack may have carried it out.
+ * - refused: retrying won't help.
  */
 export type SlackErrorKind = 'limited' | 'unsent' | 'unanswered' | 'refused';
 
@@ -67,7 +70,7 @@ function safeCode(code: unknown, otherwise: string): string {
   return typeof code === 'string' && /^\w{1,60}$/.test(code) ? code : otherwise;
 }
 
-/** Puts a Slack error into words for people. `state` says how things are now. */
+/** Converts a Slack error into an error for users. `state` describes the situation after the failure. */
 export function describeSlackFailure(slackError: SlackError, doing: string, state: string): ChatelaineError {
   const refused = slackError.kind === 'refused';
   return new ChatelaineError({

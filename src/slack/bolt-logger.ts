@@ -6,9 +6,9 @@ import { describeUnknown } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 
 /**
- * Bolt's logger on top of ours, at info and above. Threat: at debug, Bolt and its clients log whole payloads,
- * with modal values and headers; above that, they put error texts and URLs after a colon or a bracket. Only
- * the fixed words before these pass, and nothing that looks like a token.
+ * Creates a Bolt logger that logs at info and above. Threat: at debug level, Bolt and its clients log whole payloads,
+ * including form values and headers. At higher levels they append error texts and URLs after a colon or a bracket.
+ * Only the fixed text before those is logged, and nothing that looks like a token.
  */
 export function createBoltLogger(log: Log): Logger {
   const at =

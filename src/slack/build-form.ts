@@ -1,3 +1,5 @@
+/** Builds the Slack modal that asks for a command's arguments. */
+
 import { createHash } from 'node:crypto';
 import type { InputBlock, KnownBlock, ModalView, PlainTextElement, PlainTextOption } from '@slack/types';
 import type { Text } from '../core/card.ts';
@@ -14,12 +16,12 @@ export interface Form {
   /** Why the form is shown, as one line above the fields. */
   readonly why: Text;
   readonly problems: Readonly<Record<string, string>>;
-  /** Where the command was typed, and where its card will appear. */
+  /** The channel in which the command was typed, and in which its card will appear. */
   readonly channel: string | undefined;
   readonly thread?: string | undefined;
 }
 
-/** What a modal carries: only what is needed to find its command and channel again. */
+/** The data stored in a modal: just enough to find its command and channel again. */
 export interface FormMetadata {
   readonly command: string;
   readonly channel?: string | undefined;
@@ -34,8 +36,8 @@ const optionalHeading: KnownBlock[] = [
 ];
 
 /**
- * The modal for a command, built from its schema: required fields first, known values filled in. Fields that
- * don't apply to what was chosen are hidden, and so are those that might not apply.
+ * Builds the modal from the command's schema, with required fields first and known values filled in. Fields that
+ * don't apply to the current choices, or might not apply, are hidden.
  */
 export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   const all = fieldsOf(form.command).map((field) => ({ ...field, hint: renameCommands(field.hint, names) }));
@@ -64,7 +66,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
   };
 }
 
-/** A value that was given is shown even if its field might not apply: it would be lost otherwise. */
+/** A field that has a value is shown even if it might not apply, because the value would otherwise be lost. */
 function isShown(field: FormField, { given, problems }: Form, all: readonly FormField[]): boolean {
   if (field.isAskedLater && given[field.key] === undefined && problems[field.key] === undefined) return false;
   const { kind } = applicabilityOf(field, given, all);
@@ -72,7 +74,10 @@ function isShown(field: FormField, { given, problems }: Form, all: readonly Form
   return kind === 'fits' || problems[key] !== undefined || (kind === 'open' && given[key] !== undefined);
 }
 
-/** Doesn't depend on the given values, so that fields stay in place while the form is filled in. */
+/**
+ * Whether the field is listed with the required ones. This ignores the entered values, so that fields don't move
+ * while the form is filled in.
+ */
 function isNeeded(
   { key, required, requiredIfApplicable: needed, isPositional: byPosition, hasDependents: leads }: FormField,
   { problems }: Form,
@@ -120,7 +125,10 @@ function inputBlock(field: FormField, { given }: Form, fields: readonly FormFiel
   };
 }
 
-/** Properties belong to a secret: when another is chosen, a new block id makes Slack show them empty. */
+/**
+ * The block ID of a property field includes a hash of the secret, so that Slack clears the field when another secret
+ * is chosen.
+ */
 export function fieldBlockId(field: FormField, fields: readonly FormField[], given: RawArguments): string {
   const target = field.kind === 'property' ? fields.find(({ kind }) => kind === 'target') : undefined;
   if (target === undefined) return `${fieldPrefix}${field.key}`;
@@ -178,7 +186,7 @@ function toOptions(
 ): PlainTextOption[] {
   return (
     values
-      // People may type these values, and `__proto__` has no meaning.
+      // Users can type these values, so `__proto__` must not resolve to a description.
       .map((value) => toOption(value, value, Object.hasOwn(meanings, value) ? meanings[value] : undefined))
       .filter((option) => option !== undefined)
   );
@@ -212,7 +220,10 @@ function initialOption(option: PlainTextOption | undefined): { initial_option?: 
 /** Slack's limit for radio buttons. */
 const maxRadioButtons = 10;
 
-/** A few choices with descriptions become radio buttons, which show these. Others become a menu. */
+/**
+ * A few choices with descriptions become radio buttons, which show the descriptions. Other choices become a select
+ * menu.
+ */
 function staticSelect(field: FormField, value: RawValue | undefined): Element {
   const options = toOptions(field.choices, field.meanings);
   const chosen = options.filter((option) => toList(value).includes(option.value ?? ''));

@@ -1,3 +1,5 @@
+/** Shows the cards of operations as Slack messages that are edited in place. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
@@ -33,16 +35,16 @@ const noAccessCodes = new Set([
 export interface DirectMessageFallback {
   readonly channel: string;
   readonly user: string;
-  /** Why Slack refused the card. */
+  /** Slack's error code for the failed post in the channel. */
   readonly code: string;
 }
 
-/** Said in the channel where somebody asked and would see nothing. */
+/** Tells the user, in the channel where they asked, that the answer was sent as a direct message. */
 export function directMessageNotice(
   { channel, code }: DirectMessageFallback,
   botUser: string | undefined,
 ): Card {
-  // Nobody can be invited into a conversation of two, and an archived channel takes no messages.
+  // The bot can't be invited to a direct conversation, and an archived channel accepts no messages.
   const canInvite =
     ['not_in_channel', 'channel_not_found'].includes(code) &&
     !channel.startsWith('D') &&
@@ -62,7 +64,7 @@ export function directMessageNotice(
   };
 }
 
-/** `thread`: the message above it, if it is a reply itself. */
+/** Identifies a posted message. `thread` is its parent message, if it is a reply. */
 const SlackMessageRef = z.object({
   channel: z.string().min(1),
   ts: z.string().min(1),
@@ -80,7 +82,7 @@ export function createCardSurface(options: {
   readonly clock: Clock;
   readonly log: Log;
   readonly editsPerMinute: number;
-  /** Told when a card went to the person, since the bot can't post where they asked. */
+  /** Called when a card was sent as a direct message because the bot can't post in the channel. */
   readonly onDirectMessage?: (asked: DirectMessageFallback) => void;
 }): CardSurface {
   const { call, poster, clock, log } = options;
@@ -119,7 +121,8 @@ export function createCardSurface(options: {
         const place = readReplyTarget(target);
         const { isOutdated, ...shown } = await post(place, card, call, name);
         const key = editKey(shown);
-        // It was posted before, and shows an earlier card. Whoever shows a last one closes its journal once this resolves.
+        // The message already existed and shows an earlier card. Wait for the edit if the card is final, because the
+        // caller closes its journal once this resolves.
         if (isOutdated && card.state === 'working') queue.update(key, card, { reopen: true });
         else if (isOutdated)
           await waitForEdit(queue.finish(key, card, { isStillWanted: () => !call.signal.aborted }), call);
@@ -196,9 +199,9 @@ const SlackReplyTarget = z.object({
   channel: z.string().min(1).optional(),
   /** Absent for alerts. */
   user: z.string().min(1).optional(),
-  /** The thread in which somebody asked. */
+  /** The thread in which the user asked. */
   thread: z.string().min(1).optional(),
-  /** The message that asked, if it stands in the channel itself: it gets a thread. */
+  /** The user's message, if it is at the top level of a channel. The bot replies in its thread. */
   message: z.string().min(1).optional(),
 });
 

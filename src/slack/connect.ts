@@ -1,3 +1,5 @@
+/** Assembles the Slack adapter from its parts. */
+
 import { LRUCache } from 'lru-cache';
 import type { Call, Clock } from '../core/call.ts';
 import { untilAborted, waitAtMost } from '../core/call.ts';
@@ -29,18 +31,18 @@ import { createWorkTracker } from './work-tracker.ts';
 export interface SlackOptions {
   readonly mode: SlackMode;
   readonly botToken: string;
-  /** The workspace to serve, which the token must belong to. By default the token's own. */
+  /** The workspace to serve. The token must belong to it. Default: the token's workspace. */
   readonly teamId?: string;
   /** Overrides the address of the Web API, for tests. Response URLs must then have the same origin. */
   readonly slackApiUrl?: string;
   /**
-   * Maps a slash command to its first word: `{ '/secret': 'secret' }`. All apps of a workspace share one
-   * namespace for slash commands, so the names vary.
+   * Maps a slash command to its command group: `{ '/secret': 'secret' }`. The names are configurable, because all
+   * apps in a workspace share one namespace for slash commands.
    */
   readonly commands: Readonly<Record<string, string>>;
   readonly clock: Clock;
   readonly log: Log;
-  /** For all cards together. Slack allows about 50. */
+  /** The limit for all cards together. Slack allows about 50. */
   readonly editsPerMinute?: number;
   /** How long `close` waits for running work before it aborts it. */
   readonly drainTimeoutMs?: number;
@@ -52,14 +54,14 @@ export interface SlackAdapter {
   readonly surface: OperationSurface;
   /** Starts receiving. Keeps trying while Slack is down. Throws slack-refused if Slack refuses the token. */
   start(dispatcher: Dispatcher): Promise<void>;
-  /** Answers a request that was received by a replica that has since died. */
+  /** Answers a request whose bot pod died before answering it. */
   answer(request: StoredRequest): Promise<void>;
-  /** Brings the Home tabs up to date that people have open. Throws what Leases throw. */
+  /** Refreshes the Home tabs that users have open. Throws if the Leases can't be read. */
   refreshHomes(call: Call): Promise<void>;
   /** Stops receiving, then waits for running work and pending edits. Never throws. */
   close(): Promise<void>;
   health(): SlackHealth;
-  /** Resolves with the person if the bot serves them now. Throws not-permitted, slack-unreachable. */
+  /** Returns the actor if the user is currently a full member. Throws not-permitted, slack-unreachable. */
   checkMember(user: string): Promise<Actor>;
 }
 

@@ -14,7 +14,7 @@ import type { FormView } from './payloads.ts';
 import type { WaitForTurn } from './turn-queue.ts';
 
 export interface SlackContext {
-  /** Awaited before a command runs, so that the requests that came with it are acknowledged first. */
+  /** Awaited before a command runs, so that requests that arrived at the same time are acknowledged first. */
   readonly waitForTurn: WaitForTurn;
   readonly dispatcher: Dispatcher;
   /** Messages get these names from `notify` and the surface. Modals and acknowledgements need them explicitly. */
@@ -28,22 +28,23 @@ export interface SlackContext {
   readonly log: Log;
   /** Aborted when the process stops. */
   readonly signal: AbortSignal;
-  /** The bot's own account; undefined until Slack has said it. */
+  /** The bot's own user ID. Undefined until Slack has reported it. */
   readonly botUserId: () => string | undefined;
   /**
-   * Response URL of the command that opened a form, by view id, and of the newest command of a person in a channel, by
-   * `channelUserKey`. It reaches that person in any channel.
+   * Response URLs, which reach a user in any channel. The URL of the command that opened a form is stored by view ID,
+   * and that of a user's latest command in a channel by `channelUserKey`.
    */
   readonly responseUrls: LRUCache<string, string>;
-  /** What the pages of people's Home tabs showed last, by person. */
+  /** The last published content of each user's Home tab, by user ID. */
   readonly shownHomes: LRUCache<string, string>;
-  /** By delivery id, while Slack may deliver a request again. */
+  /** The acknowledgers of recent requests by delivery ID, for as long as Slack may redeliver them. */
   readonly acknowledgers: LRUCache<string, Acknowledger>;
 }
 
 /**
- * Returns false for a copy of a request that this replica has. Slack is told of the copy only what it is told of the first
- * one. Threat: a copy that is acknowledged at once, and a replica that dies before it has kept or refused the first.
+ * Records a delivery, and returns false if this bot pod already has the request. A duplicate gets the same
+ * acknowledgement as the first delivery. Threat: a duplicate is acknowledged at once, and the pod dies before it has
+ * stored or refused the first.
  */
 export async function isFirstDelivery(
   { deliveries, acknowledgers }: SlackContext,
@@ -56,17 +57,17 @@ export async function isFirstDelivery(
   return isFirst;
 }
 
-/** A command, a button, a form or a message that somebody used, and how to answer them. */
+/** One use of a command, button, form or message, with everything needed to answer it. */
 export interface Interaction {
   readonly claimedUser: ClaimedUser;
-  /** Absent in their direct messages with the bot. */
+  /** Absent in the user's direct messages with the bot. */
   readonly channel: string | undefined;
-  /** The thread in which they asked. */
+  /** The thread in which the user asked. */
   readonly thread?: string | undefined;
-  /** The message in a channel that asked: cards for everybody go to its thread. */
+  /** The channel message that contained the command. Public cards go to its thread. */
   readonly message?: string | undefined;
   readonly triggerId: string | undefined;
-  /** On the Home tab, or in a window above it: no message can be shown there. */
+  /** Whether the user is on the Home tab, or in a modal above it. Messages can't be shown there. */
   readonly isAtHome?: boolean;
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
@@ -74,9 +75,9 @@ export interface Interaction {
   readonly acknowledger: Pick<Acknowledger, 'acknowledge' | 'recordAnswer'>;
   /** The form that was submitted. */
   readonly form?: FormView;
-  /** On the monotonic clock; only of a form. */
+  /** When a submitted form arrived, on the monotonic clock. */
   readonly receivedAt?: number;
-  /** A button that opens a command's form, also if nothing is missing. */
+  /** Whether the button opens the command's form even if no argument is missing. */
   readonly opensForm?: boolean;
 }
 

@@ -33,8 +33,8 @@ export function createDeliveries(clock: Clock): Deliveries {
 }
 
 /**
- * The same for every delivery of one action, in every replica. It is a hash because it goes into journals,
- * and a trigger id lets whoever has it open a modal.
+ * Creates an ID that is the same for every delivery of one action, in every bot pod. It is a hash because it is
+ * stored in journals, and anyone who has a trigger ID can open a modal.
  */
 export function createDeliveryId(action: {
   readonly trigger: string;

@@ -1,3 +1,5 @@
+/** The doctor check for the Slack app. */
+
 import { z } from 'zod';
 import type { Log } from '../core/log.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
@@ -10,7 +12,7 @@ import { createBoltLogger } from './bolt-logger.ts';
 import { isUnknownPerson } from './membership-check.ts';
 
 export interface SlackCheckOptions {
-  /** Absent if it can't be read, which the findings about the configuration report. */
+  /** Absent if the token can't be read. The configuration check reports that. */
   readonly botToken: string | undefined;
   /** For Socket Mode only. */
   readonly appToken: string | undefined;
@@ -34,7 +36,7 @@ const slashCommands = findings.unknown(
   'Whoever types it and gets another app’s answer: take other names in the app’s manifest and in slack.commands.',
 );
 
-/** Checks the bot's tokens and their scopes, and the people whom the configuration names. */
+/** Checks the bot's tokens, their scopes, and the users named in the configuration. */
 export function createSlackDoctorCheck(inspection: SlackCheckOptions): DoctorCheck {
   const { botToken, slackApiUrl: apiUrl, fetch } = inspection;
   const logger = createBoltLogger(inspection.log);
@@ -124,7 +126,9 @@ function checkScopes(scopes: readonly string[] | undefined): readonly Finding[] 
   ];
 }
 
-/** An open connection proves the token. Without one, this asks where to connect, but doesn't connect. */
+/**
+ * An open connection shows that the token is valid. Without one, this requests a connection URL but doesn't connect.
+ */
 async function inspectAppToken(
   { mode, appToken, connectionCount }: SlackCheckOptions,
   callAs: (token: string) => SlackCall,

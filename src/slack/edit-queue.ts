@@ -83,8 +83,8 @@ export class EditQueue {
   }
 
   /**
-   * Threat: memory fills up while Slack is away for months. Drops the oldest intermediate state, or else the
-   * oldest final one.
+   * Drops the oldest intermediate state, or else the oldest final state. Threat: memory fills up if Slack is
+   * unreachable for months.
    */
   #dropOldest(): void {
     if (this.#pending.size <= maxPending) return;
@@ -107,7 +107,7 @@ export class EditQueue {
     if (this.size === 0) for (const resolve of this.#idleWaiters.splice(0)) resolve();
   }
 
-  /** In milliseconds. Undefined means: wait until something changes. */
+  /** Returns how many milliseconds the edit must wait, or undefined if it must wait for another edit to end. */
   #waitFor({ last, notBefore }: Edit): number | undefined {
     const { budget, clock } = this.#options;
     if (this.#inFlight.size >= budget.maxConcurrent()) return undefined;

@@ -5,9 +5,12 @@ import { backoff } from '../core/backoff.ts';
 
 /** The rate limit for edits, shared by all cards. It adapts to Slack's refusals. */
 export interface EditRateLimit {
-  /** Milliseconds until an edit may be sent. `last`: may use what is reserved for final states. */
+  /**
+   * Milliseconds until an edit may be sent. If `last` is set, the edit may use the capacity reserved for final
+   * states.
+   */
   msUntilFree(last: boolean): number;
-  /** Only one after a failure, to find out whether Slack is back. */
+  /** How many edits may be in flight. After a failure only one is, to find out whether Slack is back. */
   maxConcurrent(): number;
   take(): void;
   /** Slack answered 429: all edits wait for that time, and the rate goes down. */

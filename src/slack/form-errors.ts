@@ -9,8 +9,8 @@ import type { FormView } from './payloads.ts';
 import { parseFieldKey } from './read-form.ts';
 
 /**
- * Keeps the form open, with problems by field; those of none are at the first field. Slack itself keeps what was entered, so
- * none of it is sent or stored once more. Undefined if the form has no fields.
+ * Keeps the form open and shows each problem at its field, or at the first field if it belongs to none. Slack keeps
+ * the entered values, so they aren't sent or stored again. Returns undefined if the form has no fields.
  */
 export function errorsAt(
   view: FormView,

@@ -11,7 +11,7 @@ import { toSlackError } from './api-errors.ts';
 import type { SlackContext } from './context.ts';
 import { renderHome } from './render.ts';
 
-/** Saved before it is acknowledged: if this replica dies, the leader makes the page. */
+/** Records the visit before acknowledging it, so that the leader publishes the page if this bot pod dies. */
 export async function openHome(
   context: SlackContext,
   person: string,
@@ -25,14 +25,17 @@ export async function openHome(
   await publishHome(context, { person }, call);
 }
 
-/** Makes the pages anew that are open, where something has changed. */
+/** Republishes the open pages whose content has changed. */
 export async function refreshHomes(context: SlackContext, call: Call): Promise<void> {
   for (const home of await context.dispatcher.homes.seenLately(call)) {
     if (!call.signal.aborted) await publishHome(context, home, call);
   }
 }
 
-/** `since`: when they opened it. Then an unchanged page isn't sent again, unless another replica may have sent an older one. */
+/**
+ * `since` is when the user opened the page, and is set for a refresh. A refresh skips an unchanged page, unless the
+ * user has reopened it: another bot pod may then have published an older version.
+ */
 async function publishHome(
   context: SlackContext,
   { person, since }: { readonly person: string; readonly since?: string },

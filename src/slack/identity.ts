@@ -30,7 +30,7 @@ const identityBackoff: Backoff = { initialMs: 500, maxMs: 30_000 };
 
 export function createIdentity(options: {
   readonly call: SlackCall;
-  /** The workspace in the configuration. */
+  /** The workspace ID from the configuration. */
   readonly expected: string | undefined;
   readonly clock: Clock;
   readonly log: Log;

@@ -6,12 +6,12 @@ import type { Fetch } from './api-client.ts';
 import { createSlackCall } from './api-client.ts';
 import { createBoltLogger } from './bolt-logger.ts';
 
-/** A full member of the workspace, whom the bot would serve. */
+/** A full member of the workspace, who could use the bot. */
 export interface Member {
   readonly id: string;
-  /** As people see them: `Ada Lovelace`. */
+  /** The full name: `Ada Lovelace`. */
   readonly name: string;
-  /** As they are mentioned: `ada`. */
+  /** The name used in mentions: `ada`. */
   readonly handle: string;
 }
 
@@ -32,13 +32,13 @@ const Page = z.object({
   response_metadata: z.object({ next_cursor: z.string().catch('') }).catch({ next_cursor: '' }),
 });
 
-/** In a workspace of thousands, people are named by their id. */
+/** In a workspace with thousands of members, the list is incomplete and admins are entered by ID. */
 const maxPages = 10;
 
-/** Slack's own account, which is no bot by its flags. */
+/** Slack's own account, which isn't flagged as a bot. */
 const slackbot = 'USLACKBOT';
 
-/** The workspace's full members by name. Throws SlackError. */
+/** Returns the workspace's full members, sorted by name. Throws SlackError. */
 export async function listMembers(options: {
   readonly token: string;
   readonly apiUrl?: string | undefined;

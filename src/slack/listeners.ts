@@ -30,7 +30,7 @@ import type { WorkTracker } from './work-tracker.ts';
 export interface ListenOptions {
   readonly slackContext: SlackContext;
   readonly log: Log;
-  /** Maps a slash command to its first word. */
+  /** Maps a slash command to its command group. */
   readonly commands: Readonly<Record<string, string>>;
   /** Requests that are not acknowledged yet. */
   readonly unacknowledged: WorkTracker;
@@ -47,9 +47,12 @@ interface Request {
 type Acknowledge = (response?: unknown) => Promise<void>;
 
 interface HandleOptions {
-  /** A card as the acknowledgement's body. */
+  /** Turns a card into the acknowledgement's body. */
   readonly render?: (card: Card) => Acknowledgement;
-  /** Slack delivers it again until it is acknowledged, and tells nobody: it is never refused as too slow. */
+  /**
+   * Set for events. Slack redelivers them until they are acknowledged and shows the user no failure, so they are
+   * never refused as too slow.
+   */
   readonly isRepeated?: boolean;
 }
 
@@ -131,7 +134,7 @@ export function listen(app: App, options: ListenOptions): void {
     { isRepeated: true },
   );
 
-  /** Here the acknowledgement is the answer. */
+  /** For select menus, the acknowledgement itself carries the options. */
   async function onChoices({ body, context, ack }: Request): Promise<void> {
     const read = BlockSuggestion.safeParse(body);
     const isUsable = read.success && context['replayed'] !== true;

@@ -10,7 +10,7 @@ import type { SlackCall } from './api-client.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
 
 export interface MemberCheck {
-  /** Throws not-permitted for anybody but a full member, slack-unreachable if Slack doesn't say who it is. */
+  /** Throws not-permitted for anyone but a full member, and slack-unreachable if Slack doesn't identify the user. */
   check(claimed: ClaimedUser): Promise<Actor>;
 }
 
@@ -102,7 +102,7 @@ export function createMemberCheck(options: {
   };
 }
 
-/** An unknown id is not a member. Any other error leaves the question open. */
+/** An unknown ID is not a member. After any other error, membership is unknown, so this throws. */
 function ignoreUnknownUser(error: unknown): undefined {
   const slackError = toSlackError(error);
   if (isUnknownPerson(slackError)) return undefined;

@@ -3,11 +3,11 @@
 import type { Inline, Text } from '../core/card.ts';
 
 /**
- * Text as Slack's mrkdwn, at most `maxLength` characters long, and visibly marked if it was cut.
+ * Renders text as Slack's mrkdwn, at most `maxLength` characters long, with an ellipsis if it was truncated.
  *
- * Threat: a reason or a name that one person chose is shown to others. It must not notify a channel
- * (`<!channel>`), hide behind a link, forge a line of the card (`\n✓ …`), reverse the text after it, or
- * change how the rest looks.
+ * Threat: a reason or a name that one user chose is shown to others. It must not notify a channel (`<!channel>`),
+ * disguise a link, forge a line of the card (`✓ …` after a line break), reverse the text after it, or change the
+ * formatting of the rest.
  */
 export function renderText(text: Text, maxLength: number): string {
   const parts = typeof text === 'string' ? [text] : text;
@@ -106,7 +106,7 @@ function renderCode(code: string): string {
   return inside === '' ? '' : `\`${inside}\``;
 }
 
-/** For Slack's plain text objects, which have no markup. */
+/** Renders text for Slack's plain text objects, which have no markup. */
 export function renderPlain(text: string, maxLength: number): string {
   return joinUpTo(Array.from(toOneLine(text).trim()), maxLength);
 }

@@ -15,12 +15,15 @@ export type NotifyPerson = (recipient: Recipient, card: Card, signal: AbortSigna
 
 export interface Recipient {
   readonly user: string;
-  /** Absent in their direct messages with the bot. */
+  /** Absent in the user's direct messages with the bot. */
   readonly channel?: string | undefined;
-  /** There, or in the channel. Slack shows no message for one person in a thread that has no reply yet. */
+  /**
+   * The thread to answer in; otherwise the channel. Slack doesn't show an ephemeral message in a thread that has no
+   * replies yet.
+   */
   readonly thread?: string | undefined;
   readonly responseUrl?: string | undefined;
-  /** A direct message of the same name is posted once. */
+  /** Direct messages with the same name are posted only once. */
   readonly name?: string | undefined;
 }
 

@@ -12,7 +12,7 @@ type FormRequest = Pick<
   'command' | 'given' | 'why' | 'problems' | 'card'
 >;
 
-/** The rest of a form in which nothing is missing. */
+/** Default values for a form that is opened although no argument is missing. */
 export const nothingMissing: Omit<FormRequest, 'command' | 'given'> = {
   why: '',
   problems: {},
@@ -22,8 +22,9 @@ export const nothingMissing: Omit<FormRequest, 'command' | 'given'> = {
 const OpenedView = z.object({ view: z.object({ id: z.string() }) });
 
 /**
- * Opens a form for what is missing. Everything it needs is already known, so it opens complete. A trigger id
- * works once and for three seconds, and a message has none: then the person gets a card with a button that opens it.
+ * Opens a form for the missing arguments. All its content is already known, so it needs no loading state. A trigger
+ * ID works only once and for three seconds, and messages have none. Without one, the user gets a card with a button
+ * that opens the form.
  */
 export async function openForm(
   context: SlackContext,

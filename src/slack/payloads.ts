@@ -91,7 +91,7 @@ export const ViewSubmission = z.object({
 
 export type ViewSubmission = z.infer<typeof ViewSubmission>;
 
-/** What an alert says is in its attachments. */
+/** Text from a message or its attachments. Alerting tools put their text in attachments. */
 const Quoted = z.string().max(40_000).catch('');
 
 export const Shortcut = z.object({
@@ -99,7 +99,7 @@ export const Shortcut = z.object({
   callback_id: z.string().max(255),
   user: Person,
   trigger_id: TriggerId,
-  /** Only a message shortcut has the rest. */
+  /** Only message shortcuts have this field and the following ones. */
   channel: z.object({ id: ChannelId }).optional(),
   response_url: ResponseUrl.optional(),
   message: z
@@ -113,8 +113,8 @@ export const Shortcut = z.object({
 export type Shortcut = z.infer<typeof Shortcut>;
 
 /**
- * What a person writes to the bot. Threat: an answer to another bot, or to itself, that never ends; and an edit, for which
- * Slack reports a mention once more.
+ * The fields of a user's message to the bot. Messages from bots and edits don't match. Threats: an endless exchange
+ * with another bot or with itself, and a command that runs twice because Slack reports a mention again after an edit.
  */
 const messageFields = {
   user: UserId,
@@ -138,7 +138,7 @@ export type Message = z.infer<typeof Message>;
 
 const HomeOpened = z.object({ type: z.literal('app_home_opened'), user: UserId, tab: z.literal('home') });
 
-/** Whatever else happens in a direct message is none of our business: `event` is undefined then. */
+/** `event` is undefined for any other event in a direct message, which the bot ignores. */
 export const EventCallback = z.object({
   type: z.literal('event_callback'),
   event: z.union([Message, HomeOpened]).optional().catch(undefined),

@@ -1,3 +1,5 @@
+/** Posts new Slack messages without creating duplicates. */
+
 import { createHash, randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { backoff } from '../core/backoff.ts';
@@ -23,7 +25,7 @@ interface PostOptions {
 }
 
 export interface PostedCard extends Posted {
-  /** The message in whose thread it is. */
+  /** The parent message, if this one is in a thread. */
   readonly thread?: string;
   /** The message had been posted before, and shows an earlier card. */
   readonly isOutdated: boolean;
@@ -56,9 +58,9 @@ export const noPreviewsOrMentions = {
 const maxWaitMs = { limited: 60_000, unsent: 15_000, unanswered: 15_000, refused: -1 } as const;
 
 /**
- * Slack posts one message per id, and answers a second request with the first one's message. Its
- * documentation mentions the id only in two errors of chat.postMessage, so nothing may depend on it: a post
- * without an answer is retried just once. If Slack ignored the id, that would make one message too many.
+ * Slack posts one message per ID, and answers a repeated request with the first message. Its documentation mentions
+ * the ID only in two errors of chat.postMessage, so the bot doesn't rely on it: an unanswered post is retried only
+ * once. If Slack ignored the ID, there would be one duplicate at most.
  */
 function messageId(target: PostTarget, name: string = randomUUID()): string {
   const hex = createHash('sha256')
@@ -72,7 +74,10 @@ const maxUnanswered = 2;
 
 const Message = z.object({ message: z.object({ text: z.string() }) });
 
-/** Whether Slack answered with another card's message. It alters some characters, so only words count. */
+/**
+ * Whether Slack returned a message that shows another card. Slack alters some characters, so only letters and digits
+ * are compared.
+ */
 function isOfAnotherCard(answer: unknown, { text }: SlackMessage): boolean {
   const words = (some: string): string => some.replace(/[^\p{L}\p{N}]+/gu, '');
   const posted = Message.safeParse(answer);
@@ -119,7 +124,7 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
   async function send(target: PostTarget, card: Card, id: string): Promise<PostedCard> {
     let isOutdated = false;
     const posted = await sendCard(card, async (message) => {
-      // A thread is seen only by those who follow it.
+      // Only users who follow a thread see its replies, so urgent cards also go to the channel.
       const isBroadcast = target.thread_ts !== undefined && card.isLoud === true;
       const args = {
         ...target,
@@ -147,7 +152,7 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
         return await send(target, card, id);
       } catch (error) {
         const slackError = toSlackError(error);
-        // Somebody has deleted the message with this id.
+        // Someone has deleted the message with this ID.
         const isDeleted = slackError.code === 'duplicate_message_not_found' && failures === 0;
         if (isDeleted) {
           id = messageId(target);

@@ -37,7 +37,7 @@ export function readForm(command: Command, view: FormView): RawArguments {
   return given;
 }
 
-/** A block as we sent it. Only the preselected secret is read back. */
+/** A block as the bot sent it. Only the preselected secret is read back. */
 const InitialBlock = z.object({
   block_id: z.string(),
   element: z.object({ initial_option: Option.optional() }),
@@ -90,7 +90,7 @@ const Metadata = z.object({
   thread: z.string().max(40).optional(),
 });
 
-/** Undefined if the form isn't ours. */
+/** Returns undefined if the bot didn't build this form. */
 export function readMetadata(view: FormView): FormMetadata | undefined {
   try {
     return Metadata.parse(JSON.parse(view.private_metadata));

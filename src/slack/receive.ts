@@ -1,3 +1,5 @@
+/** Sets up Bolt to receive Slack's requests, over Socket Mode or HTTP. */
+
 import type { Logger, Receiver } from '@slack/bolt';
 import { App, SocketModeReceiver } from '@slack/bolt';
 import type { Clock } from '../core/call.ts';
@@ -49,7 +51,7 @@ const placeholderReceiver: Receiver = {
   stop: async () => undefined,
 };
 
-/** Two, because Slack refreshes each of them every few hours, and a command fails if none is open. */
+/** The bot keeps two connections, because Slack refreshes each every few hours and a command fails if none is open. */
 const connectionNames = ['first', 'second'] as const;
 
 const firstConnectionTimeoutMs = 10_000;
@@ -109,7 +111,7 @@ function createApp(options: ReceiveOptions, receiver: Receiver): App {
     receiver,
     deferInitialization: true,
     convoStore: false,
-    // They are acknowledged like all others, or Slack would deliver them again.
+    // The bot's own messages must be acknowledged like all others, or Slack would redeliver them.
     ignoreSelf: false,
     logger,
     clientOptions: boltClientOptions(options),
@@ -120,8 +122,8 @@ function createApp(options: ReceiveOptions, receiver: Receiver): App {
 }
 
 /**
- * Bolt acknowledges an event before any listener sees it. Threat: a replica that dies in between, so that nobody answers what
- * was said. So the acknowledgement is left to the listener, as `context.acknowledge`.
+ * Leaves the acknowledgement of an event to its listener, as `context.acknowledge`. By default Bolt acknowledges an
+ * event before any listener sees it. Threat: the bot pod dies in between, and the message is never answered.
  */
 function deferAcknowledgements(app: App): void {
   const processEvent = app.processEvent.bind(app);
@@ -136,7 +138,7 @@ function deferAcknowledgements(app: App): void {
   };
 }
 
-/** A new object each time, because Bolt changes it. */
+/** Returns a new object each time, because Bolt modifies it. */
 function boltClientOptions({ apiUrl, fetch, logger }: ReceiveOptions): ReturnType<typeof clientOptions> {
   return clientOptions({ apiUrl, fetch, logger, timeoutMs: 10_000 });
 }
@@ -170,8 +172,8 @@ function receiveOverHttp(options: ReceiveOptions, mode: Extract<SlackMode, { mod
 }
 
 /*
- * Threat: anybody who reaches the port, even without a signature, could fill the memory with large or slow
- * requests. A signature covers the whole body, so the body has to be read first.
+ * Threat: anyone who can reach the port could fill the memory with large or slow requests, even without a signature.
+ * A signature covers the whole body, so the body has to be read first.
  */
 const requestTimeouts = { headersTimeout: 5_000, requestTimeout: 10_000, connectionsCheckingInterval: 1_000 };
 

@@ -17,7 +17,7 @@ export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: 
   let current = '';
   let total = 0;
   for (const [index, row] of rows.entries()) {
-    // Aligned one by one, because of thousands of rows only a few hundred fit.
+    // Rows are aligned one at a time, because only a few hundred of possibly thousands fit.
     const line = escape(alignRow(row, widths));
     if (total + line.length + frame > limits.maxTotal) {
       blocks.push(fence(`${current}${ellipsis} ${table.rows.length + 1 - index} more`));
@@ -37,8 +37,8 @@ export function renderTable(table: Table, limits: { maxBlock: number; maxTotal: 
 }
 
 /**
- * Of ten thousand rows only a few hundred fit, so the others aren't looked at. A column is never narrower
- * than its minimum.
+ * Returns an upper bound of the rows that fit, so that a table with ten thousand rows is cheap to render. The
+ * estimate relies on columns never being narrowed below their minimum width.
  */
 function rowsThatMayFit({ rows }: Table, maxTotal: number): readonly (readonly string[])[] {
   const fitting: (readonly string[])[] = [];

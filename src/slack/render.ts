@@ -1,3 +1,5 @@
+/** Renders a card as Slack Block Kit. */
+
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import type {
   ActionsBlock,
@@ -36,8 +38,8 @@ const maxLengths = {
 };
 
 /**
- * A card as Block Kit: title, lines, what was asked for, buttons, and the rest behind [Details]. Whatever exceeds Slack's
- * limits is cut, with a visible mark. Never throws.
+ * Renders a card's title, lines, fields, table and buttons. The rest goes behind the Details button. Content that
+ * exceeds Slack's limits is truncated visibly. Never throws.
  */
 export function renderCard(card: Card): SlackMessage {
   const text = statusLine(card);
@@ -57,13 +59,13 @@ export function renderCard(card: Card): SlackMessage {
   return { text, blocks: [...before, ...lines, ...table, ...after] };
 }
 
-/** The whole state, for notifications and screen readers: mark, title, and the lines or the current step. */
+/** Summarises a card for notifications and screen readers: its icon, its title, and its lines or current step. */
 export function statusLine(card: Card): string {
   const title = withMark(card, renderText(card.title, maxLengths.line));
   const { lines = [currentStep(card)] } = card;
   const rest = lines.slice(0, 2).map((line) => renderText(line, maxLengths.line));
   const text = [title, ...rest].filter((each) => each !== '').reduce(joinSentences, '');
-  // Slack refuses an empty one.
+  // Slack rejects empty text.
   return text === '' ? ellipsis : text;
 }
 
@@ -105,7 +107,7 @@ function section(text: string): SectionBlock {
   return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } };
 }
 
-/** Who asked for it. The request's id is among the details, if there are any. */
+/** Shows the requester. The request ID is shown here only if the card has no details to hold it. */
 function originBlock({ askedBy, requestId }: Card, hasDetails: boolean): ContextBlock[] {
   const parts: Text[] = [
     ...(askedBy === undefined ? [] : [['Asked by ', { person: askedBy }]]),
@@ -128,7 +130,7 @@ function sectionOf(text: string): SectionBlock[] {
   return text === '' ? [] : [section(text)];
 }
 
-/** No single line may push all others out of its block. */
+/** The limit for one line, so that it can't push all other lines out of its block. */
 const maxLineLength = 700;
 
 /** `*Read by*  media/jellyfin`, one field per line. */
@@ -236,7 +238,7 @@ function button({ label, command, style, opensForm = false }: Action, index: num
 /** Prefix of the action ids of links, which Slack reports when they are pressed. */
 export const linkActionPrefix = 'link:';
 
-/** Threat: a URL that runs a script (`javascript:`). */
+/** Accepts only HTTP and HTTPS links. Threat: a URL that runs a script (`javascript:`). */
 function linkButton({ label, url }: Link, index: number): Button[] {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (parsed === undefined || !['http:', 'https:'].includes(parsed.protocol) || parsed.href.length > 3_000)
@@ -265,8 +267,8 @@ function detailsButton(value: string): Button {
 }
 
 /**
- * What is behind [Details], as the button's value: any replica can show it, however old the message is. Undefined if there
- * is nothing but the request's id.
+ * Compresses a card's details into the value of its Details button, so that any bot pod can show them however old the
+ * message is. Returns undefined if the only detail would be the request ID.
  */
 function packDetails(card: Card): string | undefined {
   const { steps = [], details = [], requestId } = card;
@@ -282,7 +284,7 @@ function packDetails(card: Card): string | undefined {
   return undefined;
 }
 
-/** The details in a button's value, as mrkdwn. Undefined if it holds none. */
+/** Returns the details in a button's value as mrkdwn, or undefined if it contains none. */
 export function unpackDetails(value: string): string | undefined {
   try {
     const text = inflateRawSync(Buffer.from(value, 'base64url'), { maxOutputLength: 16_384 }).toString();
@@ -292,7 +294,7 @@ export function unpackDetails(value: string): string | undefined {
   }
 }
 
-/** A window with the details. */
+/** Renders the modal that shows a card's details. */
 export function renderDetails(text: string): ModalView {
   return {
     type: 'modal',
@@ -305,7 +307,7 @@ export function renderDetails(text: string): ModalView {
 /** Slack's limit for a view. */
 const maxViewBlocks = 100;
 
-/** A person's page in the app's Home tab. `at`: when it was made. */
+/** Renders a user's page in the app's Home tab. `at` is the time of the data. */
 export function renderHome(cards: readonly Card[], at: string): HomeView {
   const blocks = cards.flatMap((card, index): KnownBlock[] => [
     ...(index === 0 ? [] : [{ type: 'divider' as const }]),

@@ -8,7 +8,7 @@ import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { toModal } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 
-/** Reports errors to the person: ours in their own words, anything else as an internal error. */
+/** Runs `handle` and reports its errors to the user: known errors with their own text, others as an internal error. */
 export async function reportErrors(
   context: SlackContext,
   interaction: Interaction,
@@ -34,7 +34,10 @@ export async function reportErrors(
 
 const refusalTimeoutMs = 1_000;
 
-/** Slack may deliver a request to two replicas. What failed here for a moment may have worked there. */
+/**
+ * Records the refusal, and returns true if another bot pod already has the request. Slack may deliver a request to
+ * two pods, and a call that failed here may have worked there.
+ */
 async function leaveToOtherPod(
   { dispatcher, clock }: SlackContext,
   { claimedUser: { user }, deliveryId }: Interaction,
@@ -55,13 +58,16 @@ export async function replyPrivately(
   card: Card,
 ): Promise<void> {
   const { claimedUser, channel, thread, responseUrl, deliveryId, acknowledger } = interaction;
-  // Two replicas that have the same answer to the same request tell it once.
+  // With this name, two bot pods that give the same answer to the same request post it only once.
   const name = `${deliveryId} ${plainText(card.title)}`;
   if (!acknowledger.recordAnswer(card) || (await tryShowModal(context, interaction, card))) return;
   await context.notify({ user: claimedUser.user, channel, thread, responseUrl, name }, card, context.signal);
 }
 
-/** False if it was asked elsewhere, or too long ago for a window: then it comes as a message. */
+/**
+ * Shows the card in a modal if the user is on the Home tab. Returns false if they aren't, or if the trigger ID has
+ * expired. The card is then sent as a message.
+ */
 async function tryShowModal(
   { call, commandNames }: SlackContext,
   { isAtHome = false, triggerId }: Interaction,

@@ -1,3 +1,5 @@
+/** Keeps a Socket Mode connection to Slack open. */
+
 import type { SocketModeReceiver } from '@slack/bolt';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
@@ -12,7 +14,7 @@ export interface SuperviseOptions {
   readonly createReceiver: () => SocketModeReceiver;
   readonly clock: Clock;
   readonly log: Log;
-  /** From 0 to 1. Keeps replicas that lost Slack at the same time from all reconnecting at the same time. */
+  /** Returns a number from 0 to 1, used as jitter so that bot pods don't all reconnect at the same time. */
   readonly random: () => number;
 }
 
@@ -183,10 +185,10 @@ export async function openConnection(
 type Client = SocketModeReceiver['client'];
 
 /**
- * When Slack announces that it will close a connection in about ten seconds, the client closes it at once.
- * Requests that Slack has already sent are lost, and the person sees a command fail. So the announcement is
- * hidden from the client, and the connection stays open while another is opened. `ws_message` is an internal
- * event of the client: without it, the client behaves as before, and a test says so.
+ * When Slack announces that it will close a connection in about ten seconds, the client closes it at once. Requests
+ * that Slack has already sent are lost, and the user sees a command fail. This function hides the announcement from
+ * the client, so that the connection stays open while another is opened. `ws_message` is an internal event of the
+ * client. If an upgrade removes it, the client returns to its default behaviour, and a test fails.
  */
 function interceptDisconnectWarning(client: Client, leave: () => void): void {
   const handlers = client.listeners('ws_message') as ((data: unknown, isBinary: boolean) => void)[];

@@ -1,6 +1,6 @@
 /** Spreads the start of commands over turns of the event loop. */
 
-/** Resolves when it is the caller's turn. */
+/** Resolves when the caller may start its work. */
 export type WaitForTurn = () => Promise<void>;
 
 /**

@@ -1,3 +1,5 @@
+/** The operation that renews a certificate through cert-manager. */
+
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer, Card, Step, Text } from '../core/card.ts';
@@ -16,7 +18,7 @@ export interface RenewalOptions {
   readonly notApplicable: readonly string[];
 }
 
-/** What `/secret rotate` does for a certificate. Throws bad-argument, and what planning throws. */
+/** Handles the rotate command for a certificate. Throws bad-argument and the errors of `planRenewal`. */
 export async function renewCertificate(
   context: RequestContext,
   certificate: Certificate,
@@ -58,28 +60,28 @@ export const RenewState = z.strictObject({
   namespace: Namespace,
   name: ResourceName,
   secret: ResourceName,
-  /** `ClusterIssuer letsencrypt`. */
+  /** The kind and name, such as `ClusterIssuer letsencrypt`. */
   issuer: z.string(),
   dnsNames: z.array(z.string()),
   uid: z.string(),
-  /** The revision before the renewal; a newer one is the proof. */
+  /** The revision before the renewal. A newer revision verifies the renewal. */
   revision: z.number(),
   lastFailure: z.string().optional(),
   waitMs: z.number(),
   reason: z.string().optional(),
   progress: RenewalProgress,
-  /** What its CertificateRequest says, if it was not issued. */
+  /** The message of the CertificateRequest, if the certificate wasn't issued. */
   why: z.string().optional(),
 });
 
 export type RenewState = z.infer<typeof RenewState>;
 
-/** ACME orders take a while. cert-manager goes on after this, and the card says so. */
+/** ACME orders can be slow. cert-manager keeps trying after this timeout, and the card says so. */
 const waitMs = 5 * 60_000;
 
 /**
- * Throws already-at-work if the certificate is being issued, limit-reached if it was asked for a moment ago
- * (issuers have rate limits), not-rotatable if the issuer isn't ready.
+ * Throws already-at-work if the certificate is being issued, limit-reached if it was requested very recently (issuers
+ * have rate limits), and not-rotatable if the issuer isn't ready.
  */
 export async function planRenewal(
   { certificates, clock, settings, call }: RequestContext,
@@ -116,7 +118,7 @@ function assertNotBeingIssued(certificate: Certificate): void {
 }
 
 function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
-  // If it is negative, the clocks disagree, and the real age isn't known.
+  // A negative age means that the clocks disagree, so the real age is unknown.
   if (!(age >= 0 && age < pauseMs)) return;
   const wrong = `its issuer was asked ${describeDuration(age)} ago, and the pause between two is ${describeDuration(pauseMs)}`;
   const next = 'Wait that long: issuers refuse clients that ask too often.';
@@ -140,7 +142,7 @@ function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[])
   throw refusal(certificate, 'not-rotatable', wrong, next);
 }
 
-/** Undefined for an external issuer, which we know nothing about. */
+/** Returns undefined for an external issuer, which the bot can't inspect. */
 export function findIssuer(
   { issuer, namespace }: Certificate,
   issuers: readonly Issuer[],
@@ -156,12 +158,15 @@ export function findIssuer(
   return match ?? 'missing';
 }
 
-/** `ClusterIssuer letsencrypt`. */
+/** Returns text like `ClusterIssuer letsencrypt`. */
 export function describeIssuer({ issuer }: Certificate): string {
   return `${issuer.kind} ${issuer.name}`;
 }
 
-/** Has cert-manager reissue a certificate, and waits for the new revision. Sees no value. Safe to repeat. */
+/**
+ * Asks cert-manager to reissue a certificate, and waits for the new revision. It reads no secret value. Safe to
+ * repeat.
+ */
 export const renew = defineOperation({
   kind: 'renew',
   state: RenewState,
@@ -267,7 +272,7 @@ function endedCard(
   }
 }
 
-/** The ticket is in the journal from the start, so a certificate issued since isn't requested again. */
+/** The original revision is in the journal from the start, so a certificate issued since then isn't requested again. */
 async function requestRenewal(context: StepContext<RenewState>): Promise<void> {
   await context.save({});
   const call = context.within(context.state.waitMs);

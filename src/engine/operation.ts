@@ -1,3 +1,5 @@
+/** The types that define an operation and the context in which its steps run. */
+
 import type { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { retryWhileUnavailable } from '../core/call.ts';
@@ -21,47 +23,49 @@ import type { JournalEntry, JournalState } from './journal-entry.ts';
 import { safeParseStored } from './unknown-fields.ts';
 
 /**
- * Work that survives the death of its replica. Its state is plain data without secret values, saved in a
- * journal (a Lease) before and after each change to another system. Its card is built from the state alone,
- * so a replica that takes over shows the same card.
+ * Work that survives the death of its bot pod. Its state is plain data without secret values, saved in a journal (a
+ * Lease) before and after each change to another system. Its card is built from the state alone, so a pod that takes
+ * over shows the same card.
  */
 export interface Operation<State extends z.ZodObject = z.ZodObject> {
   readonly kind: string;
   readonly state: State;
   /**
-   * Throws if the actor may not do this. Called whenever a replica starts or takes over the operation, at
-   * whatever step: the right may have been revoked meanwhile, and an old version of the journal can be put
-   * back.
+   * Throws if the actor lacks permission. It is called whenever a pod starts or takes over the operation, at any
+   * step, because the permission may have been revoked, and an attacker can restore an old version of the journal.
    */
   check(context: StepContext<z.infer<State>>): void;
-  /** What the operation touches: a freeze of any of it stops the operation. 'no secret': none does. */
+  /** The scopes that the operation changes. A freeze of any of them stops it. With 'no secret', no freeze does. */
   readonly touches: 'no secret' | ((state: z.infer<State>) => Touched);
   /**
-   * Whether it has not started its actual work yet. After an hour without a replica such an operation
-   * expires: nobody expects it any more. Without this method it never expires.
+   * Whether the operation hasn't started its real work yet. If so, it expires after an hour without a pod, because
+   * the requester no longer expects it. Without this method it never expires.
    */
   isPending?(state: z.infer<State>): boolean;
-  /** Each may run again after a crash, so it checks the current state before it acts. */
+  /** A step may run again after a crash, so it checks the current state before it acts. */
   readonly steps: readonly OperationStep<z.infer<State>>[];
   card(state: z.infer<State>, status: OperationStatus): Card;
   /**
-   * What is added to the thread of its last card. An edit notifies nobody: this tells whoever asked, if they have turned to
-   * something else by then.
+   * Replies to post in the thread of the final card. An edit notifies nobody, so these tell a requester who has moved
+   * on to something else.
    */
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
   /**
-   * For an operation whose message others go on with: a card that stays true whatever they have shown since. It takes the place
-   * of the last card where a late edit has to be repaired.
+   * For an operation whose message is reused by later ones: a card that stays true whatever they have shown since. It
+   * is used instead of the final card to repair a late edit.
    */
   lastingCard?(state: z.infer<State>): Card;
-  /** From the write to the proof that everything runs with the new version; undefined without that proof. */
+  /**
+   * The time from the write until every workload was verified to run the new version. Undefined if that wasn't
+   * verified.
+   */
   provenMs?(state: z.infer<State>): number | undefined;
 }
 
-/** The kind of a journal while its request has led to no operation. */
+/** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';
 
-/** Why this release can't continue a journal, completing "The Lease x …"; undefined if it can. */
+/** Says why this release can't resume a journal, completing "The Lease x …". Returns undefined if it can. */
 export function whyNotResumable(
   operations: readonly Operation[],
   { kind, state }: Pick<JournalEntry, 'kind' | 'state'>,
@@ -80,37 +84,40 @@ export interface OperationEnd {
   readonly requestId: string;
 }
 
-/** Every change through its ports throws frozen if a freeze stops the operation; then nothing was sent. */
+/** The context of a step. During a freeze, every change through its ports throws frozen without sending anything. */
 export interface StepContext<State> extends Context {
   readonly id: string;
   /** A copy of the current state; only `save` and `show` change it. */
   readonly state: Readonly<State>;
-  /** How often another replica has taken over. If it has, a step checks more carefully before it acts. */
+  /** How many times another pod has taken over. After a takeover, a step checks more carefully before it acts. */
   readonly takenOver: number;
-  /** The message with its card; undefined if none could be shown. */
+  /** Resolves with the card's message, or with undefined if none could be posted. */
   messageRef(): Promise<MessageRef | undefined>;
   /**
-   * Saves a change of the state and shows it. Called before a change to another system, to record the intent:
-   * once it has resolved, this replica still held the lease. Throws lease-lost if another replica has taken
-   * over: then nothing more may be done.
+   * Saves a state change and shows it. Call it before changing another system, to record the intent. When it
+   * resolves, this pod still held the lease. Throws lease-lost if another pod has taken over, and the step must then
+   * do nothing more.
    */
   save(change: Partial<State>): Promise<void>;
   /**
-   * Replaces the operation's locks with these, for operations that wait for a person. Safe to repeat.
-   * Throws already-at-work if another operation holds one of them; then this operation holds none.
+   * Replaces the operation's locks, for operations that wait for a person. Safe to repeat. Throws already-at-work if
+   * another operation holds one of the locks, and this operation then holds none.
    */
   lock(locks: StartRequest['locks']): Promise<void>;
-  /** Shows a change without saving it: progress that can be read again after a crash. */
+  /** Shows a change without saving it. Use it for progress that can be read again after a crash. */
   show(change: Partial<State>): void;
-  /** Adds a card to the thread of its own. Safe to repeat: a reply is found again by its name. Throws only the call's abort reason. */
+  /**
+   * Posts a card in the operation's thread. Safe to repeat, because an existing reply is found by its name. Throws
+   * only the call's abort reason.
+   */
   reply(card: Card, name: string): Promise<void>;
-  /** The operation's call with a deadline. */
+  /** Returns the operation's call with a deadline. */
   within(milliseconds: number): Call;
 }
 
 /**
- * Takes a lock in the middle of an operation. For this many milliseconds, it retries while another operation
- * holds the lock or a fault is transient.
+ * Acquires a lock in the middle of an operation. Until the timeout, it retries while another operation holds the lock
+ * or the error is transient.
  */
 export function lockWithRetry(
   work: Pick<StepContext<never>, 'lock' | 'clock' | 'call'>,
@@ -121,7 +128,7 @@ export function lockWithRetry(
   return retryWhileUnavailable(work.clock, work.call, () => work.lock([lock]), options);
 }
 
-/** An operation that was taken over more often than this is ended where it stands. */
+/** An operation that was taken over more often than this is ended at its current step. */
 export const maxTakeOvers = 20;
 
 export function takenOverTooOften(times: number) {
@@ -135,18 +142,21 @@ export function takenOverTooOften(times: number) {
 }
 
 export interface StartRequest {
-  /** Derived from the request, so a request that is delivered twice has the same id, and runs once. */
+  /** Derived from the request, so that a request that is delivered twice has the same id and runs once. */
   readonly id: string;
   readonly kind: string;
   readonly state: unknown;
   readonly actor: Actor;
   readonly requestId: string;
   readonly replyTo: ReplyTarget;
-  /** An existing message to edit, instead of a new one. */
+  /** An existing message to edit, instead of posting a new one. */
   readonly messageRef?: MessageRef | undefined;
-  /** The operation whose card this one's replaces, even if nobody knows its message. The last card waits for that one's. */
+  /**
+   * The id of the operation whose card this one replaces, even if its message is unknown. The final card waits for
+   * that operation's final card.
+   */
   readonly continues?: string | undefined;
-  /** What no other operation may work on meanwhile: the lock's key, and a description for people. */
+  /** The resources to lock against other operations, each with a key and a description for users. */
   readonly locks: readonly { readonly key: string; readonly what: string }[];
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
@@ -163,9 +173,9 @@ export interface OperationStep<State> {
 
 export interface OperationStatus {
   readonly phase: 'working' | 'ended';
-  /** Since it was requested. */
+  /** The time since the request. */
   readonly tookMs: number;
-  /** How often another replica has taken over. */
+  /** How many times another pod has taken over. */
   readonly takenOver: number;
   readonly fault?: {
     readonly code: string;
@@ -176,56 +186,55 @@ export interface OperationStatus {
   };
 }
 
-/** What is counted of an operation that has ended. */
+/** The data for the metrics of a finished operation. */
 export interface EndedOperation extends Pick<OperationStatus, 'tookMs'> {
   readonly kind: string;
   readonly outcome: CardState;
-  /** Of the error that ended it. */
+  /** The code of the error that ended the operation. */
   readonly code?: string;
   readonly provenMs?: number;
 }
 
-/** Checks the types of steps and card against the schema of the state. */
+/** Checks the types of the steps and the card against the state's schema. */
 export function defineOperation<State extends z.ZodObject>(definition: Operation<State>): Operation {
   return definition;
 }
 
 export interface Operations {
   /**
-   * Saves a request before it is acknowledged. An operation with the same id continues in the same journal.
-   * Resolves with undefined if a replica has already received it. Throws what Leases throw: then nothing
-   * starts.
+   * Saves a request before it is acknowledged. An operation with the same id continues in the same journal. Resolves
+   * with undefined if a pod has already received the request. Throws Kubernetes errors, and nothing starts then.
    */
   receive(
     request: Pick<StartRequest, 'id' | 'actor' | 'requestId' | 'replyTo'> & Pick<StoredRequest, 'asked'>,
   ): Promise<StoredRequest | undefined>;
   /**
-   * Runs an operation to its end, and shows its card at `replyTo`. Resolves with the last card, or with
-   * undefined if another replica already has this very request. Throws already-at-work (with who and since
-   * when) if another operation holds one of the locks: then nothing was changed.
+   * Runs an operation to its end, and shows its card at `replyTo`. Resolves with the final card, or with undefined if
+   * another pod already has this request. Throws already-at-work (naming the holder and start time) if another
+   * operation holds one of the locks. Nothing was changed in that case.
    */
   start(request: StartRequest): Promise<Card | undefined>;
-  /** Of an operation of any replica. Throws what Leases throw. */
+  /** Reads the state of an operation's journal, whichever pod runs it. Throws Kubernetes errors. */
   journalState(id: string, call: Call): Promise<JournalState>;
   /**
-   * Claims a request that is carried out without an operation; false if any replica has already had it.
-   * Threat: a signed request from Slack, replayed to a replica that hasn't seen it. Throws what Leases throw.
+   * Claims a request that runs without an operation. Returns false if any pod has already received it. Threat: a
+   * signed Slack request is replayed to a pod that hasn't seen it. Throws Kubernetes errors.
    */
   claim(request: Omit<StartRequest, 'state' | 'locks'>): Promise<boolean>;
 }
 
 export interface RequestContext extends Context {
-  /** Returns only secrets that the actor has a right to. */
+  /** Returns only the secrets that the actor has permission to see. */
   readonly secrets: Secrets;
   readonly operations: Operations;
   readonly settings: Settings;
 }
 
-/** What the configuration sets for commands. */
+/** The configured limits for commands. */
 export interface Settings {
-  /** For one path in 24 hours; at most half the number of versions that the path keeps. */
+  /** The limit for one path in 24 hours. It is capped at half the number of versions that the path keeps. */
   readonly rotationsPerDay: number;
-  /** Between two rotations of one path. */
+  /** The minimum time between two rotations of one path. */
   readonly pauseSeconds: number;
   /** How long External Secrets may take to sync a new version. */
   readonly syncSeconds: number;
@@ -233,7 +242,7 @@ export interface Settings {
   readonly rolloutSeconds: number;
 }
 
-/** The outside world. */
+/** The external systems. */
 export interface Ports {
   readonly vault: Vault;
   readonly cluster: Cluster;
@@ -244,15 +253,15 @@ export interface Ports {
   readonly snapshots?: Snapshots | undefined;
   readonly deployer: Deployer;
   readonly certificates: Certificates;
-  /** Absent if the configuration names none. */
+  /** Absent if no Git host is configured. */
   readonly gitHost?: GitHost;
 }
 
-/** A request, and everything needed to handle it. It knows neither Slack nor HTTP: other layers do. */
+/** A request, and everything needed to handle it. It is independent of Slack and HTTP. */
 export interface Context extends Ports {
   readonly actor: Actor;
   readonly requestId: string;
-  /** Where cards for everybody are shown. */
+  /** Where public cards are shown. */
   readonly replyTo: ReplyTarget;
   readonly call: Call;
   readonly clock: Clock;
@@ -262,22 +271,21 @@ export interface Context extends Ports {
 
 /** Keeps an operation from changing anything while it is frozen. */
 export interface Gate {
-  /** Throws frozen if a freeze stops the operation. Returns only when it is certain that none does. */
+  /** Throws frozen if a freeze stops the operation. Returns only when it is certain that no freeze does. */
   pass(call: Call): Promise<void>;
-  /** Starts reading the freezes, so that the next `pass` is quicker. */
+  /** Starts reading the freezes, so that the next `pass` is faster. */
   prefetch(): void;
-  /** The same ports, but every change has to pass the gate first. */
+  /** Wraps the ports so that every change has to pass the gate first. */
   guard(ports: Ports): Ports;
 }
 
 /**
- * `touches` returns what the operation touches in its current state. `assertHeld` throws lease-lost if
- * another replica may have taken it over. Threat: a replica that was paused, and wakes up right before a
- * change.
+ * `touches` returns the scopes that the operation changes in its current state. `assertHeld` throws lease-lost if
+ * another pod may have taken over. Threat: a paused pod wakes up right before a change.
  */
 export type CreateGate = (touches: () => Touched, assertHeld: () => void) => Gate;
 
-/** For operations that change no secret: no freeze stops them. */
+/** The gate for operations that change no secret, which no freeze stops. */
 export const openGate: Gate = {
   pass: async () => undefined,
   prefetch: () => undefined,

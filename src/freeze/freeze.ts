@@ -1,3 +1,5 @@
+/** Stores the freezes in one Lease that every bot pod and terminal reads. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import { within } from '../core/call.ts';
@@ -29,7 +31,7 @@ import type { Permissions } from '../permissions/permissions.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { Announcements } from './announced-freezes.ts';
 
-/** The Lease has a record that is unsigned or can't be read, so everything counts as frozen. */
+/** The Lease's record is unsigned or unreadable, so everything counts as frozen. */
 export interface UnreadableFreezes {
   readonly unreadable: true;
   readonly rejected: RejectedRecord;
@@ -37,10 +39,10 @@ export interface UnreadableFreezes {
 
 export type FreezeStatus = (FreezeState & { readonly unreadable?: false }) | UnreadableFreezes;
 
-/** How old a cached answer may be. */
+/** The maximum age of a cached read. */
 const maxAgeMs = 1_000;
 
-/** One freeze of everything does more than fifty small ones. */
+/** Anyone who needs more freezes than this should freeze everything instead. */
 export const maxFreezes = 50;
 
 const readTimeoutMs = 5_000;
@@ -48,8 +50,8 @@ const readTimeoutMs = 5_000;
 const maxTries = 5;
 
 /**
- * The freezes, in one Lease that every replica and every terminal reads. Needs nothing but Kubernetes.
- * While the Lease can't be read, nobody may write.
+ * Reads and changes the freezes. It depends only on Kubernetes. While the Lease can't be read, no secret may be
+ * changed.
  */
 export class Freezes {
   readonly #records: Records<FreezeState>;
@@ -65,7 +67,7 @@ export class Freezes {
   /** Reads the Lease now. Safe to repeat. */
   read(): Promise<FreezeStatus> {
     const reading = { began: this.#clock.monotonic(), answer: this.#ask() };
-    // Callers that wait for this read get its error; later ones read again.
+    // Callers that are waiting for this read get its error. Later callers read again.
     reading.answer.catch(() => {
       if (this.#last === reading) this.#last = undefined;
     });
@@ -73,7 +75,7 @@ export class Freezes {
     return reading.answer;
   }
 
-  /** As last read, without asking now; undefined if it could not be. */
+  /** The result of the last read, or undefined if that read failed. */
   get known(): FreezeStatus | undefined {
     return this.#known;
   }
@@ -85,7 +87,7 @@ export class Freezes {
     return last.answer;
   }
 
-  /** If this throws, the scope is not frozen, unless only the answer was lost. */
+  /** If this throws, the scope is not frozen, unless the write succeeded and only its response was lost. */
   freeze(freeze: Freeze, call: Call): Promise<FreezeResult> {
     return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
       if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
@@ -129,7 +131,7 @@ export class Freezes {
     }
   }
 
-  /** Retries if somebody else has written meanwhile (optimistic concurrency). */
+  /** Retries if another process has written in the meantime (optimistic concurrency). */
   async #change<Answer>(
     call: Call,
     doing: string,
@@ -185,7 +187,7 @@ export const Thawed = z.strictObject({ freeze: Freeze, by: StoredActor, at: z.is
 
 export type Thawed = z.infer<typeof Thawed>;
 
-/** The Lease's content. Anything else in it counts as a freeze of everything. */
+/** The Lease's content. Any other content counts as a freeze of everything. */
 export const FreezeState = z.strictObject({
   freezes: z.array(Freeze).max(maxFreezes),
   thawed: z.array(Thawed).max(maxThawed),
@@ -197,11 +199,11 @@ export const freezeRecord: RecordKind<FreezeState> = {
   role: 'freeze',
   schema: FreezeState,
   legacyAnnotation: 'chatelaine.dev/freezes',
-  // The record holds everybody's freezes. Whoever may write Leases could also end them by removing it.
+  // The record holds everyone's freezes. Anyone who can write Leases could also lift them by deleting it.
   terminalMaySign: () => true,
 };
 
-/** Undefined if that scope is frozen already. */
+/** Returns undefined if the scope is already frozen. */
 export function withFreeze(state: FreezeState, freeze: Freeze): FreezeState | undefined {
   if (state.freezes.some(({ scope }) => scope === freeze.scope)) return undefined;
   return { ...state, freezes: [...state.freezes, freeze] };
@@ -212,7 +214,7 @@ export type ThawResult =
   | { readonly outcome: 'cleared' | 'unreadable'; readonly rejected: RejectedRecord }
   | { readonly outcome: 'none'; readonly others: readonly Freeze[] };
 
-/** Undefined if there is no freeze of that scope. */
+/** Returns undefined if the scope has no freeze. */
 export function withThaw(
   state: FreezeState,
   scope: FreezeScope,
@@ -233,7 +235,7 @@ export function withThaw(
 
 export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };
 
-/** Threat: a record that somebody forged or a newer version wrote. If in doubt, everything is frozen. */
+/** Threat: a record was forged, or written by a newer release. If in doubt, everything is frozen. */
 function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
   if (stored === undefined) return nothingFrozen;
   return stored.rejected === undefined ? stored.record : { unreadable: true, rejected: stored.rejected };
@@ -253,7 +255,7 @@ function describeUnreadable(rejected: RejectedRecord): string {
   return `${describeRejected(rejected)}, so everything counts as frozen`;
 }
 
-/** How to end the freeze of everything that a rejected record causes. */
+/** Explains how to lift the global freeze that a rejected record causes. */
 export function unreadableRemedy(rejected: RejectedRecord): string {
   return rejected.problem === 'unsigned'
     ? `${remedyFor(rejected)} To lift every freeze in it instead, run ${commandExample(`/${thawCommand(everything)}`)}.`
@@ -294,7 +296,7 @@ export function thawCommand(scope: FreezeScope): string {
 
 export type BlockingFreeze = Freeze | UnreadableFreezes;
 
-/** Calls `touches` only if anything is frozen at all. */
+/** Returns the widest freeze that blocks a change. `touches` is only called if something is frozen. */
 export function findBlockingFreeze(frozen: FreezeStatus, touches: () => Touched): BlockingFreeze | undefined {
   if (frozen.unreadable === true) return frozen;
   if (frozen.freezes.length === 0) return undefined;
@@ -319,7 +321,7 @@ export function frozenError(
   });
 }
 
-/** `secret changes in media/** have been frozen since … by @ada: “…”`. */
+/** Returns text like `secret changes in media/** have been frozen since … by @ada: “…”`. */
 export function describeFreeze({ scope, since, by, reason }: Freeze): string {
   return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name}: ${quoted(reason)}`;
 }
@@ -346,8 +348,8 @@ export interface GateOptions {
 const retryPauseMs = 500;
 
 /**
- * While the Lease with the freezes can't be read, nothing may be changed: a gate retries, like the journal,
- * for as long as the call lasts, and then throws the last error.
+ * While the freezes can't be read, nothing may be changed. Like the journal, a gate retries for as long as the call
+ * lasts, and then throws the last error.
  */
 export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
   return (touches, assertHeld) => {
@@ -355,7 +357,7 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
       for (;;) {
         call.signal.throwIfAborted();
         try {
-          // At most a second old.
+          // The result is at most a second old.
           const freeze = findBlockingFreeze(await freezes.readRecent(), touches);
           if (freeze !== undefined) throw frozenError(freeze, { permissions });
           call.signal.throwIfAborted();
@@ -379,7 +381,7 @@ export function createGates({ freezes, permissions, clock }: GateOptions): Creat
 
 type Methods<Port> = readonly (keyof Port)[];
 
-/** What may be called while writes are frozen. Everything else, future methods included, is a change. */
+/** The methods that may be called during a freeze. Every other method, including future ones, counts as a change. */
 const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> } = {
   vault: [
     'metadata',
@@ -409,7 +411,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'stores',
     'failures',
     'awaitSync',
-    // Only has the store validated.
+    // This only triggers validation of the store.
     'revalidateStore',
   ],
   workloads: ['workloadsUsing', 'watchRollout', 'awaitRollout'],
@@ -429,7 +431,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'proposal',
     'reviews',
     'commentedApprovals',
-    // Reports who approved, and changes nothing in the proposal.
+    // This reports who approved, and changes nothing in the pull request.
     'setStatus',
   ],
 };
@@ -441,7 +443,7 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
         const member: unknown = Reflect.get(target, name);
         if (typeof member !== 'function') return member;
         if (methods.includes(name as keyof Port)) return member.bind(target);
-        // The call is every method's last argument.
+        // The `Call` is the last argument of every method.
         return async (...given: unknown[]) => {
           await pass(given.at(-1) as Call);
           return Reflect.apply(member, target, given);
@@ -477,9 +479,8 @@ export interface AnnounceOptions {
 const defaultIntervalMs = 3_000;
 
 /**
- * Announces freezes in the alerts channel, wherever they were requested, and edits the messages when they are
- * thawed. Each is saved only after it was posted: if the leader dies in between, a freeze is announced twice
- * rather than not at all.
+ * Each announcement is saved only after it was posted. If the leader dies in between, the freeze is announced twice,
+ * which is better than not at all.
  */
 export function announceFreezes(options: AnnounceOptions): Loop {
   const announcements = new Announcements(options.records);
@@ -550,7 +551,7 @@ function endedCard(frozen: FreezeStatus, key: string): Card {
   return thawedCard(thawed);
 }
 
-/** Replaces the message of a freeze. Without `thawed` it is no longer known who ended it. */
+/** Replaces the message about a freeze. `thawed` is undefined if it is no longer known who lifted it. */
 export function thawedCard(thawed: Thawed | undefined): Card {
   if (thawed === undefined) {
     return {
@@ -575,7 +576,7 @@ export function thawedCard(thawed: Thawed | undefined): Card {
   };
 }
 
-/** A deleted message can't be edited, and must not keep the others from being announced. */
+/** A deleted message can't be edited, and must not block the other announcements. */
 function ignoreRefusal(error: unknown): void {
   if (!isKnownError(error, 'slack-refused')) throw error;
 }

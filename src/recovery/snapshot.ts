@@ -1,3 +1,5 @@
+/** The operation that takes a Vault snapshot on request. */
+
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step } from '../core/card.ts';
@@ -9,7 +11,7 @@ import { defineOperation } from '../engine/operation.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
 
 export const TakeSnapshotState = z.strictObject({
-  /** `vault/vault-snapshots` */
+  /** The namespace and name, such as `vault/vault-snapshots`. */
   cronJob: z.string().max(320),
   waitMs: z.number(),
   job: z.strictObject({ job: z.string(), uid: z.string() }).optional(),
@@ -130,7 +132,7 @@ async function createJob(context: StepContext<TakeSnapshotState>): Promise<void>
   await context.save({ job });
 }
 
-/** Missing if a replica with another configuration has taken over. */
+/** The port is missing if a pod with a different configuration has taken over. */
 function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 'snapshots'>): Snapshots {
   if (snapshots !== undefined) return snapshots;
   throw new ChatelaineError({

@@ -5,7 +5,7 @@ import type { RecordCheck } from './engine/doctor.ts';
 import { checkOf, checkOfJournals } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';
 import { announcedFreezes } from './freeze/announced-freezes.ts';
-import { freezeRecord } from './freeze/freeze.ts';
+import { freezeRecord } from './freeze/state.ts';
 import { failureRecord } from './incidents/failure-incidents.ts';
 import { sealRecord } from './incidents/seal-state.ts';
 import { snapshotRecord } from './incidents/snapshot-incidents.ts';

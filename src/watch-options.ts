@@ -13,7 +13,7 @@ import { PropertyName, VaultPath } from './core/names.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';
 import type { Operations } from './engine/operation.ts';
 import type { RecordStore } from './engine/records.ts';
-import type { Freezes } from './freeze/freeze.ts';
+import type { Freezes } from './freeze/store.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { GitHost } from './ports/git-host.ts';
 import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';

@@ -5,7 +5,7 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/home.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
-import { nothingFrozen } from '../../src/freeze/freeze.ts';
+import { nothingFrozen } from '../../src/freeze/state.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { parseDays } from '../../src/secrets/metadata.ts';
 

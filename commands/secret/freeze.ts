@@ -7,14 +7,10 @@ import { count } from '../../src/core/text.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
-import type { Freeze } from '../../src/freeze/freeze.ts';
-import {
-  freezeLine,
-  maxFreezes,
-  maxReasonLength,
-  thawCommand,
-  unreadableRemedy,
-} from '../../src/freeze/freeze.ts';
+import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
+import type { Freeze } from '../../src/freeze/state.ts';
+import { maxFreezes, maxReasonLength } from '../../src/freeze/state.ts';
+import { freezeLine } from '../../src/freeze/status-lines.ts';
 import {
   blocks,
   describeWritesFirst,

@@ -5,8 +5,9 @@ import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
-import type { Freeze, Thawed } from '../../src/freeze/freeze.ts';
-import { freezeLine, thawCommand, unreadableRemedy } from '../../src/freeze/freeze.ts';
+import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
+import type { Freeze, Thawed } from '../../src/freeze/state.ts';
+import { freezeLine } from '../../src/freeze/status-lines.ts';
 import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
 import {
   describeWrites,

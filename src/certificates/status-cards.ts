@@ -6,7 +6,7 @@ import { formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import type { Certificate } from '../ports/certificates.ts';
-import { describeIssuer, findIssuer } from './renew.ts';
+import { describeIssuer, findIssuer } from './issuers.ts';
 
 /** Issuer, names, validity and problems of a certificate. */
 export async function showCertificate(context: RequestContext, certificate: Certificate): Promise<Card> {

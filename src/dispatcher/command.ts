@@ -8,7 +8,7 @@ import { PropertyName, tidyName } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { RequestContext } from '../engine/operation.ts';
-import type { Freezes } from '../freeze/freeze.ts';
+import type { Freezes } from '../freeze/store.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
 import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';

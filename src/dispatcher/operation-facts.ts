@@ -1,4 +1,4 @@
-import { RenewState } from '../certificates/renew.ts';
+import { RenewState } from '../certificates/renew-state.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
 import type { DatabaseUserProgress } from '../delivery/databases.ts';

@@ -1,6 +1,6 @@
 import type { Text } from '../core/card.ts';
 import type { ResultFacts } from '../core/result.ts';
-import { freezeLines } from '../freeze/freeze.ts';
+import { freezeLines } from '../freeze/status-lines.ts';
 import type { CommandContext } from './command.ts';
 
 /* What read-only commands report about signed records, including that a terminal without a key can't check them. */

@@ -7,7 +7,7 @@
 
 import { z } from 'zod';
 import { BranchName, Namespace, PropertyName, RepoPath, ResourceName, VaultPath } from '../core/names.ts';
-import { maxFreezes, maxReasonLength } from '../freeze/freeze.ts';
+import { maxFreezes, maxReasonLength } from '../freeze/state.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { categories } from '../proposals/manifests/manifests.ts';
 import { noteProblem } from '../recovery/confirmation-note.ts';

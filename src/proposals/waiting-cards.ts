@@ -2,8 +2,8 @@
 
 import type { Card, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
-import type { BlockingFreeze } from '../freeze/freeze.ts';
-import { thawCommand, unreadableRemedy } from '../freeze/freeze.ts';
+import { thawCommand, unreadableRemedy } from '../freeze/frozen-error.ts';
+import type { BlockingFreeze } from '../freeze/state.ts';
 import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import { approverLines, describeProposed, describeUndone, proposalCard } from './cards.ts';
 import type { ProposalProgress } from './proposal.ts';

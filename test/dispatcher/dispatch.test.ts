@@ -8,7 +8,7 @@ import { silentLog } from '../../src/core/log.ts';
 import type { Command, DispatchRequest } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { createDispatcher, requestIdOf } from '../../src/dispatcher/dispatcher.ts';
-import { Freezes } from '../../src/freeze/freeze.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';

@@ -3,7 +3,7 @@ import type { Clock } from '../../src/core/call.ts';
 import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { Freezes } from '../../src/freeze/freeze.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import type { Replica } from '../../src/ports/vault.ts';
 import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import type { Watch } from '../../src/watch.ts';

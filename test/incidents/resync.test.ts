@@ -4,7 +4,7 @@ import type { Call } from '../../src/core/call.ts';
 import { systemClock } from '../../src/core/call.ts';
 import type { ObjectName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
-import { Freezes } from '../../src/freeze/freeze.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import { everything } from '../../src/permissions/freeze-scope.ts';
 import type {
   ReadyCondition,

@@ -6,7 +6,7 @@ import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { VaultMount } from '../../src/core/names.ts';
-import { Freezes } from '../../src/freeze/freeze.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import type { Leases } from '../../src/ports/leases.ts';
 import type { MessageRef, ThreadedSurface } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';

@@ -1,8 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/call.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import { silentLog } from '../../src/core/log.ts';
-import { announceFreezes, Freezes } from '../../src/freeze/freeze.ts';
+import { announceFreezes } from '../../src/freeze/announce.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { until } from '../engine/world.ts';
 import { FakeLeases } from '../support/fake-leases.ts';

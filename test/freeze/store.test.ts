@@ -1,15 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Call, Clock } from '../../src/core/call.ts';
 import { systemClock } from '../../src/core/call.ts';
-import type { Freeze } from '../../src/freeze/freeze.ts';
-import { createGates, Freezes, findBlockingFreeze, maxFreezes } from '../../src/freeze/freeze.ts';
-import { permissionsFrom } from '../../src/permissions/check-permission.ts';
+import type { Freeze } from '../../src/freeze/state.ts';
+import { findBlockingFreeze, maxFreezes } from '../../src/freeze/state.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
-import { clusterPorts } from '../support/fake-cluster.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
-import { FakeSnapshots } from '../support/fake-snapshots.ts';
 import { fault } from '../support/fake-vault.ts';
-import { admin, openHouse } from '../support/house.ts';
+import { admin } from '../support/house.ts';
 import { recordsIn, signed } from '../support/records.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'test' };
@@ -125,25 +123,3 @@ describe('freezes', () => {
     expect(gets).toHaveLength(3);
   });
 });
-
-test.each(['vault', 'cluster', 'secretSync', 'workloads', 'databases', 'snapshots', 'certificates'] as const)(
-  'a freeze blocks a new method of the %s port until it is listed as harmless',
-  async (name) => {
-    const house = openHouse();
-    await house.ask('secret freeze --reason moving');
-    const permissions = permissionsFrom([], house.cluster);
-    const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
-      () => ['media'],
-      () => undefined,
-    );
-    const ports = {
-      ...house,
-      ...clusterPorts(house.cluster),
-      snapshots: new FakeSnapshots(),
-      deployer: house.flux,
-    };
-    const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
-    const guarded = gate.guard(ports)[name] as typeof port;
-    await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
-  },
-);

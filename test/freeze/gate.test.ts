@@ -1,8 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { type Clock, systemClock } from '../../src/core/call.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import type { Namespace, ResourceName } from '../../src/core/names.ts';
-import { type Freeze, Freezes } from '../../src/freeze/freeze.ts';
+import type { Freeze } from '../../src/freeze/state.ts';
+import { Freezes } from '../../src/freeze/store.ts';
 import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import type { RotateState } from '../../src/rotation/kv.ts';
 import {

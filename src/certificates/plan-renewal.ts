@@ -1,0 +1,75 @@
+/** Checks that a certificate can be renewed now. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import { formatObjectName } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import type { Certificate, Issuer } from '../ports/certificates.ts';
+import { describeIssuer, findIssuer } from './issuers.ts';
+import { RenewState } from './renew-state.ts';
+
+/** ACME orders can be slow. cert-manager keeps trying after this timeout, and the card says so. */
+const waitMs = 5 * 60_000;
+
+/**
+ * Throws already-at-work if the certificate is being issued, limit-reached if it was requested very recently (issuers
+ * have rate limits), and not-rotatable if the issuer isn't ready.
+ */
+export async function planRenewal(
+  { certificates, clock, settings, call }: RequestContext,
+  certificate: Certificate,
+  reason: string | undefined,
+): Promise<RenewState> {
+  assertNotBeingIssued(certificate);
+  const last = await certificates.lastRequest(certificate, call);
+  const age = clock.now() - Date.parse(last?.requestedAt ?? '');
+  assertPauseIsOver(certificate, age, settings.pauseSeconds * 1000);
+  assertIssuerReady(certificate, await certificates.issuers(call));
+  const { namespace, name, secret, dnsNames, uid, revision, lastFailure } = certificate;
+  return RenewState.parse({
+    namespace,
+    name,
+    secret,
+    dnsNames,
+    uid,
+    revision,
+    lastFailure,
+    issuer: describeIssuer(certificate),
+    waitMs,
+    reason,
+    progress: { state: 'waiting' },
+  });
+}
+
+function assertNotBeingIssued(certificate: Certificate): void {
+  const { issuing } = certificate;
+  if (!issuing.now) return;
+  const wrong = `cert-manager is issuing it already${issuing.message === '' ? '' : `: ${issuing.message}`}`;
+  const next = `See how it goes with /secret status ${formatObjectName(certificate)}.`;
+  throw refusal(certificate, 'already-at-work', wrong, next);
+}
+
+function assertPauseIsOver(certificate: Certificate, age: number, pauseMs: number): void {
+  // A negative age means that the clocks disagree, so the real age is unknown.
+  if (!(age >= 0 && age < pauseMs)) return;
+  const wrong = `its issuer was asked ${describeDuration(age)} ago, and the pause between two is ${describeDuration(pauseMs)}`;
+  const next = 'Wait that long: issuers refuse clients that ask too often.';
+  throw refusal(certificate, 'limit-reached', wrong, next);
+}
+
+type RefusalCode = 'already-at-work' | 'limit-reached' | 'not-rotatable';
+
+function refusal(certificate: Certificate, code: RefusalCode, wrong: string, next: string): ChatelaineError {
+  const doing = `renewing certificate ${formatObjectName(certificate)}`;
+  return new ChatelaineError({ code, doing, wrong, state: 'Nothing changed.', next });
+}
+
+function assertIssuerReady(certificate: Certificate, issuers: readonly Issuer[]): void {
+  const issuer = findIssuer(certificate, issuers);
+  if (issuer === undefined || (issuer !== 'missing' && issuer.ready.status === 'True')) return;
+  const why =
+    issuer === 'missing' ? 'is not there' : `is not Ready (${issuer.ready.reason || 'it says nothing yet'})`;
+  const wrong = `its issuer ${describeIssuer(certificate)} ${why}`;
+  const next = 'Fix the issuer first: the certificate that is there goes on meanwhile.';
+  throw refusal(certificate, 'not-rotatable', wrong, next);
+}

@@ -1,0 +1,100 @@
+/** The cards for a certificate renewal. */
+
+import type { Card, Step, Text } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { describeDuration } from '../core/time.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { RenewState } from './renew-state.ts';
+
+export function renewCard(state: RenewState, status: OperationStatus): Card {
+  const name = formatObjectName(state);
+  const steps = [stepOf(state)];
+  if (status.phase === 'working') return { state: 'working', title: `Renewing certificate ${name}`, steps };
+  const details = detailsOf(state, status);
+  const actions = [{ label: 'Status', command: `secret status ${name}` }];
+  if (status.fault === undefined) return { ...endedCard(state, name), steps, details, actions };
+  return {
+    state: 'failure',
+    title: `Certificate ${name} was not renewed`,
+    lines: errorLines(status.fault),
+    steps,
+    details,
+    actions,
+  };
+}
+
+function detailsOf(
+  { issuer, dnsNames, secret, reason }: RenewState,
+  { tookMs }: OperationStatus,
+): readonly Text[] {
+  return [
+    `Issuer: ${issuer}`,
+    `Names: ${dnsNames.join(', ') || 'none'}`,
+    `Secret: ${secret}`,
+    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    `Took ${describeDuration(tookMs)}.`,
+  ];
+}
+
+function stepOf({ progress, revision }: RenewState): Step {
+  const before = `was revision ${revision}`;
+  switch (progress.state) {
+    case 'waiting':
+      return { text: 'ask cert-manager to issue it again', state: 'waiting' };
+    case 'requested':
+      return { text: `cert-manager was asked to issue it again, ${before}`, state: 'working' };
+    case 'renewed':
+      return { text: `cert-manager issued revision ${progress.revision}, ${before}`, state: 'done' };
+    case 'failed':
+      return { text: `the issuer did not issue it (${progress.reason})`, state: 'failed' };
+    case 'late':
+      return { text: progress.what, state: 'unsure' };
+    case 'gone':
+      return { text: 'the Certificate is gone, or was made anew', state: 'failed' };
+  }
+}
+
+function endedCard(
+  { progress, why, secret }: RenewState,
+  name: string,
+): Pick<Card, 'state' | 'title' | 'lines'> {
+  const because = why === undefined ? [] : [`Its CertificateRequest says “${why}”.`];
+  const unchanged = `The old one in ${secret} stays in use until it expires.`;
+  switch (progress.state) {
+    case 'renewed':
+      return {
+        state: 'success',
+        title: `Certificate ${name} is renewed`,
+        lines: [
+          [
+            'Valid until ',
+            { time: progress.notAfter },
+            `. Pods that mount ${secret} get it within minutes; some apps load it only when they restart.`,
+          ],
+        ],
+      };
+    case 'failed':
+      return {
+        state: 'failure',
+        title: `Certificate ${name} was not renewed`,
+        lines: [
+          `cert-manager says “${progress.message}”.`,
+          ...because,
+          `${unchanged} cert-manager tries again by itself, at first after an hour.`,
+        ],
+      };
+    case 'gone':
+      return {
+        state: 'warning',
+        title: `Certificate ${name} was deleted or replaced meanwhile`,
+        lines: ['So nobody can say whether it was renewed. Look at who changed it.'],
+      };
+    default:
+      return {
+        state: 'warning',
+        title: `Certificate ${name} is not issued yet`,
+        lines: [...because, `cert-manager goes on by itself: don’t ask again. ${unchanged}`],
+      };
+  }
+}

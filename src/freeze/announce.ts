@@ -1,0 +1,84 @@
+/** Announces freezes and thaws in the alerts channel, wherever they were requested. */
+
+import type { Call, Clock } from '../core/call.ts';
+import type { Card } from '../core/card.ts';
+import { isKnownError } from '../core/errors.ts';
+import type { Log } from '../core/log.ts';
+import type { Role } from '../engine/leader-election.ts';
+import type { Loop } from '../engine/loops.ts';
+import { everyWhileLeading } from '../engine/loops.ts';
+import type { RecordStore } from '../engine/records.ts';
+import type { ReplyTarget, Surface } from '../ports/surface.ts';
+import { Announcements } from './announced-freezes.ts';
+import { frozenCard, thawedCard, unreadableCard } from './cards.ts';
+import type { FreezeStatus } from './state.ts';
+import { Freeze } from './state.ts';
+import { Freezes } from './store.ts';
+
+export interface AnnounceOptions {
+  readonly freezes: Freezes;
+  readonly records: RecordStore;
+  readonly surface: Surface;
+  readonly place: ReplyTarget;
+  readonly role: () => Role;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly freezeMs?: number;
+}
+
+const defaultIntervalMs = 3_000;
+
+/**
+ * Each announcement is saved only after it was posted. If the leader dies in between, the freeze is announced twice,
+ * which is better than not at all.
+ */
+export function announceFreezes(options: AnnounceOptions): Loop {
+  const announcements = new Announcements(options.records);
+  return everyWhileLeading(options, {
+    name: 'the announcement of freezes',
+    everyMs: options.freezeMs ?? defaultIntervalMs,
+    timeoutMs: 60_000,
+    isLeader: () => options.role() === 'leader',
+    work: (call) => announce(options, announcements, call),
+  });
+}
+
+async function announce(options: AnnounceOptions, announcements: Announcements, call: Call): Promise<void> {
+  const frozen = await options.freezes.readRecent();
+  const announced = await announcements.read(call);
+  const now = cardsOf(frozen);
+  const gone = frozen.unreadable === true ? [] : announced.filter(({ key }) => !now.has(key));
+  for (const { key, shown } of gone) {
+    await options.surface.update(shown, endedCard(frozen, key), { final: true }, call).catch(ignoreRefusal);
+    await announcements.update((all) => all.filter((each) => each.key !== key), call);
+  }
+  for (const [key, card] of now) {
+    if (announced.some((each) => each.key === key)) continue;
+    // An unreadable record has no time, so its message must not replace that of an earlier one.
+    const name = key === unreadableKey ? undefined : `freeze ${key}`;
+    const shown = await options.surface.show(options.place, card, call, name);
+    await announcements.update((all) => [...all, { key, shown: { ...shown } }], call);
+  }
+}
+
+const unreadableKey = 'unreadable';
+
+function cardsOf(frozen: FreezeStatus): ReadonlyMap<string, Card> {
+  if (frozen.unreadable === true) return new Map([[unreadableKey, unreadableCard(frozen.rejected)]]);
+  return new Map(frozen.freezes.map((freeze) => [keyOf(freeze), frozenCard(freeze)]));
+}
+
+function keyOf({ scope, since }: Freeze): string {
+  return `${since} ${scope}`;
+}
+
+function endedCard(frozen: FreezeStatus, key: string): Card {
+  const thawed =
+    frozen.unreadable === true ? undefined : frozen.thawed.find(({ freeze }) => keyOf(freeze) === key);
+  return thawedCard(thawed);
+}
+
+/** A deleted message can't be edited, and must not block the other announcements. */
+function ignoreRefusal(error: unknown): void {
+  if (!isKnownError(error, 'slack-refused')) throw error;
+}

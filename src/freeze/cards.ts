@@ -1,0 +1,57 @@
+/** The cards for a freeze or a thaw. */
+
+import type { Card } from '../core/card.ts';
+import { formatWords } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+import { describeWritesFirst, everything } from '../permissions/freeze-scope.ts';
+import { thawCommand, unreadableRemedy } from './frozen-error.ts';
+import { Freeze, Thawed } from './state.ts';
+
+export function unreadableCard(rejected: RejectedRecord): Card {
+  return {
+    state: 'failure',
+    title: 'All secret changes are frozen: the record of freezes can’t be read',
+    lines: [`The Lease ${rejected.lease.name} ${rejected.reason}.`, formatWords(unreadableRemedy(rejected))],
+    actions: rejected.problem === 'unsigned' ? [{ label: 'Thaw', command: thawCommand(everything) }] : [],
+  };
+}
+
+export function frozenCard({ scope, by, since, reason }: Freeze): Card {
+  return {
+    state: 'warning',
+    title: `${describeWritesFirst(scope)} are frozen`,
+    lines: [
+      `Reason: “${reason}”.`,
+      'The bot changes nothing there until it is thawed. External Secrets keeps syncing.',
+    ],
+    actions: [{ label: 'Thaw', command: thawCommand(scope) }],
+    askedBy: by,
+    details: [['Frozen since ', { time: since }, '.']],
+  };
+}
+
+/** Replaces the message about a freeze. `thawed` is undefined if it is no longer known who lifted it. */
+export function thawedCard(thawed: Thawed | undefined): Card {
+  if (thawed === undefined) {
+    return {
+      state: 'success',
+      title: 'This freeze has ended',
+      lines: ['Who ended it is not known any more.'],
+    };
+  }
+  const { freeze, by, at } = thawed;
+  return {
+    state: 'success',
+    title: `${describeWritesFirst(freeze.scope)} are allowed again`,
+    lines: [
+      [
+        `They were frozen for ${describeDuration(Date.parse(at) - Date.parse(freeze.since))} by `,
+        { person: freeze.by },
+        `: “${freeze.reason}”.`,
+      ],
+    ],
+    askedBy: by,
+    details: [['Frozen ', { time: freeze.since }, ', thawed ', { time: at }, '.']],
+  };
+}

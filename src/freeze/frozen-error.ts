@@ -1,0 +1,59 @@
+/** Explains to a user why a freeze blocks their change. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import { commandExample, Message, quoted, say } from '../core/message.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+import { describeRejected, remedyFor } from '../engine/rejected-record.ts';
+import { describeWrites, everything, FreezeScope } from '../permissions/freeze-scope.ts';
+import type { Permissions } from '../permissions/permissions.ts';
+import type { BlockingFreeze } from './state.ts';
+import { Freeze } from './state.ts';
+
+export function describeUnreadable(rejected: RejectedRecord): string {
+  return `${describeRejected(rejected)}, so everything counts as frozen`;
+}
+
+/** Explains how to lift the global freeze that a rejected record causes. */
+export function unreadableRemedy(rejected: RejectedRecord): string {
+  return rejected.problem === 'unsigned'
+    ? `${remedyFor(rejected)} To lift every freeze in it instead, run ${commandExample(`/${thawCommand(everything)}`)}.`
+    : remedyFor(rejected);
+}
+
+export function thawCommand(scope: FreezeScope): string {
+  return scope === everything ? 'secret thaw' : `secret thaw ${scope}`;
+}
+
+export function frozenError(
+  freeze: BlockingFreeze,
+  { permissions }: { readonly permissions: Permissions },
+): ChatelaineError {
+  const isUnreadable = 'rejected' in freeze;
+  return new ChatelaineError({
+    code: 'frozen',
+    doing: 'asking whether writes are frozen',
+    wrong: isUnreadable ? describeUnreadable(freeze.rejected) : describeFreeze(freeze),
+    state: 'Nothing was changed.',
+    next: isUnreadable
+      ? unreadableRemedy(freeze.rejected)
+      : nextStep(freeze, permissions.whoMay('thaw', freeze.scope)),
+  });
+}
+
+/** Returns text like `secret changes in media/** have been frozen since … by @ada: “…”`. */
+export function describeFreeze({ scope, since, by, reason }: Freeze): string {
+  return `${describeWrites(scope)} have been frozen since ${withoutMilliseconds(since)} by @${by.name}: ${quoted(reason)}`;
+}
+
+function withoutMilliseconds(iso: string): string {
+  return `${iso.slice(0, 19)}Z`;
+}
+
+function nextStep(freeze: Freeze, may: Message): Message {
+  const command = thawCommand(freeze.scope);
+  const thaw =
+    may.text === ''
+      ? 'Nobody may thaw it: no grant in the configuration has the right `thaw`. Whoever maintains it can add one.'
+      : say`${may} may thaw it: ${commandExample(`/${command}`)}`;
+  return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
+}

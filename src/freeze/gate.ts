@@ -1,0 +1,135 @@
+/** The gate that blocks an operation's changes during a freeze. */
+
+import type { Call, Clock } from '../core/call.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import type { CreateGate, Ports } from '../engine/operation.ts';
+import type { Permissions } from '../permissions/permissions.ts';
+import { frozenError } from './frozen-error.ts';
+import { findBlockingFreeze } from './state.ts';
+import { Freezes } from './store.ts';
+
+export interface GateOptions {
+  readonly freezes: Freezes;
+  readonly permissions: Permissions;
+  readonly clock: Clock;
+}
+
+const retryPauseMs = 500;
+
+/**
+ * While the freezes can't be read, nothing may be changed. Like the journal, a gate retries for as long as the call
+ * lasts, and then throws the last error.
+ */
+export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
+  return (touches, assertHeld) => {
+    async function pass(call: Call): Promise<void> {
+      for (;;) {
+        call.signal.throwIfAborted();
+        try {
+          // The result is at most a second old.
+          const freeze = findBlockingFreeze(await freezes.readRecent(), touches);
+          if (freeze !== undefined) throw frozenError(freeze, { permissions });
+          call.signal.throwIfAborted();
+          assertHeld();
+          return;
+        } catch (error) {
+          if (!isRecoverable(error, call)) throw error;
+          await clock.sleep(retryPauseMs, call.signal).catch(() => {
+            throw error;
+          });
+        }
+      }
+    }
+    return {
+      pass,
+      prefetch: () => void freezes.read().catch(() => undefined),
+      guard: (ports) => guardPorts(ports, pass),
+    };
+  };
+}
+
+type Methods<Port> = readonly (keyof Port)[];
+
+/** The methods that may be called during a freeze. Every other method, including future ones, counts as a change. */
+const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullable<Ports[Name]>> } = {
+  vault: [
+    'metadata',
+    'properties',
+    'versionKeys',
+    'list',
+    'staticRole',
+    'dynamicRole',
+    'accessTerms',
+    'accessTicket',
+    'accessLogins',
+    'accessEnd',
+    'replicas',
+    'raft',
+    'session',
+  ],
+  // `policyStatus` is a dry run.
+  cluster: ['health', 'namespaces', 'policyStatus'],
+  secretSync: [
+    'externalSecrets',
+    'externalSecret',
+    'secretOwners',
+    'readersOf',
+    'readersOfRole',
+    'possibleReadersOf',
+    'sourceNamespaces',
+    'stores',
+    'failures',
+    'awaitSync',
+    // This only triggers validation of the store.
+    'revalidateStore',
+  ],
+  workloads: ['workloadsUsing', 'watchRollout', 'awaitRollout'],
+  databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
+  // Taking a snapshot changes no secret, so a freeze doesn't stop it.
+  snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
+  deployer: ['deployments'],
+  certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
+  gitHost: [
+    'info',
+    'head',
+    'readFile',
+    'listFolder',
+    'isDescendant',
+    'findProposals',
+    'newestProposal',
+    'proposal',
+    'reviews',
+    'commentedApprovals',
+    // This reports who approved, and changes nothing in the pull request.
+    'setStatus',
+  ],
+};
+
+function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
+  const guard = <Port extends object>(port: Port, methods: Methods<Port>): Port =>
+    new Proxy(port, {
+      get(target, name) {
+        const member: unknown = Reflect.get(target, name);
+        if (typeof member !== 'function') return member;
+        if (methods.includes(name as keyof Port)) return member.bind(target);
+        // The `Call` is the last argument of every method.
+        return async (...given: unknown[]) => {
+          await pass(given.at(-1) as Call);
+          return Reflect.apply(member, target, given);
+        };
+      },
+    });
+  const { vault, cluster, secretSync, workloads, databases, snapshots, deployer, certificates, gitHost } =
+    ports;
+  return {
+    vault: guard(vault, allowedWhileFrozen.vault),
+    cluster: guard(cluster, allowedWhileFrozen.cluster),
+    secretSync: guard(secretSync, allowedWhileFrozen.secretSync),
+    workloads: guard(workloads, allowedWhileFrozen.workloads),
+    databases: guard(databases, allowedWhileFrozen.databases),
+    snapshots: snapshots && guard(snapshots, allowedWhileFrozen.snapshots),
+    deployer: guard(deployer, allowedWhileFrozen.deployer),
+    certificates: guard(certificates, allowedWhileFrozen.certificates),
+    gitHost: gitHost && guard(gitHost, allowedWhileFrozen.gitHost),
+  };
+}

@@ -1,0 +1,91 @@
+/** The stored freezes, with the pure functions that work on them. */
+
+import { z } from 'zod';
+import { StoredActor } from '../core/names.ts';
+import type { RecordKind } from '../engine/records.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
+import { blocks, FreezeScope } from '../permissions/freeze-scope.ts';
+
+/** The Lease's record is unsigned or unreadable, so everything counts as frozen. */
+export interface UnreadableFreezes {
+  readonly unreadable: true;
+  readonly rejected: RejectedRecord;
+}
+
+export type FreezeStatus = (FreezeState & { readonly unreadable?: false }) | UnreadableFreezes;
+
+/** Anyone who needs more freezes than this should freeze everything instead. */
+export const maxFreezes = 50;
+
+export const maxReasonLength = 300;
+
+export const Freeze = z.strictObject({
+  scope: FreezeScope,
+  by: StoredActor,
+  since: z.iso.datetime(),
+  reason: z.string().min(1).max(maxReasonLength),
+});
+
+export type Freeze = z.infer<typeof Freeze>;
+
+/** Recent thaws are kept so that they can be announced. */
+const maxThawed = 20;
+
+export const Thawed = z.strictObject({ freeze: Freeze, by: StoredActor, at: z.iso.datetime() });
+
+export type Thawed = z.infer<typeof Thawed>;
+
+/** The Lease's content. Any other content counts as a freeze of everything. */
+export const FreezeState = z.strictObject({
+  freezes: z.array(Freeze).max(maxFreezes),
+  thawed: z.array(Thawed).max(maxThawed),
+});
+
+export type FreezeState = z.infer<typeof FreezeState>;
+
+export const freezeRecord: RecordKind<FreezeState> = {
+  role: 'freeze',
+  schema: FreezeState,
+  legacyAnnotation: 'chatelaine.dev/freezes',
+  // The record holds everyone's freezes. Anyone who can write Leases could also lift them by deleting it.
+  terminalMaySign: () => true,
+};
+
+/** Returns undefined if the scope is already frozen. */
+export function withFreeze(state: FreezeState, freeze: Freeze): FreezeState | undefined {
+  if (state.freezes.some(({ scope }) => scope === freeze.scope)) return undefined;
+  return { ...state, freezes: [...state.freezes, freeze] };
+}
+
+/** Returns undefined if the scope has no freeze. */
+export function withThaw(
+  state: FreezeState,
+  scope: FreezeScope,
+  by: Thawed['by'],
+  at: string,
+): { readonly state: FreezeState; readonly thawed: Thawed } | undefined {
+  const freeze = state.freezes.find((each) => each.scope === scope);
+  if (freeze === undefined) return undefined;
+  const thawed = { freeze, by, at };
+  return {
+    thawed,
+    state: {
+      freezes: state.freezes.filter((each) => each !== freeze),
+      thawed: [...state.thawed, thawed].slice(-maxThawed),
+    },
+  };
+}
+
+export const nothingFrozen: FreezeStatus = { freezes: [], thawed: [] };
+
+export type BlockingFreeze = Freeze | UnreadableFreezes;
+
+/** Returns the widest freeze that blocks a change. `touches` is only called if something is frozen. */
+export function findBlockingFreeze(frozen: FreezeStatus, touches: () => Touched): BlockingFreeze | undefined {
+  if (frozen.unreadable === true) return frozen;
+  if (frozen.freezes.length === 0) return undefined;
+  const touched = touches();
+  const all = frozen.freezes.filter(({ scope }) => blocks(scope, touched));
+  return all.toSorted((a, b) => a.scope.length - b.scope.length || a.since.localeCompare(b.since))[0];
+}

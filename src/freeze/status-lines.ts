@@ -1,0 +1,38 @@
+/** Describes the current freezes for status cards. */
+
+import type { Text } from '../core/card.ts';
+import { formatWords } from '../core/card.ts';
+import { isKnownError } from '../core/errors.ts';
+import { describeDuration } from '../core/time.ts';
+import { describeWrites } from '../permissions/freeze-scope.ts';
+import { describeUnreadable, unreadableRemedy } from './frozen-error.ts';
+import { Freeze } from './state.ts';
+import { Freezes } from './store.ts';
+
+/** One line for each freeze, for status cards. If the freezes can't be read, a line says so. */
+export async function freezeLines(freezes: Freezes, now: number): Promise<readonly Text[]> {
+  try {
+    const frozen = await freezes.read();
+    if (frozen.unreadable === true)
+      return [
+        formatWords(`Frozen: ${describeUnreadable(frozen.rejected)}. ${unreadableRemedy(frozen.rejected)}`),
+      ];
+    return frozen.freezes.map((freeze) => freezeLine(freeze, now));
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return [`Whether writes are frozen is not known: ${error.wrong}. Until it is, nothing is written.`];
+  }
+}
+
+const minuteMs = 60_000;
+
+export function freezeLine({ scope, by, since, reason }: Freeze, now: number): Text {
+  const age = describeDuration(now - Date.parse(since));
+  return [
+    `Frozen: ${describeWrites(scope)}, since `,
+    { time: since },
+    now - Date.parse(since) < minuteMs ? ' by ' : ` (${age}) by `,
+    { person: by },
+    `: “${reason}”.`,
+  ];
+}

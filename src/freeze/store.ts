@@ -1,0 +1,169 @@
+/** Stores the freezes in one Lease that every bot pod and terminal reads. */
+
+import type { Call, Clock } from '../core/call.ts';
+import { within } from '../core/call.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
+import type { Actor } from '../core/names.ts';
+import type { ReadRecord, RecordStore, Records } from '../engine/records.ts';
+import type { RejectedRecord } from '../engine/rejected-record.ts';
+import { FreezeScope } from '../permissions/freeze-scope.ts';
+import type { FreezeStatus } from './state.ts';
+import {
+  Freeze,
+  FreezeState,
+  freezeRecord,
+  maxFreezes,
+  nothingFrozen,
+  Thawed,
+  withFreeze,
+  withThaw,
+} from './state.ts';
+
+/** The maximum age of a cached read. */
+const maxAgeMs = 1_000;
+
+const readTimeoutMs = 5_000;
+
+const maxTries = 5;
+
+/**
+ * Reads and changes the freezes. It depends only on Kubernetes. While the Lease can't be read, no secret may be
+ * changed.
+ */
+export class Freezes {
+  readonly #records: Records<FreezeState>;
+  readonly #clock: Clock;
+  #last: Read | undefined;
+  #known: FreezeStatus | undefined;
+
+  constructor({ records, clock }: { readonly records: RecordStore; readonly clock: Clock }) {
+    this.#records = records.of(freezeRecord);
+    this.#clock = clock;
+  }
+
+  /** Reads the Lease now. Safe to repeat. */
+  read(): Promise<FreezeStatus> {
+    const reading = { began: this.#clock.monotonic(), answer: this.#ask() };
+    // Callers that are waiting for this read get its error. Later callers read again.
+    reading.answer.catch(() => {
+      if (this.#last === reading) this.#last = undefined;
+    });
+    this.#last = reading;
+    return reading.answer;
+  }
+
+  /** The result of the last read, or undefined if that read failed. */
+  get known(): FreezeStatus | undefined {
+    return this.#known;
+  }
+
+  /** Reuses a read that began within the last second. */
+  async readRecent(): Promise<FreezeStatus> {
+    const last = this.#last;
+    if (last === undefined || last.began < this.#clock.monotonic() - maxAgeMs) return this.read();
+    return last.answer;
+  }
+
+  /** If this throws, the scope is not frozen, unless the write succeeded and only its response was lost. */
+  freeze(freeze: Freeze, call: Call): Promise<FreezeResult> {
+    return this.#change<FreezeResult>(call, 'freezing writes', (frozen) => {
+      if (frozen.unreadable === true) return { answer: { outcome: 'unreadable', rejected: frozen.rejected } };
+      const before = frozen.freezes.find(({ scope }) => scope === freeze.scope);
+      if (before !== undefined) return { answer: { outcome: 'already', freeze: before } };
+      const state = frozen.freezes.length < maxFreezes ? withFreeze(frozen, freeze) : undefined;
+      return state === undefined ? { answer: { outcome: 'full' } } : { state, answer: { outcome: 'done' } };
+    });
+  }
+
+  /**
+   * Ends the freeze of exactly this scope. `clears` replaces an unsigned record with an empty one, and then the
+   * caller must show what it contained. A signed record that can't be read is never replaced.
+   */
+  thaw(scope: FreezeScope, by: Actor, call: Call, clears: boolean): Promise<ThawResult> {
+    return this.#change<ThawResult>(call, 'thawing writes', (frozen) => {
+      if (frozen.unreadable === true) {
+        const { rejected } = frozen;
+        return clears && rejected.problem === 'unsigned'
+          ? { state: { freezes: [], thawed: [] }, answer: { outcome: 'cleared', rejected } }
+          : { answer: { outcome: 'unreadable', rejected } };
+      }
+      const person = { id: by.id, name: by.name, surface: by.surface };
+      const found = withThaw(frozen, scope, person, new Date(this.#clock.now()).toISOString());
+      return found === undefined
+        ? { answer: { outcome: 'none', others: frozen.freezes } }
+        : { state: found.state, answer: { outcome: 'done', thawed: found.thawed } };
+    });
+  }
+
+  async #ask(): Promise<FreezeStatus> {
+    const call = { signal: new AbortController().signal, requestId: 'freeze' };
+    try {
+      this.#known = await within(call, readTimeoutMs, 'asking whether writes are frozen', async (limited) =>
+        statusOf(await this.#records.get(limited)),
+      );
+      return this.#known;
+    } catch (error) {
+      this.#known = undefined;
+      throw isKnownError(error) ? readError(error) : error;
+    }
+  }
+
+  /** Retries if another process has written in the meantime (optimistic concurrency). */
+  async #change<Answer>(
+    call: Call,
+    doing: string,
+    change: (frozen: FreezeStatus) => { readonly state?: FreezeState; readonly answer: Answer },
+  ): Promise<Answer> {
+    for (let tries = 0; tries < maxTries; tries += 1) {
+      const stored = await this.#records.get(call);
+      const { state, answer } = change(statusOf(stored));
+      if (state === undefined) return answer;
+      const saved = await (stored?.rejected === undefined
+        ? this.#records.save(stored, state, call)
+        : this.#records.replaceUnsigned(stored.rejected, state, call));
+      if (saved === undefined) continue;
+      this.#last = { began: this.#clock.monotonic(), answer: Promise.resolve(state) };
+      return answer;
+    }
+    throw new ChatelaineError({
+      code: 'kubernetes-conflict',
+      doing,
+      wrong: `others changed the freezes ${maxTries} times in the meantime`,
+      state: 'Nothing changed.',
+      next: say`${suggest('/vault status')} shows what is frozen. Then ask again.`,
+    });
+  }
+}
+
+interface Read {
+  readonly began: number;
+  readonly answer: Promise<FreezeStatus>;
+}
+
+export type FreezeResult =
+  | { readonly outcome: 'done' }
+  | { readonly outcome: 'already'; readonly freeze: Freeze }
+  | { readonly outcome: 'full' }
+  | { readonly outcome: 'unreadable'; readonly rejected: RejectedRecord };
+
+export type ThawResult =
+  | { readonly outcome: 'done'; readonly thawed: Thawed }
+  | { readonly outcome: 'cleared' | 'unreadable'; readonly rejected: RejectedRecord }
+  | { readonly outcome: 'none'; readonly others: readonly Freeze[] };
+
+/** Threat: a record was forged, or written by a newer release. If in doubt, everything is frozen. */
+function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
+  if (stored === undefined) return nothingFrozen;
+  return stored.rejected === undefined ? stored.record : { unreadable: true, rejected: stored.rejected };
+}
+
+function readError({ code, wrong }: ChatelaineError): ChatelaineError {
+  return new ChatelaineError({
+    code,
+    doing: 'asking whether writes are frozen',
+    wrong,
+    state: 'Whether writes are frozen can’t be checked, so nothing was changed.',
+    next: say`Ask again once the API server answers. ${suggest('/vault doctor')} says what is wrong.`,
+  });
+}

@@ -1,0 +1,91 @@
+/** The cards for a requested Vault snapshot. */
+
+import type { Card, Step } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { TakeSnapshotState } from './snapshot-state.ts';
+
+const outcomeStepStates = { good: 'done', failed: 'failed', late: 'unsure', gone: 'unsure' } as const;
+
+export function takeSnapshotCard(state: TakeSnapshotState, status: OperationStatus): Card {
+  const steps = stepsOf(state, status);
+  if (status.fault !== undefined) {
+    return {
+      state: 'failure',
+      title: 'No snapshot of Vault was taken',
+      lines: errorLines(status.fault),
+      steps: state.job === undefined ? [] : steps,
+    };
+  }
+  if (status.phase === 'working') return { state: 'working', title: 'Taking a snapshot of Vault', steps };
+  return {
+    ...resultOf(state),
+    actions: [{ label: 'Readiness', command: 'vault readiness' }],
+    steps,
+    details: [
+      `CronJob ${state.cronJob} takes them, under its own identity.`,
+      `Took ${describeDuration(status.tookMs)}.`,
+    ],
+  };
+}
+
+function stepsOf({ job, outcome }: TakeSnapshotState, { phase }: OperationStatus): readonly Step[] {
+  const createState = phase === 'working' ? 'working' : 'failed';
+  return [
+    {
+      text: job === undefined ? 'Job made' : `Job ${job.job} made`,
+      state: job === undefined ? createState : 'done',
+    },
+    {
+      text: 'snapshot taken, read back and found whole by the Job',
+      state:
+        outcome === undefined
+          ? waiting(job !== undefined && phase === 'working')
+          : outcomeStepStates[outcome.state],
+    },
+  ];
+}
+
+function waiting(isRunning: boolean): Step['state'] {
+  return isRunning ? 'working' : 'waiting';
+}
+
+function resultOf({
+  job,
+  outcome,
+  cronJob,
+  waitMs,
+}: TakeSnapshotState): Pick<Card, 'state' | 'title' | 'lines'> {
+  const namespace = cronJob.split('/')[0] ?? '';
+  const log = { code: `kubectl logs -n ${namespace} job/${job?.job ?? ''}` };
+  switch (outcome?.state) {
+    case 'good':
+      return {
+        state: 'success',
+        title: 'A snapshot of Vault was taken',
+        lines: ['Its Job read it back, and found it whole.'],
+      };
+    case 'failed':
+      return {
+        state: 'failure',
+        title: 'No snapshot of Vault was taken',
+        lines: [`The Job failed: ${outcome.why}. Older snapshots are still there.`, ['Its log: ', log]],
+      };
+    case 'gone':
+      return {
+        state: 'warning',
+        title: 'A snapshot of Vault may have been taken',
+        lines: ['Somebody removed its Job, so nobody knows.'],
+      };
+    default:
+      return {
+        state: 'warning',
+        title: 'The snapshot of Vault is not finished yet',
+        lines: [
+          `The Job still runs after ${describeDuration(waitMs)}. Its end shows in Readiness.`,
+          ['Its log: ', log],
+        ],
+      };
+  }
+}

@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest';
+import type { Call } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/call.ts';
+import { createGates } from '../../src/freeze/gate.ts';
+import { permissionsFrom } from '../../src/permissions/check-permission.ts';
+import { clusterPorts } from '../support/fake-cluster.ts';
+import { FakeSnapshots } from '../support/fake-snapshots.ts';
+import { openHouse } from '../support/house.ts';
+
+const call: Call = { signal: new AbortController().signal, requestId: 'test' };
+
+test.each(['vault', 'cluster', 'secretSync', 'workloads', 'databases', 'snapshots', 'certificates'] as const)(
+  'a freeze blocks a new method of the %s port until it is listed as harmless',
+  async (name) => {
+    const house = openHouse();
+    await house.ask('secret freeze --reason moving');
+    const permissions = permissionsFrom([], house.cluster);
+    const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
+      () => ['media'],
+      () => undefined,
+    );
+    const ports = {
+      ...house,
+      ...clusterPorts(house.cluster),
+      snapshots: new FakeSnapshots(),
+      deployer: house.flux,
+    };
+    const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
+    const guarded = gate.guard(ports)[name] as typeof port;
+    await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
+  },
+);

@@ -594,7 +594,7 @@ export interface DispatchRequest {
   /** Ends the work when the process stops. */
   readonly signal: AbortSignal;
   /** Asked right before an operation begins: with false, nothing is done. */
-  readonly mayBegin?: () => Promise<boolean>;
+  readonly beforeStart?: () => Promise<boolean>;
 }
 
 export interface ChoicesRequest {

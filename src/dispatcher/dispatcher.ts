@@ -188,7 +188,7 @@ async function runCommand(
           async start(operation) {
             // The command may have gone on planning after another replica took over the request.
             deadline.signal.throwIfAborted();
-            if ((await request.mayBegin?.()) === false) throw notBegun(command);
+            if ((await request.beforeStart?.()) === false) throw notBegun(command);
             return shared.operations.start({
               ...operation,
               onFinalState(final) {

@@ -49,11 +49,11 @@ function withoutMilliseconds(iso: string): string {
   return `${iso.slice(0, 19)}Z`;
 }
 
-function nextStep(freeze: Freeze, may: Message): Message {
+function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
-    may.text === ''
+    permitted.text === ''
       ? 'Nobody may thaw it: no grant in the configuration has the right `thaw`. Whoever maintains it can add one.'
-      : say`${may} may thaw it: ${commandExample(`/${command}`)}`;
+      : say`${permitted} may thaw it: ${commandExample(`/${command}`)}`;
   return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

@@ -113,9 +113,9 @@ function guardPorts(ports: Ports, pass: (call: Call) => Promise<void>): Ports {
         if (typeof member !== 'function') return member;
         if (methods.includes(name as keyof Port)) return member.bind(target);
         // The `Call` is the last argument of every method.
-        return async (...given: unknown[]) => {
-          await pass(given.at(-1) as Call);
-          return Reflect.apply(member, target, given);
+        return async (...args: unknown[]) => {
+          await pass(args.at(-1) as Call);
+          return Reflect.apply(member, target, args);
         };
       },
     });

@@ -44,13 +44,13 @@ export class Freezes {
 
   /** Reads the Lease now. Safe to repeat. */
   read(): Promise<FreezeStatus> {
-    const reading = { began: this.#clock.monotonic(), answer: this.#ask() };
+    const read = { startedAt: this.#clock.monotonic(), answer: this.#fetch() };
     // Callers that are waiting for this read get its error. Later callers read again.
-    reading.answer.catch(() => {
-      if (this.#last === reading) this.#last = undefined;
+    read.answer.catch(() => {
+      if (this.#last === read) this.#last = undefined;
     });
-    this.#last = reading;
-    return reading.answer;
+    this.#last = read;
+    return read.answer;
   }
 
   /** The result of the last read, or undefined if that read failed. */
@@ -58,10 +58,10 @@ export class Freezes {
     return this.#known;
   }
 
-  /** Reuses a read that began within the last second. */
+  /** Reuses a read that started within the last second. */
   async readRecent(): Promise<FreezeStatus> {
     const last = this.#last;
-    if (last === undefined || last.began < this.#clock.monotonic() - maxAgeMs) return this.read();
+    if (last === undefined || last.startedAt < this.#clock.monotonic() - maxAgeMs) return this.read();
     return last.answer;
   }
 
@@ -96,7 +96,7 @@ export class Freezes {
     });
   }
 
-  async #ask(): Promise<FreezeStatus> {
+  async #fetch(): Promise<FreezeStatus> {
     const call = { signal: new AbortController().signal, requestId: 'freeze' };
     try {
       this.#known = await within(call, readTimeoutMs, 'asking whether writes are frozen', async (limited) =>
@@ -123,7 +123,7 @@ export class Freezes {
         ? this.#records.save(stored, state, call)
         : this.#records.replaceUnsigned(stored.rejected, state, call));
       if (saved === undefined) continue;
-      this.#last = { began: this.#clock.monotonic(), answer: Promise.resolve(state) };
+      this.#last = { startedAt: this.#clock.monotonic(), answer: Promise.resolve(state) };
       return answer;
     }
     throw new ChatelaineError({
@@ -137,7 +137,7 @@ export class Freezes {
 }
 
 interface Read {
-  readonly began: number;
+  readonly startedAt: number;
   readonly answer: Promise<FreezeStatus>;
 }
 

@@ -114,7 +114,7 @@ async function runSubmitted(
     return acknowledger.acknowledge();
   };
   const signal = signalOf(context, stored);
-  const running = context.dispatcher.run({ ...request, signal, mayBegin: close });
+  const running = context.dispatcher.run({ ...request, signal, beforeStart: close });
   const early = await waitAtMost(context.clock, timeLeftMs(context, interaction), running);
   // After an abort another replica has the last word.
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {

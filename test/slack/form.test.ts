@@ -155,8 +155,8 @@ describe('a form', () => {
   test('is closed before its command changes anything, and can be opened as it was after a late refusal', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
     const late = Promise.withResolvers<typeof refused>();
-    dispatcher.onRun = async ({ mayBegin }) => {
-      expect(await mayBegin?.()).toBe(true);
+    dispatcher.onRun = async ({ beforeStart }) => {
+      expect(await beforeStart?.()).toBe(true);
       return late.promise;
     };
     const reason = 'it’s “public”, --length 5';
@@ -268,8 +268,8 @@ describe('a form', () => {
   ])('that can’t be acknowledged %s is answered by a message', async (_, begins) => {
     const { slack, bot, dispatcher } = await openForm('/secret rotate');
     await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
-    dispatcher.onRun = async ({ mayBegin }) => {
-      if (begins) expect(await mayBegin?.()).toBe(false);
+    dispatcher.onRun = async ({ beforeStart }) => {
+      if (begins) expect(await beforeStart?.()).toBe(false);
       return { card: { state: 'failure', title: 'Not rotated' }, refusal: internalError('rotating') };
     };
     dropSocketsOnceKept({ slack, bot, dispatcher });

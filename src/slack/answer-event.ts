@@ -12,11 +12,6 @@ import type { Message } from './payloads.ts';
 import { EventCallback } from './payloads.ts';
 import { readSlackText } from './tokenize-input.ts';
 
-/*
- * What Slack reports without anybody having used a command or a button: a mention of the bot, a direct message to it, and
- * that somebody opened its Home tab. The bot is told of no other message.
- */
-
 /**
  * `slashCommands` maps a slash command to its command group. The bot receives no messages other than mentions and
  * direct messages.

@@ -84,8 +84,8 @@ async function readSubmission(
       thread: found.thread,
     };
   } catch (error) {
-    const fault = isKnownError(error) ? error : internalError('reading the form');
-    return { reading: { kind: 'answer', card: errorCard(fault, requestIdOf(deliveryId)) } };
+    const knownError = isKnownError(error) ? error : internalError('reading the form');
+    return { reading: { kind: 'answer', card: errorCard(knownError, requestIdOf(deliveryId)) } };
   }
 }
 

@@ -21,7 +21,7 @@ export interface CardSurface extends OperationSurface {
   pending(): number;
 }
 
-/** The bot can't post in the channel. The person still gets the card as a direct message. */
+/** Error codes that mean the bot can't post in the channel. The user then gets the card as a direct message. */
 const noAccessCodes = new Set([
   'not_in_channel',
   'channel_not_found',

@@ -23,7 +23,7 @@ export interface EditRateLimit {
 
 const minPerMinute = 6;
 
-/** The limit is how late an edit can be once Slack is reachable again. */
+/** `maxMs` is the longest that an edit is delayed once Slack is reachable again. */
 const unansweredBackoff: Backoff = { initialMs: 500, maxMs: 10_000 };
 
 /**

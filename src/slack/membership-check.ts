@@ -17,7 +17,10 @@ export interface MemberCheck {
 /** The person behind a request, according to its payload. */
 export interface ClaimedUser {
   readonly user: string;
-  /** The person's own team, if the payload has it. The payload's `team` is where it happened. */
+  /**
+   * The user's own workspace, if the payload has it. The payload's `team` is the workspace in which the action
+   * happened.
+   */
   readonly team?: string | undefined;
 }
 

@@ -1,11 +1,10 @@
-/** Schemas for the parts of Slack's payloads that the bot uses. */
+/**
+ * Schemas for the parts of Slack's payloads that the bot uses. IDs must match their format, because they go into API
+ * calls, journals and hashes. Everything else may have been chosen by a user, and is treated as text.
+ */
 
 import { z } from 'zod';
 
-/*
- * The parts of Slack's payloads that we use. Ids must match their format, because they go into calls,
- * journals and hashes. Everything else may have been chosen by a person, and is treated as text.
- */
 const UserId = z.string().regex(/^[UW][A-Z0-9]{1,30}$/);
 
 const ChannelId = z.string().regex(/^[A-Z][A-Z0-9]{1,30}$/);
@@ -32,8 +31,8 @@ export const SlashCommand = z.object({
 export type SlashCommand = z.infer<typeof SlashCommand>;
 
 /**
- * `team_id` is the person's own workspace. The payload's `team` is where it happened: never use that for
- * authorization.
+ * `team_id` is the user's own workspace. The payload's `team` is the workspace in which the action happened, and must
+ * never be used for authorization.
  */
 const Person = z.object({ id: UserId, team_id: TeamId.optional() });
 

@@ -17,18 +17,18 @@ export async function reportErrors(
   try {
     await handle();
   } catch (error) {
-    const fault = isKnownError(error) ? error : internalError('answering');
+    const knownError = isKnownError(error) ? error : internalError('answering');
     context.log[isKnownError(error) ? 'info' : 'error'](
       {
         requestId: requestIdOf(interaction.deliveryId),
         actor: interaction.claimedUser.user,
-        code: fault.code,
+        code: knownError.code,
         reason: describeUnknown(error),
       },
       'request refused',
     );
     if (isKnownError(error, 'slack-unreachable') && (await leaveToOtherPod(context, interaction))) return;
-    await replyPrivately(context, interaction, errorCard(fault, requestIdOf(interaction.deliveryId)));
+    await replyPrivately(context, interaction, errorCard(knownError, requestIdOf(interaction.deliveryId)));
   }
 }
 

@@ -23,8 +23,8 @@ import { replyPrivately } from './reply.ts';
 type Ready = Extract<ParseResult, { kind: 'ready' }>;
 
 /**
- * Stores the request, acknowledges it and runs the command. If this replica dies after the acknowledgement,
- * another one answers; if it dies before, Slack tells the person.
+ * Stores the request, acknowledges it and runs the command. If this bot pod dies after the acknowledgement, another
+ * pod answers. If it dies before, Slack tells the user that the app didn't respond.
  */
 export async function runCommand(
   context: SlackContext,
@@ -54,7 +54,7 @@ export async function runCommand(
   const { form, acknowledger } = interaction;
   const waitMs = timeLeftMs(context, interaction);
   if (stored === undefined) {
-    // Another replica has it, and what that one says of a form must come first: this closes it.
+    // Another bot pod has the request. Acknowledging closes the form, so give that pod time to show its errors first.
     if (waitMs > 0) await context.clock.sleep(waitMs, context.signal).catch(() => undefined);
     await acknowledger.acknowledge();
   } else if (form !== undefined && waitMs > 0) {
@@ -74,22 +74,26 @@ export async function runCommand(
   }
 }
 
-/** None for a request without a journal: another replica may be running a copy of it. */
+/**
+ * The card for a request that couldn't be acknowledged. A command without a journal gets none, because another bot
+ * pod may be running a duplicate of it.
+ */
 function unacknowledgedCard(request: DispatchRequest): Card | undefined {
   const { command, deliveryId } = request;
   return isJournaled(command) ? refusedCard(request, notBegun(command), requestIdOf(deliveryId)) : undefined;
 }
 
 /**
- * For an answer that comes as a message, whatever Slack was told. Threat: a request that this replica kept and could not
- * acknowledge, while another acknowledged a copy of it: Slack then says nothing, and only this one can.
+ * Used when the answer must be sent as a message, whatever the acknowledgement was. Threat: this bot pod stored a
+ * request but couldn't acknowledge it, while another pod acknowledged a duplicate. Slack then shows no failure, and
+ * only this pod can answer.
  */
 const noAcknowledger: Interaction['acknowledger'] = {
   acknowledge: async () => true,
   recordAnswer: () => true,
 };
 
-/** Slack waits three seconds, and what was refused is first forgotten. */
+/** How long a form stays open. Slack waits three seconds, and a refused request must be deleted within that time. */
 const formTimeoutMs = 1_800;
 
 /** How much longer a form can stay open. */
@@ -98,8 +102,9 @@ function timeLeftMs({ clock }: SlackContext, { receivedAt }: Interaction): numbe
 }
 
 /**
- * Acknowledges a form, which closes it, only when its command is about to change something, so that a refusal is shown in the
- * form and nothing has to be entered again. A refusal that takes longer comes with a button that opens the form as it was.
+ * Runs the command of a submitted form. Acknowledging closes the form, so it is delayed until the command is about to
+ * change something. A refusal is then shown in the form, and the user doesn't have to enter anything again. A refusal
+ * that comes too late is sent with a button that reopens the filled-in form.
  */
 async function runSubmitted(
   context: SlackContext,
@@ -116,14 +121,15 @@ async function runSubmitted(
   const signal = signalOf(context, stored);
   const running = context.dispatcher.run({ ...request, signal, beforeStart: close });
   const early = await waitAtMost(context.clock, timeLeftMs(context, interaction), running);
-  // After an abort another replica has the last word.
+  // After an abort, another bot pod decides the outcome.
   if (early?.refusal !== undefined && !isClosed && !signal.aborted) {
-    // First, or another replica would run later what the person thinks was refused.
+    // Close the request first. Otherwise another bot pod could later run a command that the user thinks was refused.
     await closeStoredRequest(context, stored);
     const isShown = await acknowledger.acknowledge(
       showRefusalInForm(form, request, early.refusal, context.commandNames),
     );
-    // Any later, a replica that has a copy may have closed the form.
+    // After the timeout, a bot pod with a duplicate may have closed the form, so the refusal is also sent as a
+    // message.
     if (isShown && timeLeftMs(context, interaction) > 0) return;
   }
   const isAcknowledged = await close();
@@ -131,18 +137,18 @@ async function runSubmitted(
   await showAnswer(context, { ...interaction, acknowledger: noAcknowledger }, stored, card);
 }
 
-/** The answer to a form, as a message. */
+/** Returns the card to send as a message after the form has closed. */
 function lateCard(
   request: DispatchRequest,
   { card, refusal }: Answer,
   isAcknowledged: boolean,
 ): Card | undefined {
   if (card === undefined || refusal === undefined) return card;
-  // What has no journal, and was refused here, may have worked in another replica.
+  // A command without a journal that was refused here may have succeeded in another bot pod.
   return isAcknowledged || isJournaled(request.command) ? withBackToFormButton(card, request) : undefined;
 }
 
-/** Keeps the form open, with the refusal at the field that it is about. */
+/** Keeps the form open, and shows the refusal at the field that caused it. */
 function showRefusalInForm(
   form: FormView,
   { command }: DispatchRequest,
@@ -177,7 +183,7 @@ function signalOf(context: SlackContext, stored: StoredRequest): AbortSignal {
   return AbortSignal.any([context.signal, stored.signal]);
 }
 
-/** Answers a request that was received by a replica that has since died. */
+/** Answers a request whose bot pod died before answering it. */
 export async function resumeStoredRequest(context: SlackContext, stored: StoredRequest): Promise<void> {
   const interaction: Interaction = {
     claimedUser: { user: stored.actor.id },
@@ -192,14 +198,14 @@ export async function resumeStoredRequest(context: SlackContext, stored: StoredR
   await showAnswer(context, interaction, stored, card);
 }
 
-/** Sends the answer to that person only. An operation shows its own card. */
+/** Sends the answer privately to the requester. An operation shows its own card. */
 async function showAnswer(
   context: SlackContext,
   interaction: Interaction,
   stored: StoredRequest,
   card: Card | undefined,
 ): Promise<void> {
-  // Whatever this answer says, another replica takes the request over.
+  // This bot pod is stopping, so another pod takes over the request and answers it.
   if (context.signal.aborted) return;
   try {
     if (card !== undefined) {
@@ -213,10 +219,10 @@ async function showAnswer(
   await closeStoredRequest(context, stored);
 }
 
-/** What another replica has taken over is answered there, so nobody is told of it here. */
+/** Closes a stored request. If another bot pod has taken it over, that pod answers, so no error is reported here. */
 async function closeStoredRequest(context: SlackContext, stored: StoredRequest): Promise<void> {
   try {
-    // Slack may have been unreachable until this replica was stopped.
+    // Keep the request if this bot pod is stopping: Slack may have been unreachable, and the answer never delivered.
     if (!context.signal.aborted) await stored.close();
   } catch (error) {
     if (!isHandover(error)) throw error;

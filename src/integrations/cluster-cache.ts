@@ -2,7 +2,7 @@
 
 import { Changes } from '../clients/kubernetes/changes.ts';
 import type { InformerContext, InformerState } from '../clients/kubernetes/informer.ts';
-import { notListed, SupervisedInformer } from '../clients/kubernetes/informer.ts';
+import { SupervisedInformer } from '../clients/kubernetes/informer.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
 import { ChatelaineError } from '../core/errors.ts';
@@ -103,7 +103,7 @@ export class ClusterCache {
         : [`${resources[kind].plural}: ${problem}`],
     );
     const ready = states.every(
-      (state) => isUsable(state) || (extraKinds.includes(state.kind) && state.problem !== notListed),
+      (state) => isUsable(state) || (extraKinds.includes(state.kind) && !state.isStarting),
     );
     return { ready, problems, externalSecrets: this.secrets.count() };
   }

@@ -34,9 +34,6 @@ export interface ObjectHandler<T> {
   remove(name: { readonly namespace: string; readonly name: string }): void;
 }
 
-/** The `problem` of an informer that hasn't received its first list yet. */
-export const notListed = 'not listed yet';
-
 const restartBackoff: Backoff = { initialMs: 250, maxMs: 30_000, jitter: [0.5, 1.5] };
 
 /**
@@ -51,7 +48,7 @@ export class SupervisedInformer<T> {
   readonly #stop = new AbortController();
   #listed = false;
   #permanent = false;
-  #problem: string | undefined = notListed;
+  #problem: string | undefined;
   #failures = 0;
 
   constructor(context: InformerContext, handler: ObjectHandler<T>) {
@@ -92,11 +89,13 @@ export class SupervisedInformer<T> {
   }
 
   state(): InformerState {
+    const isStarting = !this.#listed && this.#problem === undefined;
     return {
       kind: this.#handler.kind,
       listed: this.#listed,
       permanent: this.#permanent,
-      problem: this.#problem,
+      isStarting,
+      problem: isStarting ? 'not listed yet' : this.#problem,
     };
   }
 
@@ -114,7 +113,7 @@ export class SupervisedInformer<T> {
     this.#listed = true;
     this.#permanent = false;
     if (!listing) this.#failures = 0;
-    if (!listing || this.#problem === notListed) this.#problem = undefined;
+    if (!listing) this.#problem = undefined;
     this.#context.onChange();
   }
 
@@ -190,6 +189,8 @@ export interface InformerState {
   readonly listed: boolean;
   /** Whether retrying won't help, because the cluster doesn't have the kind or the bot lacks permission to list it. */
   readonly permanent: boolean;
+  /** True until the first list arrives or fails. */
+  readonly isStarting: boolean;
   /** A description of the current problem, if there is one. */
   readonly problem?: string;
 }

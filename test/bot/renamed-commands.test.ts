@@ -33,6 +33,14 @@ test.each([
   expect(text).not.toMatch(defaultName);
 });
 
+test('the card of an operation uses the configured names', async () => {
+  world.kubernetes.faults.storeDenied = true;
+  const { text } = await ask(world, '/keys rotate media/jellyfin api-key');
+  world.kubernetes.faults.storeDenied = false;
+  expect(text).toContain('/keys sync media/jellyfin');
+  expect(text).not.toMatch(defaultName);
+});
+
 test('a form has the configured name as its title', async () => {
   const view = await askForForm(world, '/keys rotate');
   expect(formText(world, view)).toContain('/keys rotate');

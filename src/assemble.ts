@@ -34,7 +34,7 @@ import { proposeOperation } from './proposals/propose.ts';
 import type { ProposalServices } from './proposals/services.ts';
 import { Confirmations } from './recovery/confirmations.ts';
 import type { Recovery } from './recovery/readiness.ts';
-import { snapshot } from './recovery/snapshot.ts';
+import { takeSnapshot } from './recovery/snapshot.ts';
 import { rotateBatch } from './rotation/batch.ts';
 import { switchDualLogin } from './rotation/dual-login.ts';
 import { rotateDynamicRole } from './rotation/dynamic-role.ts';
@@ -208,7 +208,7 @@ export function operationKinds(
     sync,
     setOperation(pendingValues),
     setByHand,
-    snapshot,
+    takeSnapshot,
     access,
     proposeOperation(gitops),
     applyOperation(options),

@@ -13,6 +13,7 @@ import { PropertyName, VaultPath } from './core/names.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';
 import type { Operations } from './engine/operation.ts';
 import type { RecordStore } from './engine/records.ts';
+import { start } from './engine/start.ts';
 import type { Freezes } from './freeze/store.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { GitHost } from './ports/git-host.ts';
@@ -20,7 +21,7 @@ import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import { defaultApplyTimeoutMs } from './proposals/proposal.ts';
 import type { ProposalServices } from './proposals/services.ts';
 import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
-import { stateOfDue } from './rotation/batch.ts';
+import { rotateBatch, stateOfDue } from './rotation/batch.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory, readerOf } from './rotation/inventory.ts';
 import { findMissingProperties } from './secrets/plan-write.ts';
@@ -151,8 +152,7 @@ async function rotateDue(
   const state = stateOfDue(all, { since, settings: loaded.configuration.limits });
   try {
     const actor = await checkMember(by);
-    const start = { id: requestId, kind: 'rotate-many', state, actor, requestId, replyTo: place, locks: [] };
-    await operations.start(start);
+    await start({ operations, actor, requestId, replyTo: place }, rotateBatch, state);
     return undefined;
   } catch (error) {
     if (!isKnownError(error)) throw error;

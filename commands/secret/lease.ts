@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { access } from '../../src/access/access.ts';
 import { describeLength } from '../../src/access/cards.ts';
 import type { AccessState } from '../../src/access/state.ts';
 import { formatRole } from '../../src/access/state.ts';
@@ -8,6 +9,7 @@ import { RoleName } from '../../src/core/names.ts';
 import { parseDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { start } from '../../src/engine/start.ts';
 import type { AccessRole } from '../../src/ports/vault.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
@@ -58,7 +60,7 @@ export const lease = defineCommand({
   }),
   positional: ['target'],
   async handler(context, { target: role, for: length, reason }) {
-    const { actor, requestId, replyTo, clock, peopleInVault, operations } = context;
+    const { actor, requestId, clock, peopleInVault } = context;
     const person = peopleInVault[actor.id];
     if (person === undefined || actor.surface !== 'slack') throw unknownPerson(actor);
     const others = Object.keys(peopleInVault).filter((id) => peopleInVault[id] !== person);
@@ -75,19 +77,12 @@ export const lease = defineCommand({
       ticket: requestId,
       askedUntil: new Date(clock.now() + approvalMs).toISOString(),
     };
-    const operationCard = await operations.start({
-      id: requestId,
-      kind: 'access',
-      state,
-      actor,
-      requestId,
-      replyTo,
-      // Threat: somebody who asks a thousand times, for each of which the bot looks at Vault every few seconds.
-      locks: [
-        { key: `access ${formatRole(role)} ${person}`, what: `asking for access to ${formatRole(role)}` },
-      ],
-    });
-    return { operationCard };
+    // Threat: somebody who asks a thousand times, for each of which the bot looks at Vault every few seconds.
+    const lock = {
+      key: `access ${formatRole(role)} ${person}`,
+      what: `asking for access to ${formatRole(role)}`,
+    };
+    return { operationCard: await start(context, access, state, [lock]) };
   },
 });
 

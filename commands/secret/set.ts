@@ -11,11 +11,13 @@ import {
   secretTarget,
 } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
+import { start } from '../../src/engine/start.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
-import { commandByHand, planSet } from '../../src/secrets/set.ts';
+import { commandByHand, planSet, setByHand, setType } from '../../src/secrets/set.ts';
 import type { ValueSubject } from '../../src/secrets/value-request.ts';
 import { valueLinkCard } from '../../src/secrets/value-request.ts';
+import { vaultLockKey } from '../../src/secrets/vault-lock.ts';
 import { describeSubject } from '../../src/secrets/write.ts';
 
 /** How long a person has to write the value with Vault's own CLI. */
@@ -109,7 +111,7 @@ async function byPage(
     { kind: 'set', subject, fields, actor, replyTo, requestId, state: again },
     call,
   );
-  return { card: valueLinkCard(subject, link), planned: { kind: 'set', state } };
+  return { card: valueLinkCard(subject, link), planned: { kind: setType.kind, state } };
 }
 
 /** Shows the command that writes the value, and follows what comes of it. */
@@ -118,7 +120,7 @@ export async function byHand(
   state: SetState,
   more: Partial<Pick<SetByHandState, 'command' | 'restores'>> = {},
 ): Promise<Answer> {
-  const { vault, actor, requestId, replyTo, clock } = context;
+  const { vault, clock } = context;
   const byHand: SetByHandState = {
     ...state,
     command: commandByHand(
@@ -126,17 +128,8 @@ export async function byHand(
       state.properties.map(({ name }) => name),
     ),
     until: new Date(clock.now() + byHandTimeoutMs).toISOString(),
-    lock: `${vault.identity}/${state.path}`,
+    lock: vaultLockKey(vault, state.path),
     ...more,
   };
-  const operationCard = await context.operations.start({
-    id: requestId,
-    kind: 'set-by-hand',
-    state: byHand,
-    actor,
-    requestId,
-    replyTo,
-    locks: [],
-  });
-  return { operationCard };
+  return { operationCard: await start(context, setByHand, byHand) };
 }

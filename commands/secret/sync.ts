@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
-import { planSync } from '../../src/secrets/sync.ts';
+import { start } from '../../src/engine/start.ts';
+import { planSync, sync as syncOperation } from '../../src/secrets/sync.ts';
 
 /** Makes the newest version run everywhere, and waits for the proof. Safe to repeat. */
 export const sync = defineCommand({
@@ -24,19 +25,10 @@ export const sync = defineCommand({
   }),
   positional: ['target'],
   async handler(context, { target, restart, regenerate }) {
-    const { actor, requestId, replyTo } = context;
     const secret = context.secrets.find(target, 'sync');
     const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
     const state = await planSync(context, secret, { mode, regenerate });
-    const operationCard = await context.operations.start({
-      id: requestId,
-      kind: 'sync',
-      state,
-      actor,
-      requestId,
-      replyTo,
-      locks: [],
-    });
+    const operationCard = await start(context, syncOperation, state);
     const status = { label: 'Status', command: `secret status ${secret.name}` };
     return { operationCard, jsonParts: () => ({ actions: [...(operationCard?.actions ?? []), status] }) };
   },

@@ -2,6 +2,8 @@ import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { start } from '../../src/engine/start.ts';
+import { takeSnapshot } from '../../src/recovery/snapshot.ts';
 
 /** Longer than the Job itself may run (activeDeadlineSeconds), so that its end is seen. */
 const waitMs = 16 * 60_000;
@@ -21,18 +23,12 @@ export const snapshot = defineCommand({
   allowedWhileFrozen: true,
   args: z.object({}),
   positional: [],
-  async handler({ snapshots, actor, requestId, replyTo: place, operations }) {
+  async handler(context) {
+    const { snapshots } = context;
     if (snapshots === undefined) throw notConfigured();
-    const operationCard = await operations.start({
-      id: requestId,
-      kind: 'snapshot',
-      state: { cronJob: formatObjectName(snapshots.cronJob), waitMs },
-      actor,
-      requestId,
-      replyTo: place,
-      locks: [{ key: 'snapshot', what: 'a snapshot of Vault' }],
-    });
-    return { operationCard };
+    const state = { cronJob: formatObjectName(snapshots.cronJob), waitMs };
+    const lock = { key: 'snapshot', what: 'a snapshot of Vault' };
+    return { operationCard: await start(context, takeSnapshot, state, [lock]) };
   },
 });
 

@@ -7,6 +7,7 @@ import { say, suggest } from '../core/message.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { RequestContext, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
 import type { Certificate, RenewalTicket } from '../ports/certificates.ts';
 import { planRenewal } from './plan-renewal.ts';
 import { renewCard } from './renew-cards.ts';
@@ -34,16 +35,9 @@ export async function renewCertificate(
       next: say`Renew it: ${suggest(`/secret rotate ${name}`)}`,
     });
   }
-  const { actor, requestId, replyTo } = context;
-  const card = await context.operations.start({
-    id: requestId,
-    kind: 'renew',
-    state: await planRenewal(context, certificate, reason),
-    actor,
-    requestId,
-    replyTo,
-    locks: [{ key: `certificate/${name}`, what: `renewing certificate ${name}` }],
-  });
+  const state = await planRenewal(context, certificate, reason);
+  const lock = { key: `certificate/${name}`, what: `renewing certificate ${name}` };
+  const card = await start(context, renew, state, [lock]);
   return card === undefined ? {} : { operationCard: card };
 }
 

@@ -122,6 +122,11 @@ export function formatObjectName(object: ObjectName): string {
   return `${object.namespace}/${object.name}`;
 }
 
+/** The namespace of a name that `formatObjectName` has formatted, such as `media` of `media/jellyfin`. */
+export function namespaceOf(name: string): Namespace {
+  return Namespace.parse(name.split('/')[0]);
+}
+
 /**
  * Takes `Jellyfin`, `media/jellyfin/` and a name between backticks as they are meant.
  * Threat: letters of other alphabets that fold into ours: only ASCII is changed.

@@ -1,7 +1,7 @@
 /** The progress of a delivery, as journals store it. */
 
 import { z } from 'zod';
-import { formatObjectName, Namespace, ResourceName } from '../core/names.ts';
+import { formatObjectName, Namespace, namespaceOf, ResourceName } from '../core/names.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 import type { DatabaseUserProgress } from './databases.ts';
 
@@ -97,14 +97,5 @@ export function touchedNames(
 ): readonly string[] {
   const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(({ namespace }) => namespace);
-  const [namespace = ''] = target.split('/');
-  return [
-    ...new Set([
-      target,
-      namespace,
-      ...names,
-      ...names.flatMap((name) => name.split('/')[0] ?? []),
-      ...restarted,
-    ]),
-  ];
+  return [...new Set([target, namespaceOf(target), ...names, ...names.map(namespaceOf), ...restarted])];
 }

@@ -62,6 +62,9 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> {
   provenMs?(state: z.infer<State>): number | undefined;
 }
 
+/** Identifies an operation without its steps, which may depend on services that the caller doesn't have. */
+export type OperationType<State extends z.ZodObject = z.ZodObject> = Pick<Operation<State>, 'kind' | 'state'>;
+
 /** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';
 
@@ -103,7 +106,7 @@ export interface StepContext<State> extends Context {
    * Replaces the operation's locks, for operations that wait for a person. Safe to repeat. Throws already-at-work if
    * another operation holds one of the locks, and this operation then holds none.
    */
-  lock(locks: StartRequest['locks']): Promise<void>;
+  lock(locks: readonly Lock[]): Promise<void>;
   /** Shows a change without saving it. Use it for progress that can be read again after a crash. */
   show(change: Partial<State>): void;
   /**
@@ -121,7 +124,7 @@ export interface StepContext<State> extends Context {
  */
 export function lockWithRetry(
   work: Pick<StepContext<never>, 'lock' | 'clock' | 'call'>,
-  lock: StartRequest['locks'][number],
+  lock: Lock,
   milliseconds: number,
 ): Promise<void> {
   const options = { also: ['already-at-work'], timeoutMs: milliseconds } as const;
@@ -141,6 +144,14 @@ export function takenOverTooOften(times: number) {
   } as const;
 }
 
+/** Something that no other operation may work on meanwhile. */
+export interface Lock {
+  readonly key: string;
+  /** A description for a user who has to wait for it. */
+  readonly what: string;
+}
+
+/** Features build this with `start` in start.ts, which checks the state's type. */
 export interface StartRequest {
   /** Derived from the request, so that a request that is delivered twice has the same id and runs once. */
   readonly id: string;
@@ -156,8 +167,7 @@ export interface StartRequest {
    * that operation's final card.
    */
   readonly continues?: string | undefined;
-  /** The resources to lock against other operations, each with a key and a description for users. */
-  readonly locks: readonly { readonly key: string; readonly what: string }[];
+  readonly locks: readonly Lock[];
   /** Receives the final state, if the operation ends in this process. */
   readonly onFinalState?: (final: FinalState) => void;
 }
@@ -196,7 +206,7 @@ export interface EndedOperation extends Pick<OperationStatus, 'tookMs'> {
 }
 
 /** Checks the types of the steps and the card against the state's schema. */
-export function defineOperation<State extends z.ZodObject>(definition: Operation<State>): Operation {
+export function defineOperation<State extends z.ZodObject>(definition: Operation<State>): Operation<State> {
   return definition;
 }
 

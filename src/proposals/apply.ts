@@ -6,6 +6,7 @@ import type { VaultPath } from '../core/names.ts';
 import type { Random } from '../core/secret-value.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
 import { propertyNames, userProvidedNames } from '../secrets/sources.ts';
 import { recordProven } from '../secrets/write.ts';
 import { applyCard } from './apply-cards.ts';
@@ -21,6 +22,8 @@ import { softDelete } from './soft-delete.ts';
 import { waitForObject } from './verify-live.ts';
 import { recordApproved, writeApproved } from './write-values.ts';
 
+export const applyType = { kind: 'apply', state: ApplyState };
+
 export interface ApplyOptions {
   readonly random: Random;
   readonly gitops: ProposalServices | undefined;
@@ -32,8 +35,7 @@ export interface ApplyOptions {
  */
 export function applyOperation({ random, gitops }: ApplyOptions): Operation {
   return defineOperation({
-    kind: 'apply',
-    state: ApplyState,
+    ...applyType,
     card: applyCard,
     check: checkProposer,
     touches: touchedByProposal,
@@ -86,7 +88,7 @@ type ApplyRequest = Pick<
  * someone else's path. So it requires `rotate`, which already allows writing without approval.
  */
 export async function startApply(request: ApplyRequest, planned: ProposeState): Promise<Card | undefined> {
-  const { operations, actor, requestId, replyTo, settings, permissions, gitops, call } = request;
+  const { actor, settings, permissions, gitops, call } = request;
   const { progress, object, path, sources, base } = planned;
   const userProvided = userProvidedNames(sources);
   if (userProvided.length > 0) throw valueMissing(progress.target, userProvided);
@@ -110,5 +112,5 @@ export async function startApply(request: ApplyRequest, planned: ProposeState): 
     rolloutMs: 0,
     applyMs: defaultApplyTimeoutMs,
   };
-  return operations.start({ id: requestId, kind: 'apply', state, actor, requestId, replyTo, locks: [] });
+  return start(request, applyType, state);
 }

@@ -3,7 +3,9 @@
 import type { Call } from '../core/call.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { CommitId } from '../core/names.ts';
+import { start } from '../engine/start.ts';
 import { existingProperties } from '../secrets/write.ts';
+import { applyType } from './apply.ts';
 import { applyCommit } from './deploy-commit.ts';
 import {
   awaitingDeployerCard,
@@ -123,26 +125,16 @@ export class VerifiedProposals {
     const { id, requestId, actor, replyTo, messageRef } = record;
     // An unreadable journal doesn't show that the operation was started, so the proposal must be kept.
     if ((await operations.journalState(idAfterMerge(id), call)) === 'unknown') return;
-    const request = {
-      id: idAfterMerge(id),
-      kind: 'apply',
-      state: stateAfterMerge(record, commit, this.#options),
-      actor,
-      requestId,
-      replyTo,
-      locks: [],
-      messageRef,
-      continues: id,
-    };
-    void operations
-      .start(request)
+    const operationId = idAfterMerge(id);
+    const request = { operations, operationId, actor, requestId, replyTo, replaces: { id, messageRef } };
+    void start(request, applyType, stateAfterMerge(record, commit, this.#options))
       .then(() => {
         const signal = AbortSignal.timeout(proposalCheckTimeoutMs);
         return gitops.proposals.forget(stored, { signal, requestId, actor });
       })
       .catch((error: unknown) => {
         log.warn(
-          { operation: request.id, kind: request.kind, reason: describeUnknown(error) },
+          { operation: operationId, kind: applyType.kind, reason: describeUnknown(error) },
           'could not start the operation that follows a proposal',
         );
       })

@@ -1,6 +1,6 @@
 /** Works out what a proposal affects, for freezes and permission checks. */
 
-import { Namespace } from '../core/names.ts';
+import { namespaceOf } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { ProposalRecord } from './proposal.ts';
 
@@ -17,10 +17,6 @@ export function touchedByProposal({
     ...(path === undefined ? [] : [path]),
     ...(database === undefined ? [] : [database, namespaceOf(database)]),
   ];
-}
-
-function namespaceOf(name: string): Namespace {
-  return Namespace.parse(name.split('/')[0]);
 }
 
 /** A single grant must cover both the namespace and the path. The same applies in the database's namespace. */

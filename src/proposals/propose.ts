@@ -8,6 +8,7 @@ import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation, maxTakeOvers, takenOverTooOften } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
 import { firstApproval } from './approval.ts';
 import { findApprovers, findReviewers } from './approvers.ts';
 import { ProposeState } from './proposal.ts';
@@ -17,6 +18,8 @@ import { assertNotProposed } from './repository.ts';
 import type { ProposalContext, ProposalServices } from './services.ts';
 import { requireGitHost, requireProposalServices } from './services.ts';
 
+const proposeType = { kind: 'propose', state: ProposeState };
+
 type ProposeRequest = Pick<ProposalContext, 'operations' | 'actor' | 'requestId' | 'replyTo' | 'gitops'>;
 
 /** Returns the final card, or undefined if another bot pod is handling the same request. */
@@ -25,11 +28,11 @@ export function startProposal(
   planned: ProposeState,
   id: string = request.requestId,
 ): Promise<Card | undefined> {
-  const { operations, actor, requestId, replyTo } = request;
+  const { actor } = request;
   const approvers = findApprovers(requireProposalServices(request.gitops), actor);
   const state = { ...planned, progress: { ...planned.progress, approvers } };
   const locks = [{ key: `git/${state.object.path}`, what: `proposing ${state.progress.target}` }];
-  return operations.start({ id, kind: 'propose', state, actor, requestId, replyTo, locks });
+  return start({ ...request, operationId: id }, proposeType, state, locks);
 }
 
 /**
@@ -38,8 +41,7 @@ export function startProposal(
  */
 export function proposeOperation(gitops: ProposalServices | undefined): Operation {
   return defineOperation({
-    kind: 'propose',
-    state: ProposeState,
+    ...proposeType,
     card: proposeCard,
     touches: touchedByProposal,
     check: checkProposer,

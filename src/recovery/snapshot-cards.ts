@@ -2,6 +2,7 @@
 
 import type { Card, Step } from '../core/card.ts';
 import { errorLines } from '../core/card.ts';
+import { namespaceOf } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { TakeSnapshotState } from './snapshot-state.ts';
@@ -57,7 +58,7 @@ function resultOf({
   cronJob,
   waitMs,
 }: TakeSnapshotState): Pick<Card, 'state' | 'title' | 'lines'> {
-  const namespace = cronJob.split('/')[0] ?? '';
+  const namespace = namespaceOf(cronJob);
   const log = { code: `kubectl logs -n ${namespace} job/${job?.job ?? ''}` };
   switch (outcome?.state) {
     case 'good':

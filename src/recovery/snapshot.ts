@@ -9,7 +9,7 @@ import { takeSnapshotCard } from './snapshot-cards.ts';
 import { TakeSnapshotState } from './snapshot-state.ts';
 
 /** Creates a Job from the CronJob to take a Raft snapshot now, and waits until it has finished. */
-export const snapshot = defineOperation({
+export const takeSnapshot = defineOperation({
   kind: 'snapshot',
   state: TakeSnapshotState,
   card: takeSnapshotCard,

@@ -5,7 +5,7 @@ import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { commandExample, say, suggest, toMessage } from '../core/message.ts';
-import { formatObjectName, Namespace, PropertyName, VaultPath } from '../core/names.ts';
+import { formatObjectName, namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
 import { count, plural, quoteWord } from '../core/text.ts';
 import { findProblem } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -17,6 +17,7 @@ import type {
   StepContext,
 } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
 import type { FreezeScope } from '../permissions/freeze-scope.ts';
 import { compilePattern } from '../permissions/patterns.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
@@ -31,6 +32,7 @@ import { readProvenVersion } from '../secrets/metadata.ts';
 import { changeInVault, findLeaves, hasKey } from '../secrets/nested-keys.ts';
 import { hasRead, isBehind, newestPassword } from '../secrets/newest.ts';
 import { propertiesNamedByReaders } from '../secrets/plan-write.ts';
+import { vaultLock } from '../secrets/vault-lock.ts';
 import { existingKeys, touchedByVersion } from '../secrets/write.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
 import { DualLoginState, planSwitch, switchDualLogin, touchedBySwitch } from './dual-login.ts';
@@ -400,7 +402,7 @@ function whomToAsk(
   { path, target }: PlannedPath,
   location: StoredLocation | undefined,
 ): string {
-  const namespace = Namespace.parse(target.split('/')[0]);
+  const namespace = namespaceOf(target);
   try {
     permissions.require(actor, location === undefined ? 'policy' : 'set', { namespace, path });
     return '';
@@ -469,7 +471,7 @@ export const rotateBatch = defineOperation({
     if (current !== undefined && 'turn' in current) return touchedBySwitch(current);
     if (current !== undefined) return 'role' in current ? touchedByRole(current) : touchedByVersion(current);
     const next = rotations.find(({ state }) => state === 'waiting');
-    return next === undefined ? [] : [next.target, next.target.split('/')[0] ?? '', vaultPathOf(next)];
+    return next === undefined ? [] : [next.target, namespaceOf(next.target), vaultPathOf(next)];
   },
   isPending: ({ current, rotations }) =>
     current === undefined && rotations.every(({ state }) => state === 'waiting'),
@@ -567,7 +569,7 @@ async function runSteps<State extends RotateState | StaticRoleState | DualLoginS
   places: readonly string[],
 ): Promise<State> {
   const what = `rotating ${one.state.target}`;
-  await context.lock(places.map((place) => ({ key: `${context.vault.identity}/${place}`, what })));
+  await context.lock(places.map((place) => vaultLock(context.vault, place, what)));
   for (const step of steps) await step.run(one);
   return one.state;
 }
@@ -668,12 +670,10 @@ export async function answerMany(
     const isRefused = confirm && state.left.length > 0;
     return {
       card: isRefused ? { ...card, state: 'warning' } : card,
-      planned: { kind: 'rotate-many', state },
+      planned: { kind: rotateBatch.kind, state },
     };
   }
-  const { actor, requestId, replyTo } = context;
-  const start = { id: requestId, kind: 'rotate-many', state, actor, requestId, replyTo, locks: [] };
-  return { operationCard: await context.operations.start(start) };
+  return { operationCard: await start(context, rotateBatch, state) };
 }
 
 /** `more`: further flags. */

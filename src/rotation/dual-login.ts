@@ -2,7 +2,7 @@ import { z } from 'zod';
 import type { Action, Card, Step } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
 import { say, suggest } from '../core/message.ts';
-import { formatObjectName, Namespace, VaultPath } from '../core/names.ts';
+import { formatObjectName, namespaceOf, VaultPath } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import {
@@ -144,7 +144,7 @@ function checkPermission({
   permissions,
   actor,
 }: Pick<StepContext<Checked>, 'state' | 'permissions' | 'actor'>): void {
-  const namespace = Namespace.parse(target.split('/')[0]);
+  const namespace = namespaceOf(target);
   const right = isUndo ? 'set' : 'rotate';
   permissions.require(actor, right, { namespace, path });
   for (const each of [role, old.role]) permissions.require(actor, right, { namespace, role: each });

@@ -3,7 +3,7 @@ import type { Card, Text } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import { formatObjectName, Namespace, RoleName, VaultMount } from '../core/names.ts';
+import { formatObjectName, namespaceOf, RoleName, VaultMount } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import {
@@ -88,7 +88,7 @@ export const rotateDynamicRole = defineOperation({
   state: DynamicRoleState,
   card: rotateUserCard,
   check: ({ state, permissions, actor }) =>
-    permissions.require(actor, 'rotate', { namespace: Namespace.parse(state.target.split('/')[0]) }),
+    permissions.require(actor, 'rotate', { namespace: namespaceOf(state.target) }),
   touches: ({ target, roles, readers, consumers }) => [
     ...touchedNames(target, readers, consumers),
     ...roles.map(newUserPath),

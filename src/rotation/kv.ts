@@ -5,7 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
-import { Namespace } from '../core/names.ts';
+import { namespaceOf } from '../core/names.ts';
 import type { DatabaseSide } from '../delivery/databases.ts';
 import { assertNotLockedOut, findDatabaseSide, isSetInDatabase, locksOut } from '../delivery/databases.ts';
 import { prepareDelivery } from '../delivery/prepare.ts';
@@ -93,7 +93,7 @@ function checkPermission({
   permissions,
   actor,
 }: Pick<StepContext<RotateState>, 'state' | 'permissions' | 'actor'>): void {
-  const namespace = Namespace.parse(state.target.split('/')[0]);
+  const namespace = namespaceOf(state.target);
   permissions.require(actor, 'rotate', { namespace, path: state.path });
   if (state.location !== undefined) permissions.require(actor, 'policy', { namespace, path: state.path });
 }

@@ -5,7 +5,7 @@ import { errorLines, sentence } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
-import { formatObjectName, Namespace, RoleName, VaultMount, VaultPath } from '../core/names.ts';
+import { formatObjectName, namespaceOf, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
@@ -150,7 +150,7 @@ export const rotateStaticRole = defineOperation({
   card: rotateRoleCard,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', {
-      namespace: Namespace.parse(state.target.split('/')[0]),
+      namespace: namespaceOf(state.target),
       role: state.role,
     }),
   touches: touchedByRole,

@@ -6,7 +6,7 @@ import type { Card, Step, Text } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
-import { Namespace, PropertyName, VaultPath } from '../core/names.ts';
+import { namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { plural } from '../core/text.ts';
 import type { PlanContext } from '../delivery/context.ts';
@@ -17,6 +17,7 @@ import type { RestartMode } from '../delivery/restart-decision.ts';
 import { provenMs } from '../delivery/state.ts';
 import type { Operation, OperationStatus, Operations, StepContext } from '../engine/operation.ts';
 import { defineOperation, lockWithRetry } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
 import { parseStored } from '../engine/unknown-fields.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo, singlePath } from '../permissions/visible-secrets.ts';
@@ -39,6 +40,7 @@ import {
   refusedOutcome,
   writingId,
 } from './value-request.ts';
+import { vaultLock } from './vault-lock.ts';
 import { versionCard } from './version-cards.ts';
 import {
   describeSubject,
@@ -53,8 +55,7 @@ import {
 /** Writes values that a person entered, and delivers them through External Secrets. */
 export function setOperation(pendingValues: PendingValues): Operation {
   return defineOperation({
-    kind: 'set',
-    state: SetState,
+    ...setType,
     card: setCard,
     check: checkSet,
     touches: touchedByVersion,
@@ -109,6 +110,8 @@ export const SetState = z.strictObject({
 });
 
 export type SetState = z.infer<typeof SetState>;
+
+export const setType = { kind: 'set', state: SetState };
 
 const planWords = { verb: 'set', doing: 'setting', done: 'changed', newFlags: ' --kind typed' } as const;
 
@@ -269,9 +272,13 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
     }
     const answered: AnsweredRequest = { subject: describeSubject(state), target: state.target, request };
     const writeOutcome = pendingValues.add(id, values).then((result) => outcomeOfWrite(result, answered));
-    const locks = [{ key: `${vault.identity}/${state.path}`, what: `setting ${state.target}` }];
-    const operationOutcome = operations
-      .start({ id, kind: 'set', state, actor, requestId, replyTo, locks })
+    const lock = vaultLock(vault, state.path, `setting ${state.target}`);
+    const operationOutcome = start(
+      { operations, actor, requestId, replyTo, operationId: id },
+      setType,
+      state,
+      [lock],
+    )
       .then((card) => outcomeOfCard(card, answered), refusedOutcome)
       .finally(() => pendingValues.drop(id));
     return Promise.race([writeOutcome, operationOutcome]);
@@ -294,7 +301,7 @@ export function checkSet({
   permissions,
   actor,
 }: Pick<StepContext<SetState>, 'state' | 'permissions' | 'actor'>): void {
-  const namespace = Namespace.parse(state.target.split('/')[0]);
+  const namespace = namespaceOf(state.target);
   permissions.require(actor, 'set', { namespace, path: state.path });
 }
 

@@ -1,0 +1,28 @@
+/** Starts an operation on behalf of a request, with a state that fits the operation's schema. */
+
+import type { z } from 'zod';
+import type { Card } from '../core/card.ts';
+import type { MessageRef } from '../ports/surface.ts';
+import type { Lock, Operations, OperationType, RequestContext } from './operation.ts';
+
+export interface StartContext extends Pick<RequestContext, 'actor' | 'requestId' | 'replyTo'> {
+  readonly operations: Pick<Operations, 'start'>;
+  /** The operation's ID, if it is not the request's. A request that is delivered twice must have the same one. */
+  readonly operationId?: string;
+  /** An earlier operation whose card this one's replaces, and that card's message if it is known. */
+  readonly replaces?: { readonly id: string; readonly messageRef: MessageRef | undefined };
+}
+
+/**
+ * Runs the operation to its end and returns its last card, or undefined if another replica already has this
+ * request. Throws already-at-work if another operation holds one of the locks.
+ */
+export function start<Schema extends z.ZodObject>(
+  { operations, actor, requestId, replyTo, operationId: id = requestId, replaces }: StartContext,
+  { kind }: OperationType<Schema>,
+  state: NoInfer<z.infer<Schema>>,
+  locks: readonly Lock[] = [],
+): Promise<Card | undefined> {
+  const predecessor = replaces && { continues: replaces.id, messageRef: replaces.messageRef };
+  return operations.start({ id, kind, state, actor, requestId, replyTo, locks, ...predecessor });
+}

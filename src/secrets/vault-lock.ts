@@ -1,0 +1,14 @@
+/** The lock that keeps two operations from changing the same place in Vault at once. */
+
+import type { Lock } from '../engine/operation.ts';
+import type { Vault } from '../ports/vault.ts';
+
+/** `place` is a KV path or a role's credentials path. `what` is shown to a user who has to wait for the lock. */
+export function vaultLock(vault: Pick<Vault, 'identity'>, place: string, what: string): Lock {
+  return { key: vaultLockKey(vault, place), what };
+}
+
+/** Other releases use the same keys during an upgrade, so the format must not change. */
+export function vaultLockKey(vault: Pick<Vault, 'identity'>, place: string): string {
+  return `${vault.identity}/${place}`;
+}

@@ -24,7 +24,7 @@ import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
 import { rotateBatch, stateOfDue } from './rotation/batch.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory, readerOf } from './rotation/inventory.ts';
-import { findMissingProperties } from './secrets/plan-write.ts';
+import { findMissingProperties } from './secrets/select-properties.ts';
 import type { Watch, WatchOptions } from './watch.ts';
 import { startWatch } from './watch.ts';
 

@@ -7,7 +7,7 @@ import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
-import { parseDays } from '../../src/secrets/metadata.ts';
+import { parseDays } from '../../src/secrets/rotation-policy.ts';
 
 export const activity = defineCommand({
   name: 'secret activity',

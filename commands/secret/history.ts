@@ -4,8 +4,8 @@ import { mentionActor } from '../../src/core/card.ts';
 import type { ResultEntry } from '../../src/core/result.ts';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
-import type { VersionRecord } from '../../src/secrets/metadata.ts';
-import { readProvenVersion, readVersionRecords } from '../../src/secrets/metadata.ts';
+import type { VersionRecord } from '../../src/secrets/version-metadata.ts';
+import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
 /** Reads metadata only. */
 export const history = defineCommand({

@@ -20,9 +20,9 @@ import {
   locationWords,
   readLocations,
 } from '../../src/secrets/locations.ts';
-import { parseDays, rotationPolicyPatch } from '../../src/secrets/metadata.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { assertUnprotected } from '../../src/secrets/protection.ts';
+import { parseDays, rotationPolicyPatch } from '../../src/secrets/rotation-policy.ts';
 
 const args = z
   .object({

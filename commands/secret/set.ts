@@ -13,12 +13,17 @@ import {
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
-import type { SetByHandState, SetOptions, SetRequest, SetState } from '../../src/secrets/set.ts';
-import { commandByHand, planSet, setByHand, setType } from '../../src/secrets/set.ts';
+import { commandByHand } from '../../src/secrets/command-by-hand.ts';
+import type { SetOptions } from '../../src/secrets/plan-set.ts';
+import { planSet } from '../../src/secrets/plan-set.ts';
+import type { SetRequest } from '../../src/secrets/set.ts';
+import { setByHand } from '../../src/secrets/set-by-hand.ts';
+import type { SetByHandState, SetState } from '../../src/secrets/set-state.ts';
+import { setType } from '../../src/secrets/set-state.ts';
 import type { ValueSubject } from '../../src/secrets/value-request.ts';
 import { valueLinkCard } from '../../src/secrets/value-request.ts';
 import { vaultLockKey } from '../../src/secrets/vault-lock.ts';
-import { describeSubject } from '../../src/secrets/write.ts';
+import { describeSubject } from '../../src/secrets/version-state.ts';
 
 /** How long a person has to write the value with Vault's own CLI. */
 const byHandTimeoutMs = 60 * 60_000;

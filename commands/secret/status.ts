@@ -28,13 +28,14 @@ import type { ActiveLogin } from '../../src/secrets/active-login.ts';
 import { readActiveLogin } from '../../src/secrets/active-login.ts';
 import type { StoredLocation } from '../../src/secrets/locations.ts';
 import { locationWords, readLocations } from '../../src/secrets/locations.ts';
-import type { RotationPolicy } from '../../src/secrets/metadata.ts';
-import { readProvenVersion, readRotationPolicies, readVersionRecords } from '../../src/secrets/metadata.ts';
 import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import type { Newest, NewestVersion } from '../../src/secrets/newest.ts';
 import { hasRead, isBehind, newestPassword, newestUser, newestVersion } from '../../src/secrets/newest.ts';
-import { propertiesNamedByReaders } from '../../src/secrets/plan-write.ts';
+import type { RotationPolicy } from '../../src/secrets/rotation-policy.ts';
+import { readRotationPolicies } from '../../src/secrets/rotation-policy.ts';
+import { propertiesNamedByReaders } from '../../src/secrets/select-properties.ts';
 import { expiryLines } from '../../src/secrets/version-expiry.ts';
+import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
 /** Reads no value, only Vault's metadata, the cache and the Certificate. */
 export const status = defineCommand({

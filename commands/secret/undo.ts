@@ -7,8 +7,9 @@ import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
 import { undeleteCommand } from '../../src/ports/vault.ts';
-import { readProvenBefore, readProvenVersion } from '../../src/secrets/metadata.ts';
-import { planSet, restoreCommand } from '../../src/secrets/set.ts';
+import { restoreCommand } from '../../src/secrets/command-by-hand.ts';
+import { planSet } from '../../src/secrets/plan-set.ts';
+import { readProvenBefore, readProvenVersion } from '../../src/secrets/version-metadata.ts';
 import { switchLogins } from './rotate.ts';
 import { byHand } from './set.ts';
 

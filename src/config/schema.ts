@@ -19,7 +19,7 @@ import { isTimeZone } from '../core/time.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';
 import { weekdays } from '../rotation/reminder.ts';
-import { maxVersionRecords } from '../secrets/metadata.ts';
+import { maxVersionRecords } from '../secrets/version-metadata.ts';
 
 /** Where to read a secret when it is needed. The secret is never in the configuration itself. */
 export const secretSource = z

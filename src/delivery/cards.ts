@@ -5,10 +5,8 @@ import { capitalise } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
-import type { DatabaseUserProgress } from './databases.ts';
-import { isUnfinished } from './databases.ts';
-import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
-import { formatWorkload, isUpToDate } from './state.ts';
+import type { ConsumerProgress, DatabaseUserProgress, DeliveryState, ReaderProgress } from './state.ts';
+import { formatWorkload, isUnfinished, isUpToDate } from './state.ts';
 
 const readerStates: Record<ReaderProgress['state'], StepState> = {
   waiting: 'waiting',

@@ -4,9 +4,9 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { RolloutBaseline } from '../ports/workloads.ts';
-import { isUnfinished, noteSeenSecrets } from './databases.ts';
+import { noteSeenSecrets } from './await-databases.ts';
 import type { DeliveryState } from './state.ts';
-import { ConsumerProgress } from './state.ts';
+import { ConsumerProgress, isUnfinished } from './state.ts';
 
 export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): RolloutBaseline['workload'] {
   return { kind, namespace, name };

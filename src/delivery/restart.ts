@@ -9,10 +9,10 @@ import type { StepContext } from '../engine/operation.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { RolloutOutcome, WorkloadName } from '../ports/workloads.ts';
 import { isReconciled } from '../ports/workloads.ts';
-import { awaitDatabases, canLogIn, isUnfinished } from './databases.ts';
+import { awaitDatabases, canLogIn } from './await-databases.ts';
 import { workloadNameOf } from './prepare.ts';
 import type { DeliveryState } from './state.ts';
-import { ConsumerProgress, isUpToDate } from './state.ts';
+import { ConsumerProgress, isUnfinished, isUpToDate } from './state.ts';
 import { retryOnConflict } from './sync.ts';
 
 const maxConcurrentRestarts = 8;

@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import { formatObjectName, Namespace, namespaceOf, ResourceName } from '../core/names.ts';
+import { databaseKinds } from '../ports/databases.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
-import type { DatabaseUserProgress } from './databases.ts';
 
 /** The part of an operation's state that is about delivering a version. */
 export interface DeliveryState {
@@ -98,4 +98,31 @@ export function touchedNames(
   const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(({ namespace }) => namespace);
   return [...new Set([target, namespaceOf(target), ...names, ...names.map(namespaceOf), ...restarted])];
+}
+
+/** The progress of a database's user whose password an operator sets from a reader's Secret. */
+export const DatabaseUserProgress = z.strictObject({
+  namespace: Namespace,
+  name: ResourceName,
+  kind: z.enum(databaseKinds),
+  user: z.string(),
+  /** `CloudNativePG` */
+  operator: z.string(),
+  /** `PostgreSQL` */
+  server: z.string(),
+  reader: z.string(),
+  /** The version of the Secret that the operator had seen before it changed; `none` if it had seen none. */
+  before: z.string().optional(),
+  /** Whether the Secret may have changed before anybody looked: then no change is no proof. */
+  mayBeSet: z.boolean().optional(),
+  state: z.enum(['waiting', 'working', 'set', 'unprovable', 'failed', 'late', 'gone', 'skipped']),
+  why: z.string().optional(),
+  tookMs: z.number().optional(),
+});
+
+export type DatabaseUserProgress = z.infer<typeof DatabaseUserProgress>;
+
+/** Whether there is still something to do. */
+export function isUnfinished({ state }: { readonly state: string }): boolean {
+  return state === 'waiting' || state === 'working';
 }

@@ -9,9 +9,8 @@ import { formatObjectName } from '../core/names.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { SyncOutcome } from '../ports/secret-sync.ts';
 import { notLiveReason } from '../ports/secret-sync.ts';
-import { isUnfinished } from './databases.ts';
 import type { DeliveryState } from './state.ts';
-import { ReaderProgress } from './state.ts';
+import { isUnfinished, ReaderProgress } from './state.ts';
 
 /**
  * Retries conflicts: another secret of the same app may be delivered at the same moment. What its mark

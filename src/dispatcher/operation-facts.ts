@@ -1,8 +1,12 @@
 import { RenewState } from '../certificates/renew-state.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
-import type { DatabaseUserProgress } from '../delivery/databases.ts';
-import type { ConsumerProgress, DeliveryState, ReaderProgress } from '../delivery/state.ts';
+import type {
+  ConsumerProgress,
+  DatabaseUserProgress,
+  DeliveryState,
+  ReaderProgress,
+} from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { BatchState } from '../rotation/batch.ts';
@@ -10,7 +14,7 @@ import { DualLoginState } from '../rotation/dual-login.ts';
 import { DynamicRoleState } from '../rotation/dynamic-role.ts';
 import { RotateState } from '../rotation/kv.ts';
 import { StaticRoleState } from '../rotation/static-role.ts';
-import { SetByHandState, SetState } from '../secrets/set.ts';
+import { SetByHandState, SetState } from '../secrets/set-state.ts';
 import { SyncState } from '../secrets/sync-state.ts';
 
 /* Derives the facts of a command's result from the state of its operation. */

@@ -5,7 +5,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
 import type { GitHost } from '../ports/git-host.ts';
-import type { ApprovedProperties } from '../secrets/set.ts';
+import type { ApprovedProperties } from '../secrets/plan-set.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
 import type { PublicText } from './leak-check.ts';
 import { assertNotPublished } from './leak-check.ts';

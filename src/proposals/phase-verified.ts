@@ -4,7 +4,7 @@ import type { Call } from '../core/call.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
 import type { CommitId } from '../core/names.ts';
 import { start } from '../engine/start.ts';
-import { existingProperties } from '../secrets/write.ts';
+import { existingProperties } from '../secrets/existing-keys.ts';
 import { applyType } from './apply.ts';
 import { applyCommit } from './deploy-commit.ts';
 import {

@@ -7,7 +7,7 @@ import { readersForDatabases } from '../delivery/databases.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
-import { existingProperties } from '../secrets/write.ts';
+import { existingProperties } from '../secrets/existing-keys.ts';
 import type { Login } from './database-login.ts';
 import { findCluster, loginRefused, planLogin } from './database-login.ts';
 import type { ProposalFacts } from './manifests/manifests.ts';

@@ -13,7 +13,7 @@ import { BranchName, PropertyName, RepoPath } from '../core/names.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import type { Vault } from '../ports/vault.ts';
-import { existingProperties } from '../secrets/write.ts';
+import { existingProperties } from '../secrets/existing-keys.ts';
 import { firstApproval } from './approval.ts';
 import { findReviewers } from './approvers.ts';
 import { commitMessage } from './manifests/describe.ts';

@@ -9,6 +9,7 @@ import { plural } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { lockWithRetry } from '../engine/operation.ts';
 import type { SecretValues, Vault } from '../ports/vault.ts';
+import { recordAuthor } from '../secrets/record-version.ts';
 import type { PublicKey, ValueSource } from '../secrets/sources.ts';
 import {
   createValues,
@@ -17,7 +18,7 @@ import {
   userProvidedNames,
   valueSourcesPatch,
 } from '../secrets/sources.ts';
-import { isWriteFinished, recordAuthor, writeValues } from '../secrets/write.ts';
+import { isWriteFinished, writeValues } from '../secrets/write.ts';
 import type { ApplyState, ProposalProgress, StepProgress } from './proposal.ts';
 
 /** Describes the write that follows the merge, as a step for the card. */

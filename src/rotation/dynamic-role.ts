@@ -16,12 +16,18 @@ import {
   syncAction,
 } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import { DatabaseUserProgress } from '../delivery/databases.ts';
 import { prepareDelivery } from '../delivery/prepare.ts';
 import { confirmRegeneration } from '../delivery/regeneration.ts';
 import { restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import { ConsumerProgress, isUpToDate, provenMs, ReaderProgress, touchedNames } from '../delivery/state.ts';
+import {
+  ConsumerProgress,
+  DatabaseUserProgress,
+  isUpToDate,
+  provenMs,
+  ReaderProgress,
+  touchedNames,
+} from '../delivery/state.ts';
 import { syncReaders } from '../delivery/sync.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';

@@ -13,8 +13,9 @@ import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretMetadata, StaticRole, StaticRoleStatus, Vault } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import type { RotationPolicy } from '../secrets/metadata.ts';
-import { readRotationPolicies, readVersionRecords } from '../secrets/metadata.ts';
+import type { RotationPolicy } from '../secrets/rotation-policy.ts';
+import { readRotationPolicies } from '../secrets/rotation-policy.ts';
+import { readVersionRecords } from '../secrets/version-metadata.ts';
 import { RolePolicies, RolePolicy, roleRotationPolicy } from './role-policies.ts';
 
 interface PathSurvey {

@@ -6,8 +6,9 @@ import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
+import { assertNotLockedOut } from '../delivery/database-refusals.ts';
 import type { DatabaseSide } from '../delivery/databases.ts';
-import { assertNotLockedOut, findDatabaseSide, isSetInDatabase, locksOut } from '../delivery/databases.ts';
+import { findDatabaseSide, isSetInDatabase, locksOut } from '../delivery/databases.ts';
 import { prepareDelivery } from '../delivery/prepare.ts';
 import { restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
@@ -23,7 +24,6 @@ import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from '.
 import type { Location, RotationLocation, StoredLocation } from '../secrets/locations.ts';
 import { locationsPatch, readLocations, rotationLocations } from '../secrets/locations.ts';
 import type { MetadataPatch } from '../secrets/metadata.ts';
-import { findKeyPair, readRecipe, recipesPatch } from '../secrets/metadata.ts';
 import {
   chooseKey,
   findStructuredKeys,
@@ -35,14 +35,10 @@ import type { VersionContext } from '../secrets/plan-write.ts';
 import { planVersion } from '../secrets/plan-write.ts';
 import type { Protection } from '../secrets/protection.ts';
 import { assertUnprotected, findProtections } from '../secrets/protection.ts';
+import { findKeyPair, readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
 import { versionCard } from '../secrets/version-cards.ts';
-import {
-  recordProvenVersion,
-  syncVersion,
-  touchedByVersion,
-  versionFields,
-  writeVersion,
-} from '../secrets/write.ts';
+import { touchedByVersion, versionFields } from '../secrets/version-state.ts';
+import { recordProvenVersion, syncVersion, writeVersion } from '../secrets/version-steps.ts';
 
 /** Holds the recipes for the new values, never the values themselves. */
 export const RotateState = z.strictObject({

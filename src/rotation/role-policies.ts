@@ -10,8 +10,8 @@ import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 import type { StaticRole, StaticRoleStatus } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import type { RotationPolicy } from '../secrets/metadata.ts';
-import { maxDays } from '../secrets/metadata.ts';
+import type { RotationPolicy } from '../secrets/rotation-policy.ts';
+import { maxDays } from '../secrets/rotation-policy.ts';
 
 /** How often the password of a role is to be rotated that Vault itself sets in a database. */
 export const RolePolicy = z.strictObject({

@@ -21,7 +21,7 @@ import {
   syncAction,
 } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import { assertAllFollow, assertNoneFails, DatabaseUserProgress } from '../delivery/databases.ts';
+import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
 import type { DeliveryPlan } from '../delivery/plan.ts';
 import { describeFinal, planReaders } from '../delivery/plan.ts';
 import { prepareDelivery } from '../delivery/prepare.ts';
@@ -29,7 +29,14 @@ import { confirmRegeneration } from '../delivery/regeneration.ts';
 import { mayRestart, restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode, RestartRules } from '../delivery/restart-decision.ts';
 import { planConsumers } from '../delivery/restart-decision.ts';
-import { ConsumerProgress, isUpToDate, provenMs, ReaderProgress, touchedNames } from '../delivery/state.ts';
+import {
+  ConsumerProgress,
+  DatabaseUserProgress,
+  isUpToDate,
+  provenMs,
+  ReaderProgress,
+  touchedNames,
+} from '../delivery/state.ts';
 import { syncReaders } from '../delivery/sync.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';

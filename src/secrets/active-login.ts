@@ -12,8 +12,13 @@ import type { DualLogin, DualLoginSide, SyncedSecret } from '../ports/secret-syn
 import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import type { LoginRecord } from './metadata.ts';
-import { changingLoginPatch, loginRecordPatch, readChangingLogin, readLoginRecord } from './metadata.ts';
+import type { LoginRecord } from './login-metadata.ts';
+import {
+  changingLoginPatch,
+  loginRecordPatch,
+  readChangingLogin,
+  readLoginRecord,
+} from './login-metadata.ts';
 
 /*
  * Two users of one database take turns, so that a new password works before the old one ends: Vault sets it for the user that no

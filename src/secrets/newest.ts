@@ -11,7 +11,7 @@ import { credentialsPath } from '../ports/vault.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { isTurnProven } from './active-login.ts';
-import { readProvenVersion, readSeenSecrets, readVersionRecords } from './metadata.ts';
+import { readProvenVersion, readSeenSecrets, readVersionRecords } from './version-metadata.ts';
 
 /** The newest value of a path or of a database's role, and what is known of its delivery. */
 export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {

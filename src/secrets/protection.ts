@@ -8,7 +8,7 @@ import type { Ports } from '../engine/operation.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, locations, readLocations } from './locations.ts';
 import type { CustomMetadata } from './metadata.ts';
-import { hasUnreadableRecipe } from './metadata.ts';
+import { hasUnreadableRecipe } from './recipe-metadata.ts';
 
 /** Why a key is left alone, and what to do about it. */
 export type Protection = Pick<ErrorDetails, 'code' | 'wrong' | 'next'>;

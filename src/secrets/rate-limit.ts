@@ -5,7 +5,7 @@ import { dayMs, describeDuration } from '../core/time.ts';
 import type { Settings } from '../engine/operation.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
-import { readProvenVersion, readWriteTimes } from './metadata.ts';
+import { readProvenVersion, readWriteTimes } from './version-metadata.ts';
 
 /** `rotate`, `rotating`, `rotated`, and the flags for `/secret new` to propose a property that nothing reads yet. */
 export interface VersionPlanWords {

@@ -8,7 +8,7 @@ import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from '.
 import type { KeyPairKind } from './key-pairs.ts';
 import { createKeyPairRecipe, generateKeyPair, keyPairKinds, keyPairNames } from './key-pairs.ts';
 import type { MetadataPatch } from './metadata.ts';
-import { keyPairsPatch, recipesPatch } from './metadata.ts';
+import { keyPairsPatch, recipesPatch } from './recipe-metadata.ts';
 
 /** Where the value of a requested property comes from. Stored in journals, so it has no value in it. */
 export const ValueSource = z.discriminatedUnion('by', [

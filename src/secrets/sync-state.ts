@@ -2,8 +2,7 @@
 
 import { z } from 'zod';
 import { RoleName, VaultMount, VaultPath } from '../core/names.ts';
-import { DatabaseUserProgress } from '../delivery/databases.ts';
-import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
+import { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../delivery/state.ts';
 
 export const SyncState = z.strictObject({
   target: z.string(),

@@ -2,19 +2,20 @@ import { isRecoverable } from '../core/interruption.ts';
 import type { Namespace } from '../core/names.ts';
 import { fetchPolicyStatuses } from '../delivery/admission.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import {
-  DatabaseUserProgress,
-  findDatabaseSide,
-  isUnfinished,
-  planDatabaseUsers,
-} from '../delivery/databases.ts';
+import { findDatabaseSide, planDatabaseUsers } from '../delivery/databases.ts';
 import { planReaders } from '../delivery/plan.ts';
 import { prepareDelivery, takeOverFromReloader } from '../delivery/prepare.ts';
 import { confirmRegeneration } from '../delivery/regeneration.ts';
 import { mayRestart, restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import { keepsPreviousValue, planConsumers } from '../delivery/restart-decision.ts';
-import { formatWorkload, runsEverywhere, touchedNames } from '../delivery/state.ts';
+import {
+  DatabaseUserProgress,
+  formatWorkload,
+  isUnfinished,
+  runsEverywhere,
+  touchedNames,
+} from '../delivery/state.ts';
 import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
@@ -22,12 +23,12 @@ import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { readActiveLogin, recordProvenLogin } from './active-login.ts';
-import { databaseUserKey } from './metadata.ts';
 import type { Newest, NewestVersion } from './newest.ts';
 import { firstMark, isBehind, isRestartedByHand, newestPassword, newestVersion } from './newest.ts';
+import { recordProven } from './record-version.ts';
 import { syncCard } from './sync-cards.ts';
 import { SyncState } from './sync-state.ts';
-import { recordProven } from './write.ts';
+import { databaseUserKey } from './version-metadata.ts';
 
 /** Finds what has to read a secret again, and what has to restart for its newest version. Changes nothing. */
 export async function planSync(

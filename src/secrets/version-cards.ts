@@ -17,8 +17,8 @@ import {
 import type { DeliveryState } from '../delivery/state.ts';
 import { isUpToDate } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import type { VersionState } from './write.ts';
-import { describeProperties, describeSubject } from './write.ts';
+import type { VersionState } from './version-state.ts';
+import { describeProperties, describeSubject } from './version-state.ts';
 
 /** What differs between the operations that write a version. */
 export interface VersionWords {

@@ -1,24 +1,15 @@
 import { z } from 'zod';
 import { backoff } from '../core/backoff.ts';
-import type { Call } from '../core/call.ts';
-import { retryDuringElection, retryWhileUnavailable, settleAll } from '../core/call.ts';
-import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
-import { isInterruption, isRecoverableOrFrozen } from '../core/interruption.ts';
+import { retryDuringElection } from '../core/call.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
-import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
-import { nameOrCount } from '../core/text.ts';
-import { DatabaseUserProgress } from '../delivery/databases.ts';
-import type { DeliveryState } from '../delivery/state.ts';
-import { ConsumerProgress, ReaderProgress, runsEverywhere, touchedNames } from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { Touched } from '../permissions/freeze-scope.ts';
 import type { KeyTree, SecretValues, Vault } from '../ports/vault.ts';
-import type { MetadataPatch } from './metadata.ts';
-import { lastRotationPatch, provenVersionPatch, seenSecretsPatch, versionRecordPatch } from './metadata.ts';
+import { existingKeys } from './existing-keys.ts';
 import type { KeyChoice } from './nested-keys.ts';
-import { isNestedKey, nestValues, readKeyTree } from './nested-keys.ts';
+import { isNestedKey, nestValues } from './nested-keys.ts';
 
 /**
  * intended: a request may have been sent, and may have succeeded. unknown: there is a new version, and we
@@ -206,34 +197,6 @@ async function assertNew(
   });
 }
 
-/** The properties of a path's newest version; none if there is no path, or if that version was deleted. */
-export async function existingProperties(
-  vault: Pick<Vault, 'properties'>,
-  path: VaultPath,
-  call: Call,
-): Promise<readonly PropertyName[]> {
-  try {
-    return await vault.properties(path, call);
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return [];
-    throw error;
-  }
-}
-
-/** Like `existingProperties`, including the keys inside objects. */
-export async function existingKeys(
-  vault: Pick<Vault, 'versionKeys'>,
-  path: VaultPath,
-  call: Call,
-): Promise<KeyTree> {
-  try {
-    return await readKeyTree(vault, path, call);
-  } catch (error) {
-    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return new Map();
-    throw error;
-  }
-}
-
 async function valuesLost(
   { vault, save }: WriteContext,
   { path, target }: WriteOptions,
@@ -258,165 +221,4 @@ function noAnswer({ vault }: WriteContext, options: WriteOptions): ChatelaineErr
     state: 'A new version may have been written or not.',
     next: say`Before you ask again, check the version: ${suggest(`/secret status ${target}`)}`,
   });
-}
-
-/** How long Vault may be unavailable before we give up recording who wrote a version. */
-const recordTimeoutMs = 20_000;
-
-export interface AuthorRequest {
-  readonly path: VaultPath;
-  readonly write: WriteProgress;
-  readonly properties: readonly PropertyName[];
-  /** More to remember about them, given what custom_metadata has now. */
-  readonly more?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
-}
-
-/**
- * Records in custom_metadata who had a version written. Safe to repeat. If that fails, returns the reason for
- * the card, and the operation continues: the value is already in Vault.
- */
-export async function recordAuthor(
-  context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, properties, more = () => ({}) }: AuthorRequest,
-): Promise<string | undefined> {
-  if (write.version === undefined) return undefined;
-  const record = {
-    version: write.version,
-    actor: write.state === 'written' ? context.actor.id : '?',
-    operation: context.id,
-    at: `${new Date(context.clock.now()).toISOString().slice(0, 19)}Z`,
-  };
-  const call = context.within(recordTimeoutMs);
-  const ask = <T>(work: () => Promise<T>): Promise<T> => retryWhileUnavailable(context.clock, call, work);
-  try {
-    const metadata = await ask(() => context.vault.metadata(path, call));
-    const change = {
-      ...versionRecordPatch(metadata.custom, record),
-      ...lastRotationPatch(metadata, properties, record),
-      ...more(metadata.custom),
-    };
-    await ask(() => context.vault.annotate(path, change, call));
-    return undefined;
-  } catch (error) {
-    if (isInterruption(error, context.call)) throw error;
-    context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
-    return isKnownError(error) ? error.wrong : 'a fault of Chatelaine itself';
-  }
-}
-
-/** Records that everything in this cluster has a version. A failure is only logged. */
-export async function recordProven(
-  context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
-  path: VaultPath,
-  version: number,
-  before?: number,
-): Promise<void> {
-  const call = context.within(recordTimeoutMs);
-  try {
-    await retryWhileUnavailable(context.clock, call, () =>
-      context.vault.annotate(path, provenVersionPatch(version, before), call),
-    );
-  } catch (error) {
-    if (isInterruption(error, context.call)) throw error;
-    context.log.warn(
-      { operation: context.id, path, reason: describeUnknown(error) },
-      'proven version not recorded',
-    );
-  }
-}
-
-/** The state of an operation that writes a version and delivers it, for its steps and its card. */
-export interface VersionState extends DeliveryState {
-  readonly target: string;
-  readonly mount: string;
-  readonly path: VaultPath;
-  readonly properties: readonly KeyChoice[];
-  readonly reason?: string | undefined;
-  readonly before: number;
-  readonly write: WriteProgress;
-  readonly lastProvenVersion?: number | undefined;
-  readonly recorded?: boolean | undefined;
-  readonly unrecorded?: string | undefined;
-}
-
-/** The schema of `VersionState`. No value, and nothing that a value could be derived from. */
-export const versionFields = {
-  /** `media/jellyfin` */
-  target: z.string(),
-  /** `kv` */
-  mount: z.string(),
-  path: VaultPath,
-  reason: z.string().optional(),
-  /** The version when the operation was planned; the write is refused if there is a newer one. */
-  before: z.int(),
-  write: WriteProgress,
-  readers: z.array(ReaderProgress),
-  databaseUsers: z.array(DatabaseUserProgress).default([]),
-  consumers: z.array(ConsumerProgress),
-  syncMs: z.number(),
-  rolloutMs: z.number(),
-  /** The last version that was proven before. */
-  lastProvenVersion: z.int().optional(),
-  /** Whether custom_metadata says who wrote this version. */
-  recorded: z.boolean().optional(),
-  /** Why custom_metadata doesn't say who wrote it, for the card. */
-  unrecorded: z.string().optional(),
-};
-
-/** `api-key of media/jellyfin`. */
-export function describeSubject(state: Pick<VersionState, 'properties' | 'target'>): string {
-  return `${describeProperties(state)} of ${state.target}`;
-}
-
-/** `api-key`, `user and password`, `5 values`. */
-export function describeProperties({ properties }: Pick<VersionState, 'properties'>): string {
-  return nameOrCount(
-    properties.map(({ name }) => name),
-    'value',
-  );
-}
-
-/** For freezes. */
-export function touchedByVersion({ target, path, readers, consumers }: VersionState): Touched {
-  return [...touchedNames(target, readers, consumers), path];
-}
-
-/** Writes the version that such an operation is about; see `writeValues`. */
-export function writeVersion(
-  context: StepContext<VersionState>,
-  values: SecretValues | undefined,
-): Promise<void> {
-  const { target, path, before, properties } = context.state;
-  return writeValues(context, values, { target, path, expected: before, keys: properties });
-}
-
-async function recordVersion(
-  context: StepContext<VersionState>,
-  more?: AuthorRequest['more'],
-): Promise<void> {
-  const { path, write, properties, databaseUsers } = context.state;
-  const names = properties.map(({ name }) => name);
-  const unrecorded = await recordAuthor(context, {
-    path,
-    write,
-    properties: names,
-    more: (custom) => ({
-      ...(write.version === undefined ? {} : seenSecretsPatch(custom, write.version, databaseUsers)),
-      ...more?.(custom),
-    }),
-  });
-  context.show(unrecorded === undefined ? { recorded: true } : { unrecorded });
-}
-
-/** Has all readers sync the version, and records at the same time who wrote it. Safe to repeat. */
-export function syncVersion(context: StepContext<VersionState>, more?: AuthorRequest['more']): Promise<void> {
-  return settleAll([recordVersion(context, more), syncReaders(context)]);
-}
-
-/** Records the version as proven if it runs everywhere. */
-export async function recordProvenVersion(context: StepContext<VersionState>): Promise<void> {
-  const { readers, write, path, lastProvenVersion } = context.state;
-  const isProven = readers.length > 0 && runsEverywhere(context.state);
-  if (isProven && write.version !== undefined)
-    await recordProven(context, path, write.version, lastProvenVersion);
 }

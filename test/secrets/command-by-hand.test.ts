@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { commandByHand } from '../../src/secrets/set.ts';
+import { commandByHand } from '../../src/secrets/command-by-hand.ts';
 
 /* The commands that cards show, run by the shell that people have, with a program that tells what it is given. */
 

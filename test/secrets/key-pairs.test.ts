@@ -17,7 +17,7 @@ import {
   keyPairKinds,
   keyPairNames,
 } from '../../src/secrets/key-pairs.ts';
-import { findKeyPair, keyPairsPatch } from '../../src/secrets/metadata.ts';
+import { findKeyPair, keyPairsPatch } from '../../src/secrets/recipe-metadata.ts';
 import { seededRandom } from '../support/seeded-random.ts';
 
 const run = promisify(execFile);

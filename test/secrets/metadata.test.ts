@@ -1,17 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PropertyName } from '../../src/core/names.ts';
+import { entriesPatch, readEntries } from '../../src/secrets/metadata.ts';
+import type { VersionRecord } from '../../src/secrets/version-metadata.ts';
 import {
-  entriesPatch,
   maxVersionRecords,
   provenVersionPatch,
-  readEntries,
   readProvenVersion,
   readVersionRecords,
   readWriteTimes,
-  type VersionRecord,
   versionRecordPatch,
-} from '../../src/secrets/metadata.ts';
+} from '../../src/secrets/version-metadata.ts';
 
 /** KV v2 treats a PATCH of custom_metadata as a JSON merge patch (RFC 7396). */
 function merge(custom: Readonly<Record<string, string>>, change: Readonly<Record<string, string | null>>) {

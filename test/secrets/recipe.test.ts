@@ -1,16 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName } from '../../src/core/names.ts';
-import {
-  type Alphabet,
-  charactersFor,
-  createRecipe,
-  describeRecipe,
-  entropyBits,
-  type Recipe,
-  type ValueKind,
-} from '../../src/secrets/generate.ts';
-import { readRecipe, recipesPatch } from '../../src/secrets/metadata.ts';
+import type { Alphabet, Recipe, ValueKind } from '../../src/secrets/generate.ts';
+import { charactersFor, createRecipe, describeRecipe, entropyBits } from '../../src/secrets/generate.ts';
+import { readRecipe, recipesPatch } from '../../src/secrets/recipe-metadata.ts';
 
 function problemOf(asked: { kind?: ValueKind; length?: number; alphabet?: Alphabet }): string {
   try {

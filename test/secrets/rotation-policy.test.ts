@@ -6,8 +6,8 @@ import {
   parseDays,
   readRotationPolicies,
   rotationPolicyPatch,
-  versionRecordPatch,
-} from '../../src/secrets/metadata.ts';
+} from '../../src/secrets/rotation-policy.ts';
+import { versionRecordPatch } from '../../src/secrets/version-metadata.ts';
 
 const name = (text: string): PropertyName => PropertyName.parse(text);
 

@@ -1,9 +1,10 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { homelab } from '../../../playground/vault/seed.ts';
-import { startVault, type VaultStandIn } from '../../../playground/vault/stand-in.ts';
+import type { VaultStandIn } from '../../../playground/vault/stand-in.ts';
+import { startVault } from '../../../playground/vault/stand-in.ts';
 import { PropertyName } from '../../../src/core/names.ts';
 import { readLocations } from '../../../src/secrets/locations.ts';
-import { readVersionRecords } from '../../../src/secrets/metadata.ts';
+import { readVersionRecords } from '../../../src/secrets/version-metadata.ts';
 
 let standIn: VaultStandIn;
 beforeEach(async () => {

@@ -1,0 +1,89 @@
+/** Waits until database operators have set a new password. */
+
+import { retryWhileUnavailable, settleAll } from '../core/call.ts';
+import type { StepContext } from '../engine/operation.ts';
+import { DatabaseUserProgress, isUnfinished } from './state.ts';
+
+interface DatabasesState {
+  readonly databaseUsers: DatabaseUserProgress[];
+  readonly syncMs: number;
+}
+
+const noSecretSeen = 'none';
+
+/** How long an unreachable API server may delay the write. */
+const lookMs = 20_000;
+
+/** Without it nothing is written: nobody could tell when the database has the new password. `anew`: those noted before, too. */
+export async function noteSeenSecrets(
+  context: StepContext<DatabasesState>,
+  anew: 'anew' | 'missing' = 'missing',
+): Promise<DatabaseUserProgress[]> {
+  const call = context.within(lookMs);
+  return Promise.all(
+    context.state.databaseUsers.map(async (each) => {
+      if (anew === 'missing' && each.before !== undefined) return each;
+      const seen = await retryWhileUnavailable(context.clock, call, () =>
+        context.databases.seenSecret(each, call),
+      );
+      return { ...each, before: seen ?? noSecretSeen };
+    }),
+  );
+}
+
+/**
+ * Waits until the databases have the new password: an app that restarts earlier couldn't log in. Safe to repeat: the
+ * operators set it by themselves. `updated`: the readers whose Secrets have it.
+ */
+export async function awaitDatabases(
+  context: StepContext<DatabasesState>,
+  updated: ReadonlySet<string>,
+): Promise<void> {
+  const databaseUsers = [...context.state.databaseUsers];
+  const update = (index: number, next: DatabaseUserProgress): void => {
+    databaseUsers[index] = next;
+    context.show({ databaseUsers: [...databaseUsers] });
+  };
+  await settleAll(
+    databaseUsers.map(async (each, index) => {
+      if (!isUnfinished(each)) return;
+      if (!updated.has(each.reader)) {
+        update(index, { ...each, state: 'skipped', why: `${each.reader} has not taken the new version` });
+        return;
+      }
+      update(index, { ...each, state: 'working' });
+      const started = context.clock.monotonic();
+      const outcome = await awaitPassword(context, each);
+      update(index, { ...each, ...outcome, tookMs: Math.round(context.clock.monotonic() - started) });
+    }),
+  );
+}
+
+/** The operators were seen to notice a changed Secret within a tenth of a second. */
+const unchangedMs = 5_000;
+
+async function awaitPassword(
+  context: StepContext<DatabasesState>,
+  user: DatabaseUserProgress,
+): Promise<Pick<DatabaseUserProgress, 'state' | 'why'>> {
+  const { databases, state } = context;
+  const before = user.before === noSecretSeen ? undefined : user.before;
+  if (user.mayBeSet === true) {
+    const early = await databases.awaitPassword(user, before, context.within(unchangedMs));
+    if (early.state === 'late' && early.isUnchanged === true) return maybeSetBefore(user);
+    if (early.state !== 'late') return early;
+  }
+  const outcome = await databases.awaitPassword(user, before, context.within(state.syncMs));
+  if (user.mayBeSet === true && outcome.state === 'late' && outcome.isUnchanged === true)
+    return maybeSetBefore(user);
+  return { state: outcome.state, ...('why' in outcome ? { why: outcome.why } : {}) };
+}
+
+function maybeSetBefore({ operator }: DatabaseUserProgress): Pick<DatabaseUserProgress, 'state' | 'why'> {
+  return { state: 'unprovable', why: `${operator} saw no new password, so it may have been set before` };
+}
+
+/** Whether pods that start now can log in, as far as can be told. */
+export function canLogIn({ databaseUsers }: Pick<DatabasesState, 'databaseUsers'>): boolean {
+  return databaseUsers.every(({ state }) => state === 'set' || state === 'unprovable');
+}

@@ -1,0 +1,148 @@
+/** Refuses a new password that would lock apps out of their database. */
+
+import { ChatelaineError } from '../core/errors.ts';
+import type { Wording } from '../core/message.ts';
+import { say, suggest } from '../core/message.ts';
+import type { ObjectName, PropertyName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import type { DatabaseUser } from '../ports/databases.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { SecretValues } from '../ports/vault.ts';
+import type { WorkloadKind } from '../ports/workloads.ts';
+import { reconcilerOf } from '../ports/workloads.ts';
+import type { DatabaseSide } from './databases.ts';
+
+/** Throws not-rotatable, with what to do instead, if `locksOut` is true for one of the properties. `existing`: what Vault has. */
+export function assertNotLockedOut(
+  target: string,
+  { users, atStart }: DatabaseSide,
+  existing: readonly PropertyName[],
+): void {
+  const refuse = (wrong: string, next: Wording): ChatelaineError =>
+    new ChatelaineError({
+      code: 'not-rotatable',
+      doing: `rotating ${target}`,
+      wrong,
+      state: 'Nothing changed.',
+      next,
+    });
+  const named = users.find(({ username }) => username.length > 0);
+  if (named !== undefined) {
+    const { username, server, operator, kind, user } = named;
+    throw refuse(
+      `\`${username.join(', ')}\` is the name of ${server}’s user ${user}, not a password`,
+      `Another name is a change in Git: ${operator}’s ${kind} ${formatObjectName(named)} has it, too.`,
+    );
+  }
+  const unnoticed = users.find(({ updateBlocker }) => updateBlocker !== undefined);
+  if (unnoticed?.updateBlocker !== undefined) {
+    const { password, server, updateBlocker } = unnoticed;
+    throw refuse(
+      `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
+      updateBlocker.isAdoptable
+        ? say`Have that proposed: ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. It would ${updateBlocker.fix}. Then rotate it again.`
+        : `In Git, ${updateBlocker.fix}. Then rotate it again.`,
+    );
+  }
+  const [superuser] = atStart.ofSuperuser;
+  if (superuser !== undefined) {
+    throw refuse(
+      `\`${superuser}\` is the password of PostgreSQL’s superuser, which nothing sets there, so apps couldn’t start`,
+      say`Change it in PostgreSQL first, then enter it: ${suggest(`/secret set ${target} ${superuser}`)}.`,
+    );
+  }
+  // The first value is what a new database waits for. Another one locks out mariadb-operator, too, if it is root's.
+  const once = atStart.takenOnce.find((name) => existing.includes(name));
+  if (once !== undefined) {
+    throw refuse(
+      `the server of the database took \`${once}\` when it was new, and takes no other one from its Secret`,
+      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${once}`)}. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
+    );
+  }
+}
+
+/** Throws bad-value: the init container writes the value between quotes, so the app would no longer start. */
+export function assertNoQuotes(target: string, { atStart }: DatabaseSide, values: SecretValues): void {
+  const quoted = atStart.ofApps.find((name) => values.get(name)?.includes("'") === true);
+  if (quoted === undefined) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    doing: `setting ${target}`,
+    wrong: `${quoted} has a ' in it, and the app’s init container can’t set such a password in PostgreSQL`,
+    state: 'Nothing was written.',
+    next: say`Enter another one, or have one generated: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
+  });
+}
+
+interface Left extends ObjectName {
+  readonly why?: string | undefined;
+}
+
+/** Who would go on with a password that its database no longer takes. */
+interface Delivery {
+  readonly readers: readonly (Left & { readonly state: string })[];
+  readonly consumers: readonly (Left & {
+    readonly kind: WorkloadKind;
+    readonly outdated?: boolean | undefined;
+  })[];
+}
+
+/**
+ * Throws not-rotatable if an ExternalSecret or an operator fails already: then only one of the app and its database would get
+ * the new password.
+ */
+export function assertNoneFails(
+  target: string,
+  readers: readonly SyncedSecret[],
+  users: readonly DatabaseUser[] = [],
+): void {
+  const unset = users.find(({ problem }) => problem !== undefined);
+  if (unset?.problem !== undefined) {
+    throw new ChatelaineError({
+      code: 'not-rotatable',
+      doing: `rotating ${target}`,
+      wrong: `${unset.server} would keep the old password: ${unset.problem}`,
+      state: 'Nothing changed.',
+      next: `Repair that first: the status of ${unset.kind} ${formatObjectName(unset)} says what is wrong.`,
+    });
+  }
+  const failing = readers.find(({ ready }) => ready.status === 'False');
+  if (failing === undefined) return;
+  const name = formatObjectName(failing);
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing: `rotating ${target}`,
+    wrong: `External Secrets can’t sync ${name}, so its apps would not get the password that the database then wants`,
+    state: 'Nothing changed.',
+    next: say`Repair that first: ${suggest(`/secret status ${name}`)}`,
+  });
+}
+
+/** Throws not-rotatable if somebody would keep the old password, which the database refuses from then on. */
+export function assertAllFollow(
+  { doing, target }: { readonly doing: string; readonly target: string },
+  { readers, consumers }: Delivery,
+  isRestartWanted: boolean,
+): void {
+  const reader = readers.find(({ state }) => state === 'skipped');
+  const consumer = isRestartWanted ? consumers.find(({ outdated }) => outdated === true) : undefined;
+  const left = reader ?? consumer;
+  if (left === undefined) return;
+  const name = consumer === left ? `${consumer.kind} ${formatObjectName(left)}` : formatObjectName(left);
+  throw new ChatelaineError({
+    code: 'not-rotatable',
+    doing: `${doing} ${target}`,
+    // A workload may be the database itself.
+    wrong: `${name} would keep the old password, ${consumer === left ? 'so logins would fail' : 'which the database then refuses'}: ${left.why ?? 'it can’t be updated'}`,
+    state: 'Nothing changed.',
+    next: nextFor(target, consumer === left ? consumer.kind : undefined),
+  });
+}
+
+function nextFor(target: string, kind: WorkloadKind | undefined): Wording {
+  if (kind === undefined) return 'Change that first, then ask again.';
+  const reconciler = reconcilerOf(kind);
+  return reconciler?.manualUpdate !== undefined
+    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels of its ExternalSecret: then ${reconciler.deployer} upgrades it at once.`
+    : say`Ask somebody who may restart it. Or ask again with \`--no-restart\`, restart it yourself, and at once the others: ${suggest(`/secret sync ${target} --restart`)}.`;
+}

@@ -1,0 +1,63 @@
+/** Finds the ExternalSecrets and workloads that a changed value reaches. */
+
+import type { VaultPath } from '../core/names.ts';
+import { PropertyName } from '../core/names.ts';
+import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
+import { extractedAs } from '../ports/secret-sync.ts';
+
+/** Whether an ExternalSecret reads one of these properties. */
+export function isAffected(
+  reader: SyncedSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): boolean {
+  return readsOf(reader, path, properties).length > 0;
+}
+
+function readsOf(
+  { reads }: SyncedSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): readonly SecretRead[] {
+  return reads.filter((read) => {
+    if (read.how === 'find') return path === read.path || path.startsWith(`${read.path}/`);
+    if (read.path !== path) return false;
+    const { property } = read;
+    if (property === undefined) return true;
+    return properties.some(
+      (each) => property === each || property.startsWith(`${each}.`) || each.startsWith(`${property}.`),
+    );
+  });
+}
+
+/** Whether one of these properties can be in the keys of the Secret that a workload takes. */
+export function mayConsume(
+  { workload: { keys }, reader }: Consumer,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): boolean {
+  if (keys === undefined || reader.isPlain !== true || reader.generated !== undefined) return true;
+  return readsOf(reader, path, properties).some((read) => {
+    const { how, secretKey } = read;
+    if (how === 'data') return secretKey === undefined || keys.includes(secretKey);
+    return (
+      how === 'find' ||
+      properties.flatMap((property) => extractedAs(read, property)).some((key) => keys.includes(key))
+    );
+  });
+}
+
+/** Why a reader never takes new values of these properties, and the fix in Git; undefined if it does. */
+export function reasonForNoUpdates(
+  reader: SyncedSecret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): UpdateBlocker | undefined {
+  const versions = readsOf(reader, path, properties).map(({ version }) => version);
+  if (reader.updateBlocker !== undefined || versions.includes(undefined)) return reader.updateBlocker;
+  return {
+    why: `it pins version ${[...new Set(versions)].join(', ')}`,
+    fix: 'take out remoteRef.version',
+  };
+}

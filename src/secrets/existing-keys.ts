@@ -1,0 +1,36 @@
+/** Lists the keys of a KV path that may not exist yet. */
+
+import type { Call } from '../core/call.ts';
+import { isKnownError } from '../core/errors.ts';
+import type { PropertyName } from '../core/names.ts';
+import { VaultPath } from '../core/names.ts';
+import type { KeyTree, Vault } from '../ports/vault.ts';
+import { readKeyTree } from './nested-keys.ts';
+
+/** The properties of a path's newest version; none if there is no path, or if that version was deleted. */
+export async function existingProperties(
+  vault: Pick<Vault, 'properties'>,
+  path: VaultPath,
+  call: Call,
+): Promise<readonly PropertyName[]> {
+  try {
+    return await vault.properties(path, call);
+  } catch (error) {
+    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return [];
+    throw error;
+  }
+}
+
+/** Like `existingProperties`, including the keys inside objects. */
+export async function existingKeys(
+  vault: Pick<Vault, 'versionKeys'>,
+  path: VaultPath,
+  call: Call,
+): Promise<KeyTree> {
+  try {
+    return await readKeyTree(vault, path, call);
+  } catch (error) {
+    if (isKnownError(error, 'vault-missing', 'vault-deleted')) return new Map();
+    throw error;
+  }
+}

@@ -1,0 +1,184 @@
+/** Plans the write of values that a person enters. */
+
+import type { Call } from '../core/call.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
+import { namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
+import type { PlanContext } from '../delivery/context.ts';
+import { assertNoQuotes } from '../delivery/database-refusals.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import { singlePath } from '../permissions/visible-secrets.ts';
+import type { SecretMetadata, SecretValues } from '../ports/vault.ts';
+import { assertValueArrives, decodingsOf, decodingWarnings } from './decoding.ts';
+import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
+import { isConfirmedRotatable, readLocations } from './locations.ts';
+import { chooseKey, findLeaves } from './nested-keys.ts';
+import type { VersionContext } from './plan-write.ts';
+import { planVersion } from './plan-write.ts';
+import type { Protection } from './protection.ts';
+import { assertUnprotected, encryptionKey, unreadableLocation } from './protection.ts';
+import { SetState } from './set-state.ts';
+
+export interface SetOptions {
+  readonly target: string;
+  readonly properties: readonly PropertyName[];
+  readonly mode: RestartMode;
+  readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
+  /** The path that the person was shown: no other path may be written. */
+  readonly path?: VaultPath;
+  /** What the person has entered. */
+  readonly values?: SecretValues;
+  /** Whether the person has asked to replace a key that is marked as an encryption key. */
+  readonly replaceEncryptionKey?: true | undefined;
+  /** Whether the person restores an earlier version of the whole path. */
+  readonly isRestore?: true;
+}
+
+export interface SetContext extends VersionContext {
+  approved(call: Call): Promise<readonly ApprovedProperties[]>;
+}
+
+/** Properties of a merged proposal that still need values from a person. */
+export interface ApprovedProperties {
+  /** `media/jellyfin` */
+  readonly target: string;
+  readonly path: VaultPath;
+  readonly names: readonly PropertyName[];
+  /** Throws value-leaks if the merged files contain one of the values: others know it then. */
+  assertNotPublished(values: SecretValues, call: Call): Promise<void>;
+}
+
+const planWords = { verb: 'set', doing: 'setting', done: 'changed', newFlags: ' --kind typed' } as const;
+
+/**
+ * Finds everything that a new value will touch, or throws the reason for refusing; checks the actor's right.
+ * Changes nothing. Runs when a value is requested and again when it has been entered: readers and version may
+ * have changed in between.
+ */
+export async function planSet(context: SetContext, options: SetOptions): Promise<SetState> {
+  const { target, properties: named } = options;
+  const secret = context.secrets.find(target, 'set', named);
+  const approved = (await context.approved(context.call)).filter((each) => each.target === secret.name);
+  const path = resolvePath(context, { secret, approved, properties: named });
+  if (options.path !== undefined && options.path !== path) throw pathChanged(secret.name, options.path, path);
+  const { state, properties, existing, custom, databases, tree } = await planVersion(context, {
+    ...options,
+    secret,
+    path,
+    approved: approved.flatMap((each) => (each.path === path ? each.names : [])),
+    words: planWords,
+  });
+  if (options.values !== undefined) assertNoQuotes(secret.name, databases, options.values);
+  const readers = context.secretSync.readersOf(path);
+  for (const [key, value] of options.values ?? [])
+    assertValueArrives(value, decodingsOf(readers, path, key, tree), `setting ${secret.name}`);
+  const replaced = properties.filter((each) => existing.includes(each));
+  if (options.isRestore !== true) assertReplaceable(custom, replaced, { ...options, target: secret.name });
+  // A restore also replaces the keys inside objects.
+  const changed = options.isRestore ? [...new Set([...replaced, ...findLeaves(tree).names])] : replaced;
+  const suspected = findSuspectedEncryptionKeys(context, path, changed);
+  return {
+    ...state,
+    properties: properties.map((name) => chooseKey(tree, name)),
+    warnings: [
+      ...encryptionWarnings(custom, changed, suspected),
+      ...warningsFor(custom, secret.name, replaced),
+      ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
+    ],
+  };
+}
+
+/** Throws not-rotatable for an encryption key, and for a key whose location can't be read, since it may be one. */
+function assertReplaceable(
+  custom: SecretMetadata['custom'],
+  names: readonly PropertyName[],
+  { target, replaceEncryptionKey }: SetOptions,
+): void {
+  const locations = readLocations(custom, names);
+  const protections = new Map<PropertyName, Protection>();
+  for (const name of names) {
+    const location = locations.get(name);
+    if (location === 'unreadable') protections.set(name, unreadableLocation(target, name));
+    if (location === 'encryption-key' && replaceEncryptionKey !== true)
+      protections.set(name, encryptionKey(target, name));
+  }
+  assertUnprotected(`setting ${target}`, protections);
+}
+
+function encryptionWarnings(
+  custom: SecretMetadata['custom'],
+  names: readonly PropertyName[],
+  suspected: readonly PropertyName[],
+): string[] {
+  const locations = readLocations(custom, names);
+  return names.flatMap((name) => {
+    const isMarked = locations.get(name) === 'encryption-key';
+    if (!isMarked && (!suspected.includes(name) || isConfirmedRotatable(custom, name))) return [];
+    return `${name} ${isMarked ? 'is' : 'looks like'} an encryption key. If its value changes, the app can’t read data that was encrypted with the current one.`;
+  });
+}
+
+/** Threat: whoever may write the ExternalSecret points it elsewhere while a person types the value. */
+function pathChanged(target: string, shown: VaultPath, path: VaultPath): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: `setting ${target}`,
+    wrong: `${target} now reads ${path}, but the value was entered for ${shown}`,
+    state: 'Nothing was written.',
+    next: say`Check who changed the ExternalSecret, then ask again: ${suggest(`/secret set ${target}`)}`,
+  });
+}
+
+/** Approved properties have a path of their own: the cluster may not read it yet. */
+function resolvePath(
+  { vault, actor, permissions }: PlanContext,
+  {
+    secret,
+    approved,
+    properties,
+  }: {
+    readonly secret: Secret;
+    readonly approved: readonly ApprovedProperties[];
+    readonly properties: readonly PropertyName[];
+  },
+): VaultPath {
+  const match = approved.find(({ names }) => properties.some((each) => names.includes(each)));
+  if (match === undefined) return singlePath(secret, vault.mount);
+  permissions.require(actor, 'set', { namespace: secret.target.namespace, path: match.path });
+  return match.path;
+}
+
+function warningsFor(
+  custom: SecretMetadata['custom'],
+  target: string,
+  names: readonly PropertyName[],
+): string[] {
+  const locations = readLocations(custom, names);
+  const shared = names.filter((name) => locations.get(name) === 'shared');
+  const unknown = names.filter((name) => !locations.has(name));
+  return [
+    ...(shared.length === 0
+      ? []
+      : [
+          `A database or an API has ${shared.join(', ')}, too. Change it there first, or the app is locked out.`,
+        ]),
+    ...(unknown.length === 0
+      ? []
+      : [
+          `Where else ${unknown.join(', ')} lives isn’t known: if a database or an API uses it too, change it there first. /secret policy ${target} remembers it.`,
+        ]),
+  ];
+}
+
+/** One grant has to cover both the secret's namespace and the path. */
+export function checkSet({
+  state,
+  permissions,
+  actor,
+}: Pick<StepContext<SetState>, 'state' | 'permissions' | 'actor'>): void {
+  const namespace = namespaceOf(state.target);
+  permissions.require(actor, 'set', { namespace, path: state.path });
+}

@@ -1,0 +1,77 @@
+/** Records the author and the verification of a KV version in its metadata. */
+
+import { retryWhileUnavailable } from '../core/call.ts';
+import { describeUnknown, isKnownError } from '../core/errors.ts';
+import { isInterruption } from '../core/interruption.ts';
+import type { PropertyName } from '../core/names.ts';
+import { VaultPath } from '../core/names.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { MetadataPatch } from './metadata.ts';
+import { lastRotationPatch } from './rotation-policy.ts';
+import { provenVersionPatch, versionRecordPatch } from './version-metadata.ts';
+import { WriteProgress } from './write.ts';
+
+/** How long Vault may be unavailable before we give up recording who wrote a version. */
+const recordTimeoutMs = 20_000;
+
+export interface AuthorRequest {
+  readonly path: VaultPath;
+  readonly write: WriteProgress;
+  readonly properties: readonly PropertyName[];
+  /** More to remember about them, given what custom_metadata has now. */
+  readonly more?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
+}
+
+/**
+ * Records in custom_metadata who had a version written. Safe to repeat. If that fails, returns the reason for
+ * the card, and the operation continues: the value is already in Vault.
+ */
+export async function recordAuthor(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
+  { path, write, properties, more = () => ({}) }: AuthorRequest,
+): Promise<string | undefined> {
+  if (write.version === undefined) return undefined;
+  const record = {
+    version: write.version,
+    actor: write.state === 'written' ? context.actor.id : '?',
+    operation: context.id,
+    at: `${new Date(context.clock.now()).toISOString().slice(0, 19)}Z`,
+  };
+  const call = context.within(recordTimeoutMs);
+  const ask = <T>(work: () => Promise<T>): Promise<T> => retryWhileUnavailable(context.clock, call, work);
+  try {
+    const metadata = await ask(() => context.vault.metadata(path, call));
+    const change = {
+      ...versionRecordPatch(metadata.custom, record),
+      ...lastRotationPatch(metadata, properties, record),
+      ...more(metadata.custom),
+    };
+    await ask(() => context.vault.annotate(path, change, call));
+    return undefined;
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
+    return isKnownError(error) ? error.wrong : 'a fault of Chatelaine itself';
+  }
+}
+
+/** Records that everything in this cluster has a version. A failure is only logged. */
+export async function recordProven(
+  context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
+  path: VaultPath,
+  version: number,
+  before?: number,
+): Promise<void> {
+  const call = context.within(recordTimeoutMs);
+  try {
+    await retryWhileUnavailable(context.clock, call, () =>
+      context.vault.annotate(path, provenVersionPatch(version, before), call),
+    );
+  } catch (error) {
+    if (isInterruption(error, context.call)) throw error;
+    context.log.warn(
+      { operation: context.id, path, reason: describeUnknown(error) },
+      'proven version not recorded',
+    );
+  }
+}

@@ -1,0 +1,142 @@
+/** Decides which properties of a path a command may write. */
+
+import type { Call } from '../core/call.ts';
+import type { ErrorDetails } from '../core/errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { commandExample, joinMessages, say, suggest } from '../core/message.ts';
+import type { VaultPath } from '../core/names.ts';
+import { PropertyName } from '../core/names.ts';
+import { closestMatch, plural } from '../core/text.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { Vault } from '../ports/vault.ts';
+import type { VersionPlanWords } from './rate-limit.ts';
+
+/**
+ * The properties of a path that ExternalSecrets refer to by name, so they may be created. Any other name
+ * would be a mistake, or would reach readers that nobody approved. `smtp.password` may be read from the JSON
+ * in `smtp`: then it isn't a property.
+ */
+export function propertiesNamedByReaders(
+  readers: readonly SyncedSecret[],
+  path: VaultPath,
+  existing: readonly PropertyName[],
+): readonly PropertyName[] {
+  const names = readers.flatMap(({ reads }) =>
+    reads.flatMap((read) =>
+      read.how === 'data' && read.path === path && read.property !== undefined ? [read.property] : [],
+    ),
+  );
+  return names.filter((name) => !existing.some((each) => name.startsWith(`${each}.`)));
+}
+
+/**
+ * The properties that an ExternalSecret reads by name and that Vault lacks, of the first path that lacks any. Throws
+ * what reading Vault throws.
+ */
+export async function findMissingProperties(
+  secret: SyncedSecret,
+  vault: Pick<Vault, 'properties'>,
+  call: Call,
+): Promise<readonly PropertyName[]> {
+  for (const path of new Set(secret.reads.map((read) => read.path))) {
+    const existing = await vault.properties(path, call).catch((error: unknown): readonly PropertyName[] => {
+      if (isKnownError(error, 'vault-missing')) return [];
+      throw error;
+    });
+    const missing = propertiesNamedByReaders([secret], path, existing).filter(
+      (name) => !existing.includes(name),
+    );
+    if (missing.length > 0) return [...new Set(missing)];
+  }
+  return [];
+}
+
+/**
+ * The names that templates use if an ExternalSecret reads the whole path. Some of them may be other literals,
+ * so this only confirms a name that somebody requested.
+ */
+export function propertiesUsedByTemplates(
+  readers: readonly SyncedSecret[],
+  path: VaultPath,
+): readonly PropertyName[] {
+  return readers
+    .filter(({ reads }) => reads.some((read) => read.how === 'extract' && read.path === path))
+    .flatMap(({ template }) => template?.takes ?? [])
+    .flatMap((name) => PropertyName.safeParse(name).data ?? []);
+}
+
+interface PropertyChoice {
+  readonly secret: Secret;
+  readonly properties: readonly PropertyName[];
+  /** Properties that the path has. */
+  readonly existing: readonly PropertyName[];
+  /** Properties that the path doesn't have yet, and that may be written too. */
+  readonly expected?: readonly PropertyName[];
+  /** `kv/media/jellyfin` */
+  readonly where: string;
+  readonly words: VersionPlanWords;
+}
+
+/**
+ * Returns the named properties; if none were named, the only one that exists or is expected. Throws
+ * no-such-property, with all of these as candidates.
+ */
+export function chooseProperties(choice: PropertyChoice): readonly PropertyName[] {
+  const { properties, existing, expected = [], secret, words } = choice;
+  const all = [...new Set([...existing, ...expected])];
+  const unknown = properties.filter((name) => !all.includes(name));
+  const chosen = properties.length === 0 && all.length === 1 ? all : properties;
+  if (unknown.length === 0 && chosen.length > 0) return [...new Set(chosen)];
+  const { wrong, next } =
+    unknown.length > 0 ? unknownProperties(choice, unknown, all) : noneNamed(choice, all);
+  throw new ChatelaineError({
+    code: 'no-such-property',
+    doing: `${words.doing} ${secret.name}`,
+    wrong,
+    state: 'Nothing changed.',
+    next,
+    candidates: all,
+    argument: 'properties',
+  });
+}
+
+type MissingChoice = Pick<ErrorDetails, 'wrong' | 'next'>;
+
+function unknownProperties(
+  { secret, where, words }: PropertyChoice,
+  unknown: readonly PropertyName[],
+  all: readonly PropertyName[],
+): MissingChoice {
+  return {
+    wrong: `${where} has no ${unknown.join(', ')}`,
+    next: say`${suggestProperties(unknown, all)}To add a new one: ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
+  };
+}
+
+function noneNamed(
+  { secret, expected = [], where, words }: PropertyChoice,
+  all: readonly PropertyName[],
+): MissingChoice {
+  if (all.length === 0) {
+    return {
+      wrong: `${where} has no property, and no ExternalSecret asks for one by name`,
+      next: say`To add the first one: ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
+    };
+  }
+  const commands = all.slice(0, 5).map((name) => suggest(`/secret ${words.verb} ${secret.name} ${name}`));
+  const missing =
+    expected.length === 0
+      ? ''
+      : ` Vault has no ${expected.join(', ')} yet: naming it writes its first value.`;
+  return {
+    wrong: `it has ${all.length} values, and you didn’t say which`,
+    next: say`Say it: ${joinMessages(commands, ' or ')}.${missing}`,
+  };
+}
+
+function suggestProperties(unknown: readonly PropertyName[], all: readonly PropertyName[]): string {
+  const similar = unknown.flatMap((name) => closestMatch(name, all) ?? []);
+  if (similar.length === unknown.length) return `Did you mean ${similar.join(', ')}? `;
+  return all.length === 0 ? '' : `There ${plural(all.length, 'is', 'are')} ${all.join(', ')}. `;
+}

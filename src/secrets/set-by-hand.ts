@@ -1,0 +1,138 @@
+/** The operation that delivers a version that a person writes with the Vault CLI. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { retryWhileUnavailable } from '../core/call.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import { say, suggest } from '../core/message.ts';
+import { VaultPath } from '../core/names.ts';
+import { poll } from '../core/poll.ts';
+import { noteSeenSecrets } from '../delivery/await-databases.ts';
+import { prepareDelivery, recordRolloutBaselines } from '../delivery/prepare.ts';
+import { restartConsumers } from '../delivery/restart.ts';
+import { provenMs } from '../delivery/state.ts';
+import type { StepContext } from '../engine/operation.ts';
+import { defineOperation, lockWithRetry } from '../engine/operation.ts';
+import { commandByHand } from './command-by-hand.ts';
+import { checkSet } from './plan-set.ts';
+import { setByHandCard } from './set-cards.ts';
+import { SetByHandState } from './set-state.ts';
+import { readVersionRecords } from './version-metadata.ts';
+import { describeSubject, touchedByVersion } from './version-state.ts';
+import { recordProvenVersion, syncVersion } from './version-steps.ts';
+import { isWriteFinished } from './write.ts';
+
+/** Milliseconds between two reads of the path's metadata. */
+const pollMs = 5_000;
+
+/** How long other work on the same path may take. */
+const lockTimeoutMs = 15 * 60_000;
+
+/**
+ * Waits, without a lock, for a version that somebody writes with Vault's own program. Once there is one,
+ * takes the lock, delivers the version and proves it.
+ */
+export const setByHand = defineOperation({
+  kind: 'set-by-hand',
+  state: SetByHandState,
+  card: setByHandCard,
+  check: checkSet,
+  touches: touchedByVersion,
+  provenMs,
+  steps: [
+    { name: 'prepare', run: prepareDelivery },
+    { name: 'wait', run: wait },
+    { name: 'sync', run: (work) => syncVersion(work) },
+    { name: 'restart', run: restartConsumers },
+    { name: 'prove', run: recordProvenVersion },
+  ],
+});
+
+/**
+ * Ignores versions that other operations of the bot write meanwhile, such as a rotation of a sibling. Those
+ * record their versions before they release the lock. The command is updated to follow them, since Vault
+ * would refuse it otherwise.
+ */
+async function wait(context: StepContext<SetByHandState>): Promise<void> {
+  if (isWriteFinished(context.state.write)) return;
+  for (;;) {
+    await retryWhileUnavailable(context.clock, context.call, () => context.lock([]));
+    const { before, path, lock: key, target, properties } = context.state;
+    if (!(await awaitVersion(context))) throw nobodyWrote(context.state);
+    await lockWithRetry(context, { key, what: `delivering what was written of ${target}` }, lockTimeoutMs);
+    const { currentVersion: version, custom } = await retryWhileUnavailable(context.clock, context.call, () =>
+      context.vault.metadata(path, context.call),
+    );
+    const recorded = new Set(readVersionRecords(custom).map((record) => record.version));
+    const written = Array.from({ length: version - before }, (_, index) => before + 1 + index);
+    if (!written.every((each) => recorded.has(each)))
+      return context.save({ write: { state: 'unknown', version } });
+    if (context.state.restores !== undefined) throw changedMeanwhile(context.state, version);
+    const names = properties.map(({ name }) => name);
+    const command = commandByHand({ ...context.state, before: version }, names);
+    await context.save({ before: version, command });
+  }
+}
+
+/** Whoever went back now would take back what was rotated since. */
+function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-conflict',
+    doing: `restoring ${target}`,
+    wrong: `${mount}/${path} got v${version} meanwhile, which going back would undo as well`,
+    state: 'Nothing was restored.',
+    next: say`Look at what was changed with ${suggest(`/secret history ${target}`)}, then ask again: ${suggest(`/secret undo ${target}`)}.`,
+  });
+}
+
+function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState): ChatelaineError {
+  return new ChatelaineError({
+    code: 'deadline-passed',
+    doing: `waiting for a new version of ${mount}/${path}`,
+    wrong: `nobody wrote ${describeSubject({ ...state, target })}`,
+    state: `${before === 0 ? '' : `Vault had v${before} when last seen. `}Nothing changed.`,
+    next: say`Ask again when you have the value: ${suggest(`/secret set ${target}`)}`,
+  });
+}
+
+/**
+ * Waits for a version newer than `before`, even while Vault is unavailable. Returns false once `until` has
+ * passed. Safe to repeat.
+ *
+ * External Secrets may take the version before we see it, and Reloader restart what uses it. So the rollout
+ * that counts is the first one after Vault was last seen without the version. The same goes for what databases have seen.
+ */
+async function awaitVersion(context: StepContext<SetByHandState>): Promise<boolean> {
+  const { path, before, until } = context.state;
+  const timeLeftMs = (): number => Date.parse(until) - context.clock.now();
+  return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
+    const noted = {
+      consumers: await recordRolloutBaselines(context),
+      databaseUsers: await noteSeenSecrets(context, 'anew').catch(keepUnlessAborted(context)),
+    };
+    const version = await currentVersion(context, path);
+    if (version !== undefined && version > before) return true;
+    const { consumers, databaseUsers } = context.state;
+    if (version !== undefined && !isDeepStrictEqual(noted, { consumers, databaseUsers })) context.show(noted);
+    return timeLeftMs() <= 0 ? false : undefined;
+  });
+}
+
+function keepUnlessAborted({ call, state }: StepContext<SetByHandState>) {
+  return (error: unknown): SetByHandState['databaseUsers'] => {
+    if (!isRecoverable(error, call)) throw error;
+    return state.databaseUsers;
+  };
+}
+
+async function currentVersion(
+  work: Pick<StepContext<never>, 'vault' | 'call' | 'within'>,
+  path: VaultPath,
+): Promise<number | undefined> {
+  try {
+    return (await work.vault.metadata(path, work.within(10_000))).currentVersion;
+  } catch (error) {
+    if (!isRecoverable(error, work.call)) throw error;
+    return undefined;
+  }
+}

@@ -1,0 +1,63 @@
+/** The cards of `/secret set` and `/secret undo`. */
+
+import type { Card, Step, Text } from '../core/card.ts';
+import { plural } from '../core/text.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { KeyChoice } from './nested-keys.ts';
+import { SetByHandState, SetState } from './set-state.ts';
+import { versionCard } from './version-cards.ts';
+
+export const cardWords = { doing: 'Setting', done: 'set', retryVerb: 'set' };
+
+export function setCard(state: SetState, status: OperationStatus): Card {
+  return versionCard(state, status, {
+    ...cardWords,
+    value: 'entered by the person who asked',
+    lines: state.warnings,
+  });
+}
+
+/** The card of `set` while the person writes the value themselves: the command to type, and what was seen. */
+export function setByHandCard(state: SetByHandState, standing: OperationStatus): Card {
+  const { mount, path, before, write, restores } = state;
+  const where = `${mount}/${path}`;
+  const waiting = write.version === undefined;
+  const step: Step = waiting
+    ? {
+        state: 'working',
+        text: `waiting for somebody to write ${where}${before === 0 ? '' : `, now v${before}`}`,
+      }
+    : {
+        state: 'done',
+        text: `somebody wrote v${write.version} while this waited${before === 0 ? '' : `, was v${before}`}`,
+      };
+  return versionCard(state, standing, {
+    ...(restores === undefined ? cardWords : restoreWords),
+    value: restores === undefined ? 'written by a person, with Vault’s own program' : `that of v${restores}`,
+    write: step,
+    isWriterKnown: true,
+    lines: waiting
+      ? [
+          ['Type this where you are logged in to Vault: ', { code: state.command }],
+          restores === undefined
+            ? typingLine(state.properties)
+            : `It brings back all of ${where} as it was in v${restores}.`,
+          ['This waits until ', { time: state.until }, '; nothing is locked meanwhile.'],
+          ...state.warnings,
+        ]
+      : ['Who wrote it can’t be seen from here: Vault’s audit log knows.', ...state.warnings],
+  });
+}
+
+/** What a person should know about the command. */
+function typingLine(properties: readonly KeyChoice[]): Text {
+  return [
+    `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes. With HashiCorp’s program it is `,
+    { code: 'vault' },
+    ' instead of ',
+    { code: 'bao' },
+    properties.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
+  ];
+}
+
+const restoreWords = { doing: 'Restoring', done: 'restored', retryVerb: 'restore' };

@@ -1,0 +1,123 @@
+/** Stores the history of a secret's versions in its custom_metadata. */
+
+import { createHash } from 'node:crypto';
+import type { DatabaseUserName } from '../ports/databases.ts';
+import type { SecretMetadata } from '../ports/vault.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata.ts';
+import { entriesPatch, readEntries, readList, splitEntry } from './metadata.ts';
+
+/**
+ * KV v2 versions have no author. So custom_metadata records who wrote the latest versions, and which version
+ * was the last to be proven in the cluster.
+ */
+export interface VersionRecord {
+  readonly version: number;
+  /** An actor's id, or `?` if a crash left it unknown whether this bot or somebody else wrote the version. */
+  readonly actor: string;
+  readonly operation: string;
+  /** ISO 8601, whole seconds. */
+  readonly at: string;
+}
+
+const versionKey = 'chatelaine-versions';
+
+const provenKey = 'chatelaine-proven';
+
+/** Enough to enforce any limit of rotations a day; about 2.5 KB of custom_metadata. */
+export const maxVersionRecords = 50;
+
+/** Newest first. */
+export function readVersionRecords(custom: CustomMetadata): readonly VersionRecord[] {
+  const records: VersionRecord[] = [];
+  for (const [name, text] of readEntries(custom, versionKey)) {
+    const [actor, operation, at] = text.split('|');
+    const version = /^v(\d{1,9})$/.exec(name)?.[1];
+    if (version === undefined || actor === undefined || operation === undefined || at === undefined) continue;
+    records.push({ version: Number(version), actor, operation, at });
+  }
+  return records.toSorted((a, b) => b.version - a.version);
+}
+
+/** Adds a record and drops the oldest. Another operation's record of the version stays. Safe to repeat. */
+export function versionRecordPatch(custom: CustomMetadata, record: VersionRecord): MetadataPatch {
+  const known = readVersionRecords(custom);
+  if (known.some(({ version, operation }) => version === record.version && operation !== record.operation))
+    return {};
+  // Other entries keep their text, which may have fields that this release doesn't know.
+  const name = `v${record.version}`;
+  const others = [...readEntries(custom, versionKey)]
+    .filter(([other]) => other !== name)
+    .toSorted(([a], [b]) => b.localeCompare(a, 'en', { numeric: true }));
+  const entries = [[name, formatRecord(record)] as const, ...others].slice(0, maxVersionRecords);
+  return entriesPatch(custom, versionKey, new Map(entries));
+}
+
+/**
+ * When the bot wrote each version, newest first, for the rate limit. If a record can't be read, its version still
+ * counts, with Vault's own timestamp.
+ */
+export function readWriteTimes({
+  custom,
+  versions,
+}: Pick<SecretMetadata, 'custom' | 'versions'>): readonly Pick<VersionRecord, 'version' | 'at'>[] {
+  const records = readVersionRecords(custom).filter(({ at }) => !Number.isNaN(Date.parse(at)));
+  const names = readList(custom, versionKey).map((item) => splitEntry(item)[0]);
+  const hasUnattributed = names.some((name) => !/^v\d+$/.test(name));
+  const unreadable = versions
+    .filter(({ version }) => hasUnattributed || names.includes(`v${version}`))
+    .filter(({ version }) => !records.some((record) => record.version === version))
+    .map(({ version, createdTime }) => ({ version, at: createdTime }));
+  return [...records, ...unreadable].toSorted((a, b) => b.version - a.version);
+}
+
+function formatRecord({ actor, operation, at }: VersionRecord): string {
+  return `${actor.replace(/[^\w?-]/g, '_')}|${operation}|${at}`;
+}
+
+/** The last version that was seen live in every reader. */
+export function readProvenVersion(custom: CustomMetadata): number | undefined {
+  const version = /^v(\d{1,9})$/.exec(custom[provenKey] ?? '')?.[1];
+  return version === undefined ? undefined : Number(version);
+}
+
+const provenBeforeKey = 'chatelaine-proven-before';
+
+/** The one that was proven before the last: where an undo leads. */
+export function readProvenBefore(custom: CustomMetadata): number | undefined {
+  const version = /^v(\d{1,9})$/.exec(custom[provenBeforeKey] ?? '')?.[1];
+  return version === undefined ? undefined : Number(version);
+}
+
+export function provenVersionPatch(version: number, before?: number): Record<string, string> {
+  return {
+    [provenKey]: `v${version}`,
+    ...(before === undefined || before >= version ? {} : { [provenBeforeKey]: `v${before}` }),
+  };
+}
+
+/** The version of its Secret that a database's user had before the last write, so that a later sync can tell. */
+const databasesKey = 'chatelaine-databases';
+
+/** An entry's name: short, since custom_metadata has little room. */
+export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserName): string {
+  const text = JSON.stringify([kind, namespace, name, user]);
+  return createHash('sha256').update(text).digest('hex').slice(0, 16);
+}
+
+/** None if they were noted with another version. */
+export function readSeenSecrets(custom: CustomMetadata, version: number): ReadonlyMap<string, string> {
+  const prefix = `v${version}|`;
+  const noted = [...readEntries(custom, databasesKey)].filter(([, text]) => text.startsWith(prefix));
+  return new Map(noted.map(([key, text]) => [key, text.slice(prefix.length)]));
+}
+
+export function seenSecretsPatch(
+  custom: CustomMetadata,
+  version: number,
+  users: readonly (DatabaseUserName & { readonly before?: string | undefined })[],
+): MetadataPatch {
+  const noted = users.flatMap((each): readonly [string, string][] =>
+    each.before === undefined ? [] : [[databaseUserKey(each), `v${version}|${each.before}`]],
+  );
+  return noted.length === 0 ? {} : entriesPatch(custom, databasesKey, new Map(noted));
+}

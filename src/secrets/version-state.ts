@@ -1,0 +1,66 @@
+/** The journal state of an operation that writes a KV version. */
+
+import { z } from 'zod';
+import { VaultPath } from '../core/names.ts';
+import { nameOrCount } from '../core/text.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { ConsumerProgress, DatabaseUserProgress, ReaderProgress, touchedNames } from '../delivery/state.ts';
+import type { Touched } from '../permissions/freeze-scope.ts';
+import type { KeyChoice } from './nested-keys.ts';
+import { WriteProgress } from './write.ts';
+
+/** The state of an operation that writes a version and delivers it, for its steps and its card. */
+export interface VersionState extends DeliveryState {
+  readonly target: string;
+  readonly mount: string;
+  readonly path: VaultPath;
+  readonly properties: readonly KeyChoice[];
+  readonly reason?: string | undefined;
+  readonly before: number;
+  readonly write: WriteProgress;
+  readonly lastProvenVersion?: number | undefined;
+  readonly recorded?: boolean | undefined;
+  readonly unrecorded?: string | undefined;
+}
+
+/** The schema of `VersionState`. No value, and nothing that a value could be derived from. */
+export const versionFields = {
+  /** `media/jellyfin` */
+  target: z.string(),
+  /** `kv` */
+  mount: z.string(),
+  path: VaultPath,
+  reason: z.string().optional(),
+  /** The version when the operation was planned; the write is refused if there is a newer one. */
+  before: z.int(),
+  write: WriteProgress,
+  readers: z.array(ReaderProgress),
+  databaseUsers: z.array(DatabaseUserProgress).default([]),
+  consumers: z.array(ConsumerProgress),
+  syncMs: z.number(),
+  rolloutMs: z.number(),
+  /** The last version that was proven before. */
+  lastProvenVersion: z.int().optional(),
+  /** Whether custom_metadata says who wrote this version. */
+  recorded: z.boolean().optional(),
+  /** Why custom_metadata doesn't say who wrote it, for the card. */
+  unrecorded: z.string().optional(),
+};
+
+/** `api-key of media/jellyfin`. */
+export function describeSubject(state: Pick<VersionState, 'properties' | 'target'>): string {
+  return `${describeProperties(state)} of ${state.target}`;
+}
+
+/** `api-key`, `user and password`, `5 values`. */
+export function describeProperties({ properties }: Pick<VersionState, 'properties'>): string {
+  return nameOrCount(
+    properties.map(({ name }) => name),
+    'value',
+  );
+}
+
+/** For freezes. */
+export function touchedByVersion({ target, path, readers, consumers }: VersionState): Touched {
+  return [...touchedNames(target, readers, consumers), path];
+}

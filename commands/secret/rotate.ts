@@ -6,6 +6,7 @@ import { say, suggest } from '../../src/core/message.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { errorFacts } from '../../src/core/result.ts';
 import { plural } from '../../src/core/text.ts';
+import { restartModeOf } from '../../src/delivery/restart-decision.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import {
   defineCommand,
@@ -136,7 +137,7 @@ async function rotateOne(
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
   const { secret } = found;
-  const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
+  const mode = restartModeOf(restart);
   const chosen = Object.keys(withoutUndefined({ ...recipeOptions, location }));
   const request = { secret, mode, reason, regenerate, properties, overlap, chosen } as const;
   const answer = await rotateInDatabase(context, request);

@@ -3,6 +3,7 @@ import type { Call } from '../../src/core/call.ts';
 import type { Answer } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { touchedFields } from '../../src/delivery/cards.ts';
+import { restartModeOf } from '../../src/delivery/restart-decision.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import {
   defineCommand,
@@ -59,7 +60,7 @@ export const set = defineCommand({
   }),
   positional: ['target', 'properties'],
   async handler(context, { target, properties, restart, reason, regenerate, replaceEncryptionKey }) {
-    const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
+    const mode = restartModeOf(restart);
     const options: SetOptions = {
       target,
       properties,

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { restartModeOf } from '../../src/delivery/restart-decision.ts';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
@@ -26,7 +27,7 @@ export const sync = defineCommand({
   positional: ['target'],
   async handler(context, { target, restart, regenerate }) {
     const secret = context.secrets.find(target, 'sync');
-    const mode = restart === undefined ? 'needed' : restart ? 'all' : 'none';
+    const mode = restartModeOf(restart);
     const state = await planSync(context, secret, { mode, regenerate });
     const operationCard = await start(context, syncOperation, state);
     const status = { label: 'Status', command: `secret status ${secret.name}` };

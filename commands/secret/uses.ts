@@ -1,3 +1,5 @@
+/** `/secret uses`: shows what uses a secret, as a preview of its rotation. */
+
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
@@ -7,8 +9,9 @@ import { nameOrCount, plural } from '../../src/core/text.ts';
 import { nameDeployers, nameWorkloads, partitionByAction } from '../../src/delivery/cards.ts';
 import type { DatabaseSide } from '../../src/delivery/databases.ts';
 import { findDatabaseSide } from '../../src/delivery/databases.ts';
-import type { DeliveryPlan } from '../../src/delivery/plan.ts';
-import { planDelivery } from '../../src/delivery/plan.ts';
+import { previewDelivery } from '../../src/delivery/plan.ts';
+import type { Recipients } from '../../src/delivery/recipients.ts';
+import { recipientsOfCredentials, recipientsOfKeys } from '../../src/delivery/recipients.ts';
 import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../../src/delivery/state.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import { defineCommand, secretProperties, secretTarget } from '../../src/dispatcher/command.ts';
@@ -18,7 +21,6 @@ import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
 import { reconcilerOf } from '../../src/ports/workloads.ts';
-import { planDeliveryTo, planRoleDelivery } from '../../src/rotation/static-role.ts';
 
 /** Previews a rotation. */
 export const uses = defineCommand({
@@ -40,14 +42,19 @@ export const uses = defineCommand({
       }),
     );
     const atStart = changes.flatMap(({ databases }) => startLines(databases));
-    const plans: DeliveryPlan[] = await Promise.all(
-      changes.map((change) => planDelivery(context, { ...change, mode: 'needed' })),
-    );
-    const isOtherLogin = secret.target.dualLogin !== undefined;
-    for (const role of secret.staticRoles)
-      plans.push(await planRoleDelivery(context, role, { mode: 'needed', isOtherLogin }));
-    if (secret.dynamicRoles.length > 0)
-      plans.push(await planDeliveryTo(context, [secret.target], { mode: 'needed' }));
+    const { staticRoles, dynamicRoles, target: reader } = secret;
+    const preview = (recipients: Recipients, isOtherLogin = false) =>
+      previewDelivery(context, recipients, { mode: 'needed', isOtherLogin });
+    const plans = await Promise.all([
+      ...changes.map((change) => preview(recipientsOfKeys(context, change))),
+      ...staticRoles.map((role) =>
+        preview(
+          recipientsOfCredentials(context, context.secretSync.readersOfRole(role)),
+          reader.dualLogin !== undefined,
+        ),
+      ),
+      ...(dynamicRoles.length === 0 ? [] : [preview(recipientsOfCredentials(context, [reader]))]),
+    ]);
     const consumers = uniqueConsumers(plans.flatMap((plan) => plan.consumers));
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);

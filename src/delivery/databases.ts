@@ -1,3 +1,5 @@
+/** Finds the databases that have a changed value as a password. */
+
 import type { Call } from '../core/call.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';

@@ -1,84 +1,67 @@
-/** Plans a delivery: which ExternalSecrets to sync for a changed value. */
+/** Plans a delivery: decides what happens to each ExternalSecret, database user and workload. */
 
-import type { Namespace, VaultPath } from '../core/names.ts';
-import { PropertyName } from '../core/names.ts';
+import type { Namespace } from '../core/names.ts';
 import { shortDuration } from '../core/time.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
-import type { SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission.ts';
 import type { PlanContext } from './context.ts';
-import type { DatabaseSide } from './databases.ts';
 import { planDatabaseUsers } from './databases.ts';
-import { isAffected, mayConsume, reasonForNoUpdates } from './recipients.ts';
+import type { Recipients } from './recipients.ts';
+import type { RegenerationRequest } from './regeneration.ts';
+import { confirmRegeneration } from './regeneration.ts';
 import { mayRestart } from './restart.ts';
-import type { RestartMode } from './restart-decision.ts';
+import type { RestartRules } from './restart-decision.ts';
 import { planConsumers } from './restart-decision.ts';
-import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from './state.ts';
+import type { DeliveryState, ReaderProgress } from './state.ts';
 
-export interface DeliveryRequest {
-  readonly path: VaultPath;
-  readonly properties: readonly PropertyName[];
-  readonly mode: RestartMode;
-  readonly databases: DatabaseSide;
+export interface DeliveryRules extends RestartRules {
+  /** ExternalSecrets in other namespaces are listed as skipped. By default, all may be synced. */
+  readonly maySync?: (namespace: Namespace) => boolean;
 }
 
-export interface DeliveryPlan {
-  readonly readers: ReaderProgress[];
-  readonly databaseUsers: DatabaseUserProgress[];
-  readonly consumers: ConsumerProgress[];
-  readonly syncMs: number;
-  readonly rolloutMs: number;
+export interface DeliveryRequest extends DeliveryRules, RegenerationRequest {
+  /** Throws if the operation must refuse this plan. It runs first, so that nobody confirms a plan that is then refused. */
+  readonly assertAcceptable?: (plan: DeliveryState) => void;
 }
 
-/** Finds all ExternalSecrets and workloads that these properties reach, and decides what to do with each. */
-export async function planDelivery(context: PlanContext, request: DeliveryRequest): Promise<DeliveryPlan> {
-  const { secretSync, secrets, actor, settings } = context;
-  const readers = secretSync
-    .readersOf(request.path)
-    .filter((each) => isAffected(each, request.path, request.properties));
-  const consumers = secrets
-    .consumersOf(readers)
-    .filter((each) => mayConsume(each, request.path, request.properties));
+/** Returns the delivery fields of a new operation's state. Changes nothing. Throws would-regenerate. */
+export async function planDelivery(
+  context: PlanContext,
+  recipients: Recipients,
+  request: DeliveryRequest,
+): Promise<DeliveryState> {
+  const plan = await previewDelivery(context, recipients, request);
+  request.assertAcceptable?.(plan);
+  return { ...plan, readers: confirmRegeneration(context, plan.readers, request) };
+}
+
+/** What a delivery would do. The result must not be run: nobody has confirmed the loss of generated values. */
+export async function previewDelivery(
+  context: PlanContext,
+  { readers, consumers, databases, updateBlockerOf }: Recipients,
+  { mode, isOtherLogin, maySync = () => true }: DeliveryRules,
+): Promise<DeliveryState> {
+  const { permissions, actor, settings } = context;
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);
+  const reasonToSkip = (reader: SyncedSecret): string | undefined => {
+    if (!maySync(reader.namespace)) return notAsked(reader, `you have no right in ${reader.namespace}`);
+    const blocker = updateBlockerOf?.(reader);
+    if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
+    return syncProblem(reader, policyStatusOf('ExternalSecret'));
+  };
   return {
-    readers: readers.map((reader) => {
-      const updateBlocker = reasonForNoUpdates(reader, request.path, request.properties);
-      const problem =
-        updateBlocker === undefined
-          ? syncProblem(reader, policyStatusOf('ExternalSecret'))
-          : describeFinal(updateBlocker);
-      return planReader(reader, problem);
-    }),
-    databaseUsers: planDatabaseUsers(request.databases, request.mode === 'all'),
+    readers: readers.map((reader) => planReader(reader, reasonToSkip(reader))),
+    databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
     consumers: planConsumers(consumers, {
-      mode: request.mode,
-      allowed: (namespace) => mayRestart(context.permissions, actor, namespace),
+      mode,
+      isOtherLogin,
+      allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
   };
-}
-
-/** For people. */
-export function describeFinal({ why, fix }: UpdateBlocker): string {
-  return `${why}; to change that, ${fix} in Git`;
-}
-
-/** Readers in namespaces where the actor has no right are listed too, as skipped. */
-export function planReaders(
-  readers: readonly SyncedSecret[],
-  policyStatus: PolicyStatus,
-  allowed: (namespace: Namespace) => boolean,
-): ReaderProgress[] {
-  return readers.map((reader) =>
-    planReader(
-      reader,
-      allowed(reader.namespace)
-        ? syncProblem(reader, policyStatus)
-        : notAsked(reader, `you have no right in ${reader.namespace}`),
-    ),
-  );
 }
 
 function planReader({ namespace, name }: SyncedSecret, problem: string | undefined): ReaderProgress {

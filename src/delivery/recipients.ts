@@ -5,6 +5,50 @@ import { PropertyName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import { extractedAs } from '../ports/secret-sync.ts';
+import type { PlanContext } from './context.ts';
+import type { DatabaseSide } from './databases.ts';
+
+/** Everything that a new value has to get to. */
+export interface Recipients {
+  readonly readers: readonly SyncedSecret[];
+  readonly consumers: readonly Consumer[];
+  /** The databases whose operators set the value as a password. */
+  readonly databases?: DatabaseSide;
+  /** Why a reader never takes the new value; undefined if it does. */
+  readonly updateBlockerOf?: (reader: SyncedSecret) => UpdateBlocker | undefined;
+}
+
+interface KeyChange {
+  readonly path: VaultPath;
+  readonly properties: readonly PropertyName[];
+  readonly databases: DatabaseSide;
+}
+
+/** The recipients of new values for some properties of a KV path. */
+export function recipientsOfKeys(
+  { secretSync, secrets }: Pick<PlanContext, 'secretSync' | 'secrets'>,
+  { path, properties, databases }: KeyChange,
+): Recipients {
+  const readers = secretSync.readersOf(path).filter((each) => isAffected(each, path, properties));
+  return {
+    readers,
+    consumers: secrets.consumersOf(readers).filter((each) => mayConsume(each, path, properties)),
+    databases,
+    updateBlockerOf: (reader) => reasonForNoUpdates(reader, path, properties),
+  };
+}
+
+/** The recipients of new credentials from Vault's database engine, given the ExternalSecrets that read them. */
+export function recipientsOfCredentials(
+  { secrets }: Pick<PlanContext, 'secrets'>,
+  readers: readonly SyncedSecret[],
+): Recipients {
+  return {
+    readers,
+    consumers: secrets.consumersOf(readers),
+    updateBlockerOf: (reader) => reader.updateBlocker,
+  };
+}
 
 /** Whether an ExternalSecret reads one of these properties. */
 export function isAffected(

@@ -14,6 +14,12 @@ import type { ConsumerProgress } from './state.ts';
 /** needed: workloads that wouldn't get the new value otherwise. */
 export type RestartMode = 'needed' | 'all' | 'none';
 
+/** The mode for `--restart` (true), `--no-restart` (false), or neither flag. */
+export function restartModeOf(flag: boolean | undefined): RestartMode {
+  if (flag === undefined) return 'needed';
+  return flag ? 'all' : 'none';
+}
+
 export interface RestartRules {
   readonly mode: RestartMode;
   /** Threat: an app that read its login from a file when it started, and is locked out once that one ends. */

@@ -1,3 +1,5 @@
+/** The delivery step that restarts workloads. */
+
 import pLimit from 'p-limit';
 import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';

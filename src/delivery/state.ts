@@ -5,15 +5,6 @@ import { formatObjectName, Namespace, namespaceOf, ResourceName } from '../core/
 import { databaseKinds } from '../ports/databases.ts';
 import { secretUses, workloadKinds } from '../ports/workloads.ts';
 
-/** The part of an operation's state that is about delivering a version. */
-export interface DeliveryState {
-  readonly readers: ReaderProgress[];
-  readonly databaseUsers: DatabaseUserProgress[];
-  readonly consumers: ConsumerProgress[];
-  readonly syncMs: number;
-  readonly rolloutMs: number;
-}
-
 const objectName = { namespace: Namespace, name: ResourceName };
 
 const workload = { ...objectName, kind: z.enum(workloadKinds) };
@@ -90,11 +81,7 @@ export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace'
 }
 
 /** The namespaces and secrets that a delivery changes, for freezes; skipped ones are left out. */
-export function touchedNames(
-  target: string,
-  readers: readonly ReaderProgress[],
-  consumers: readonly ConsumerProgress[],
-): readonly string[] {
+export function touchedByDelivery({ target, readers, consumers }: TargetedDelivery): readonly string[] {
   const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(({ namespace }) => namespace);
   return [...new Set([target, namespaceOf(target), ...names, ...names.map(namespaceOf), ...restarted])];
@@ -125,4 +112,22 @@ export type DatabaseUserProgress = z.infer<typeof DatabaseUserProgress>;
 /** Whether there is still something to do. */
 export function isUnfinished({ state }: { readonly state: string }): boolean {
   return state === 'waiting' || state === 'working';
+}
+
+/** The fields that every operation that delivers a value has in its state. */
+export const deliveryFields = {
+  readers: z.array(ReaderProgress),
+  databaseUsers: z.array(DatabaseUserProgress).default([]),
+  consumers: z.array(ConsumerProgress),
+  /** How long External Secrets may take to sync. */
+  syncMs: z.number(),
+  /** How long each rollout may take. */
+  rolloutMs: z.number(),
+};
+
+export type DeliveryState = Readonly<z.infer<z.ZodObject<typeof deliveryFields>>>;
+
+export interface TargetedDelivery extends DeliveryState {
+  /** The secret that the user named, such as `media/jellyfin`. */
+  readonly target: string;
 }

@@ -4,23 +4,16 @@ import { errorLines, sentence } from '../core/card.ts';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName, namespaceOf, VaultPath } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { describeDuration } from '../core/time.ts';
-import {
-  canSync,
-  consumerSteps,
-  findProblem,
-  nextLines,
-  readerSteps,
-  restartedWords,
-  syncAction,
-} from '../delivery/cards.ts';
+import { restartedWords } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import { prepareDelivery } from '../delivery/prepare.ts';
-import { confirmRegeneration } from '../delivery/regeneration.ts';
-import { restartConsumers } from '../delivery/restart.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliverySteps } from '../delivery/pipeline.ts';
+import { planDelivery } from '../delivery/plan.ts';
+import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import { provenMs, runsEverywhere } from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { provenMs } from '../delivery/state.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
@@ -35,13 +28,7 @@ import {
   requireActiveLogin,
 } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import {
-  planRoleDelivery,
-  rotationStep,
-  StaticRoleState,
-  setInDatabase,
-  touchedByRole,
-} from './static-role.ts';
+import { rotationStep, StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
 
 /** `role` and `user` are those that the apps go over to. */
 export const DualLoginState = z.strictObject({
@@ -84,19 +71,20 @@ export async function planSwitch(
     vault.staticRole(old.role, call),
   ]);
   assertNamed(target, next, { user, other: old });
-  const delivery = await planRoleDelivery(context, next.role, { mode, isOtherLogin: true });
-  const left = delivery.readers.find(({ state }) => state === 'skipped');
-  if (left !== undefined) {
-    throw refused(target, {
-      wrong: `${formatObjectName(left)} would stay with ${was.user}: ${left.why ?? 'it can’t be synced'}`,
-      next: 'Change that first, then ask again.',
-    });
-  }
+  const readers = context.secretSync.readersOfRole(next.role);
   const doing = `switching the login of ${target}`;
-  if (!isUndo) assertPasswordArrives(context.secretSync.readersOfRole(next.role), doing);
+  const delivery = await planDelivery(context, recipientsOfCredentials(context, readers), {
+    mode,
+    isOtherLogin: true,
+    doing,
+    regenerate,
+    assertAcceptable(plan) {
+      assertAllSwitch(target, plan, was.user);
+      if (!isUndo) assertPasswordArrives(readers, doing);
+    },
+  });
   return {
     ...delivery,
-    readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
     target,
     role: next.role,
     user,
@@ -110,6 +98,15 @@ export async function planSwitch(
     old: { role: old.role, user: was.user },
     turn: 'waiting',
   };
+}
+
+function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: string): void {
+  const skipped = readers.find(({ state }) => state === 'skipped');
+  if (skipped === undefined) return;
+  throw refused(target, {
+    wrong: `${formatObjectName(skipped)} would stay with ${oldUser}: ${skipped.why ?? 'it can’t be synced'}`,
+    next: 'Change that first, then ask again.',
+  });
 }
 
 /** The password of a login that takes its turn is new otherwise. */
@@ -157,19 +154,19 @@ function checkPermission({
 export const switchDualLogin = defineOperation({
   kind: 'switch-login',
   state: DualLoginState,
-  card: switchLoginCard,
+  card: dualLoginCard,
   check: checkPermission,
   touches: touchedBySwitch,
   provenMs,
   isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'rotate', run: setInDatabase },
-    { name: 'switch', run: switchTurn },
-    { name: 'sync', run: syncReaders },
-    { name: 'restart', run: restartConsumers },
-    { name: 'prove', run: prove },
-  ],
+  steps: deliverySteps<DualLoginState>({
+    write: [
+      { name: 'rotate', run: setInDatabase },
+      { name: 'switch', run: switchTurn },
+    ],
+    // Only after this may the other login get a new password.
+    onVerified: (context) => recordProvenLogin(context, { ...context.state, operation: context.id }),
+  }),
 });
 
 export function touchedBySwitch(state: DualLoginState): readonly string[] {
@@ -187,42 +184,36 @@ async function switchTurn(context: StepContext<DualLoginState>): Promise<void> {
   await context.save({ turn: 'done' });
 }
 
-/** Only then may the other login get a new password. */
-async function prove(context: StepContext<DualLoginState>): Promise<void> {
-  const { state, id } = context;
-  if (state.readers.length > 0 && runsEverywhere(state))
-    await recordProvenLogin(context, { ...state, operation: id });
+function dualLoginCard(state: DualLoginState, status: OperationStatus): Card {
+  const { target, user, role, old, isUndo } = state;
+  const isSwitching = state.turn !== 'waiting';
+  return deliveryCard(state, status, {
+    working: working(state),
+    writeSteps: [...(isUndo ? [] : [rotationStep(state)]), turnStep(state)],
+    newValue: 'the other login',
+    noun: 'login',
+    details: [
+      ...reasonLines(state),
+      `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
+    ],
+    isUnchanged: !isSwitching && state.rotation.state === 'waiting',
+    failure: isSwitching ? undefined : status.fault && notSwitched(state, status.fault),
+    incomplete: {
+      explain: (reason) => `Nobody is locked out: ${old.user} and ${user} can both log in. ${reason}`,
+      stoppedTitle: `Not every app of ${target} has its new login`,
+      actions: undoActions(state),
+    },
+    complete: switched(state),
+  });
 }
 
-function switchLoginCard(state: DualLoginState, { phase, fault, tookMs }: OperationStatus): Card {
-  const { readers, consumers, reason, role, old, isUndo } = state;
-  const steps = [
-    ...(isUndo ? [] : [rotationStep(state)]),
-    turnStep(state),
-    ...readerSteps(readers, 'the other login'),
-    ...consumerSteps(consumers),
-  ];
-  if (phase === 'working') return { ...workingContent(state), steps };
-  const details = [
-    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
-    `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
-    `Took ${describeDuration(tookMs)}.`,
-  ];
-  const isBegun = state.turn !== 'waiting';
-  const content = fault !== undefined && !isBegun ? notSwitched(state, fault) : switched(state, fault);
-  return { ...content, steps: isBegun || state.rotation.state !== 'waiting' ? steps : [], details };
-}
-
-type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
-
-function workingContent({ target, user, old, consumers, isUndo }: DualLoginState): Content {
+function working({ target, user, old, consumers, isUndo }: DualLoginState): DeliveryWording['working'] {
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
   const goOver =
     restarted.length === 0
       ? `apps go over to ${user}`
       : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
   return {
-    state: 'working',
     title: isUndo
       ? `Going back to the previous database login of ${target}`
       : `Rotating the database password of ${target}`,
@@ -232,9 +223,7 @@ function workingContent({ target, user, old, consumers, isUndo }: DualLoginState
   };
 }
 
-type Fault = NonNullable<OperationStatus['fault']>;
-
-function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: Fault): Content {
+function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: StopReason): Conclusion {
   const title = isUndo
     ? `${target} still has its newest database login`
     : `The database password of ${target} was not rotated`;
@@ -248,25 +237,12 @@ function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: F
   };
 }
 
-function switched(state: DualLoginState, fault: Fault | undefined): Content {
+function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
+  return isUndo ? [] : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
+}
+
+function switched(state: DualLoginState): Conclusion {
   const { target, user, old, isUndo } = state;
-  const undo: readonly Action[] = isUndo
-    ? []
-    : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
-  const problem =
-    findProblem(state, 'login') ??
-    (fault && { title: `Not every app of ${target} has its new login`, why: sentence(fault.wrong) });
-  if (problem !== undefined) {
-    return {
-      state: 'warning',
-      title: problem.title,
-      lines: [
-        `Nobody is locked out: ${old.user} and ${user} can both log in. ${problem.why}`,
-        ...nextLines(state, target, fault?.code === 'frozen'),
-      ],
-      actions: [...(canSync(state) ? [syncAction(target, fault?.code === 'frozen')] : []), ...undo],
-    };
-  }
   const end: Action = { label: 'End the old password', command: `secret rotate ${target} ${old.role.name}` };
   return {
     state: 'success',
@@ -277,7 +253,7 @@ function switched(state: DualLoginState, fault: Fault | undefined): Content {
       `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${restartedWords(state)}`,
       `The password of ${old.user} still works. End it if somebody else may know it.`,
     ],
-    actions: [end, ...undo],
+    actions: [end, ...undoActions(state)],
   };
 }
 

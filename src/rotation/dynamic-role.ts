@@ -6,35 +6,20 @@ import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, namespaceOf, RoleName, VaultMount } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import {
-  canSync,
-  consumerSteps,
-  findProblem,
-  nextLines,
-  readerSteps,
-  restartedWords,
-  syncAction,
-} from '../delivery/cards.ts';
+import { restartedWords } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import { prepareDelivery } from '../delivery/prepare.ts';
-import { confirmRegeneration } from '../delivery/regeneration.ts';
-import { restartConsumers } from '../delivery/restart.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliverySteps } from '../delivery/pipeline.ts';
+import { planDelivery } from '../delivery/plan.ts';
+import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import {
-  ConsumerProgress,
-  DatabaseUserProgress,
-  isUpToDate,
-  provenMs,
-  ReaderProgress,
-  touchedNames,
-} from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
+import { deliveryFields, isUpToDate, provenMs, touchedByDelivery } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DynamicRole } from '../ports/vault.ts';
 import { newUserPath } from '../ports/vault.ts';
-import { planDeliveryTo } from './static-role.ts';
 
 export const DynamicRoleState = z.strictObject({
   /** `home/reports` */
@@ -43,11 +28,7 @@ export const DynamicRoleState = z.strictObject({
   /** How long Vault lets the old user live at most, from when it was made. */
   longestMs: z.number().optional(),
   reason: z.string().optional(),
-  readers: z.array(ReaderProgress),
-  databaseUsers: z.array(DatabaseUserProgress).default([]),
-  consumers: z.array(ConsumerProgress),
-  syncMs: z.number(),
-  rolloutMs: z.number(),
+  ...deliveryFields,
 });
 
 export type DynamicRoleState = z.infer<typeof DynamicRoleState>;
@@ -76,11 +57,14 @@ export async function planUserRotation(
     });
   }
   const lives = await Promise.all(dynamicRoles.map((role) => longestLife(context, role)));
-  const delivery = await planDeliveryTo(context, [target], { mode });
-  const regeneration = { doing: `rotating the user of ${name}`, regenerate, newCredentialsFor: name };
+  const delivery = await planDelivery(context, recipientsOfCredentials(context, [target]), {
+    mode,
+    doing: `rotating the user of ${name}`,
+    regenerate,
+    newCredentialsFor: name,
+  });
   return {
     ...delivery,
-    readers: confirmRegeneration(context, delivery.readers, regeneration),
     target: name,
     longestMs: lives.includes(undefined) ? undefined : Math.max(...lives.map((each) => each ?? 0)),
     roles: [...dynamicRoles],
@@ -92,20 +76,13 @@ export async function planUserRotation(
 export const rotateDynamicRole = defineOperation({
   kind: 'rotate-user',
   state: DynamicRoleState,
-  card: rotateUserCard,
+  card: dynamicRoleCard,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', { namespace: namespaceOf(state.target) }),
-  touches: ({ target, roles, readers, consumers }) => [
-    ...touchedNames(target, readers, consumers),
-    ...roles.map(newUserPath),
-  ],
+  touches: (state) => [...touchedByDelivery(state), ...state.roles.map(newUserPath)],
   provenMs,
   isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'sync', run: syncReaders },
-    { name: 'restart', run: restartConsumers },
-  ],
+  steps: deliverySteps(),
 });
 
 /** Undefined if it can't be told: nothing depends on it. */
@@ -128,24 +105,45 @@ export function describeEnd(longestMs: number | undefined): string {
   return `ends with the token in Vault that External Secrets got it by${latest}`;
 }
 
-function rotateUserCard(state: DynamicRoleState, { phase, fault, tookMs }: OperationStatus): Card {
-  const { target, readers, consumers, reason, roles } = state;
-  const steps = [...readerSteps(readers, 'a new user'), ...consumerSteps(consumers)];
-  if (phase === 'working') {
-    const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
-    const then =
-      restarted.length === 0
-        ? ''
-        : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
-    return {
-      state: 'working',
-      title: `Rotating the user of ${target}`,
-      lines: [`Vault makes another one${then}. The old one works until then.`],
-      steps,
-    };
-  }
-  const details: readonly Text[] = [
-    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus): Card {
+  const { target, readers } = state;
+  const end = describeEnd(state.longestMs);
+  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
+  return deliveryCard(state, status, {
+    working: working(state),
+    newValue: 'a new user',
+    noun: 'user',
+    details: detailsOf(state),
+    failure: readers.some(isUpToDate) ? undefined : noNewUser(state, status.fault),
+    incomplete: {
+      explain: (reason) => `${reason} The old one ${end}, and locks out who still has it.`,
+      stoppedTitle: `Not every app has the new user of ${target}`,
+      hasPlainSyncButton: true,
+    },
+    complete: {
+      state: 'success',
+      title: `${target} has a new user`,
+      lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
+    },
+  });
+}
+
+function working({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
+  const then =
+    restarted.length === 0
+      ? ''
+      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
+  return {
+    title: `Rotating the user of ${target}`,
+    lines: [`Vault makes another one${then}. The old one works until then.`],
+  };
+}
+
+function detailsOf(state: DynamicRoleState): readonly Text[] {
+  const { readers, roles } = state;
+  return [
+    ...reasonLines(state),
     // Threat: a role of others, named in somebody's own namespace. It brings no user there, and no command against all of its users.
     ...(readers.some(isUpToDate) ? roles : []).map(
       (role): Text => [
@@ -153,43 +151,19 @@ function rotateUserCard(state: DynamicRoleState, { phase, fault, tookMs }: Opera
         { code: `bao lease revoke -sync -prefix ${newUserPath(role)}` },
       ],
     ),
-    `Took ${describeDuration(tookMs)}.`,
   ];
-  return { ...endedCard(state, fault), steps, details };
 }
 
-type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
-
-function endedCard(state: DynamicRoleState, fault: OperationStatus['fault']): Content {
-  const { target, readers } = state;
-  const end = describeEnd(state.longestMs);
-  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
-  if (!readers.some(isUpToDate)) {
-    const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
-    return {
-      state: 'failure',
-      title: `${target} got no new user`,
-      lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
-      actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
-    };
-  }
-  const problem =
-    findProblem(state, 'user') ??
-    (fault && { title: `Not every app has the new user of ${target}`, why: sentence(fault.wrong) });
-  if (problem !== undefined) {
-    return {
-      state: 'warning',
-      title: problem.title,
-      lines: [
-        `${problem.why} The old one ${end}, and locks out who still has it.`,
-        ...nextLines(state, target, fault?.code === 'frozen'),
-      ],
-      actions: canSync(state) ? [syncAction(target)] : [],
-    };
-  }
+function noNewUser(
+  { target, readers, longestMs }: DynamicRoleState,
+  fault: StopReason | undefined,
+): Conclusion {
+  const end = describeEnd(longestMs);
+  const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
   return {
-    state: 'success',
-    title: `${target} has a new user`,
-    lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
+    state: 'failure',
+    title: `${target} got no new user`,
+    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
+    actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
 }

@@ -9,8 +9,6 @@ import { namespaceOf } from '../core/names.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
 import type { DatabaseSide } from '../delivery/databases.ts';
 import { findDatabaseSide, isSetInDatabase, locksOut } from '../delivery/databases.ts';
-import { prepareDelivery } from '../delivery/prepare.ts';
-import { restartConsumers } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import { provenMs } from '../delivery/state.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
@@ -23,7 +21,7 @@ import type { Alphabet, Recipe, ValueKind } from '../secrets/generate.ts';
 import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from '../secrets/generate.ts';
 import type { Location, RotationLocation, StoredLocation } from '../secrets/locations.ts';
 import { locationsPatch, readLocations, rotationLocations } from '../secrets/locations.ts';
-import type { MetadataPatch } from '../secrets/metadata.ts';
+import type { CustomMetadata, MetadataPatch } from '../secrets/metadata.ts';
 import {
   chooseKey,
   findStructuredKeys,
@@ -38,7 +36,7 @@ import { assertUnprotected, findProtections } from '../secrets/protection.ts';
 import { findKeyPair, readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
 import { versionCard } from '../secrets/version-cards.ts';
 import { touchedByVersion, versionFields } from '../secrets/version-state.ts';
-import { recordProvenVersion, syncVersion, writeVersion } from '../secrets/version-steps.ts';
+import { versionSteps, writeVersion } from '../secrets/version-steps.ts';
 
 /** Holds the recipes for the new values, never the values themselves. */
 export const RotateState = z.strictObject({
@@ -64,13 +62,7 @@ export const rotate = defineOperation({
   touches: touchedByVersion,
   provenMs,
   isPending: ({ write }) => write.state === 'waiting',
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'write', run: write },
-    { name: 'sync', run: sync },
-    { name: 'restart', run: restartConsumers },
-    { name: 'prove', run: recordProvenVersion },
-  ],
+  steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
 });
 
 export function rotateCard(state: RotateState, status: OperationStatus): Card {
@@ -101,12 +93,9 @@ function write(context: StepContext<RotateState>): Promise<void> {
   return writeVersion(context, values);
 }
 
-function sync(context: StepContext<RotateState>): Promise<void> {
-  const recipes = new Map(context.state.properties.map(({ name, recipe }) => [name, recipe]));
-  return syncVersion(context, (custom) => ({
-    ...recipesPatch(custom, recipes),
-    ...newLocationsPatch(custom, context.state),
-  }));
+function metadataOfRotation(state: RotateState, custom: CustomMetadata): MetadataPatch {
+  const recipes = new Map(state.properties.map(({ name, recipe }) => [name, recipe]));
+  return { ...recipesPatch(custom, recipes), ...newLocationsPatch(custom, state) };
 }
 
 /** Stores the requester's answer for properties whose location wasn't known. */

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, Step } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
@@ -9,39 +9,19 @@ import { formatObjectName, namespaceOf, RoleName, VaultMount, VaultPath } from '
 import { poll } from '../core/poll.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import { fetchPolicyStatuses } from '../delivery/admission.ts';
-import {
-  canSync,
-  consumerSteps,
-  findProblem,
-  nextLines,
-  partitionByAction,
-  readerSteps,
-  restartedWords,
-  syncAction,
-} from '../delivery/cards.ts';
+import { partitionByAction, restartedWords } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
-import type { DeliveryPlan } from '../delivery/plan.ts';
-import { describeFinal, planReaders } from '../delivery/plan.ts';
-import { prepareDelivery } from '../delivery/prepare.ts';
-import { confirmRegeneration } from '../delivery/regeneration.ts';
-import { mayRestart, restartConsumers } from '../delivery/restart.ts';
-import type { RestartMode, RestartRules } from '../delivery/restart-decision.ts';
-import { planConsumers } from '../delivery/restart-decision.ts';
-import {
-  ConsumerProgress,
-  DatabaseUserProgress,
-  isUpToDate,
-  provenMs,
-  ReaderProgress,
-  touchedNames,
-} from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliverySteps } from '../delivery/pipeline.ts';
+import { planDelivery } from '../delivery/plan.ts';
+import { recipientsOfCredentials } from '../delivery/recipients.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import { deliveryFields, isUpToDate, provenMs, touchedByDelivery } from '../delivery/state.ts';
 import type { OperationStatus, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
-import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { assertStillIdle, findIdleTurn, noteChange } from '../secrets/active-login.ts';
@@ -65,11 +45,7 @@ export const StaticRoleState = z.strictObject({
     state: z.enum(['waiting', 'intended', 'done']),
     tookMs: z.number().optional(),
   }),
-  readers: z.array(ReaderProgress),
-  databaseUsers: z.array(DatabaseUserProgress).default([]),
-  consumers: z.array(ConsumerProgress),
-  syncMs: z.number(),
-  rolloutMs: z.number(),
+  ...deliveryFields,
 });
 
 export type StaticRoleState = z.infer<typeof StaticRoleState>;
@@ -92,16 +68,22 @@ export async function planRoleRotation(
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
   const { user, lastRotation } = await vault.staticRole(role, call);
   const turn = await findIdleTurn(context, role);
-  const planned = await planRoleDelivery(context, role, { mode });
-  // What no app has changes no Secret.
-  const delivery = turn !== undefined ? { ...planned, readers: [], consumers: [] } : planned;
-  assertAllFollow({ doing: 'rotating', target }, delivery, mode !== 'none');
-  if (turn === undefined) assertNoneFails(target, secretSync.readersOfRole(role));
+  const readers = secretSync.readersOfRole(role);
   const doing = `rotating ${target}`;
-  assertPasswordArrives(secretSync.readersOfRole(role), doing);
+  // No app uses the idle role of a dual login, so its new password changes no Secret.
+  const recipients = recipientsOfCredentials(context, turn === undefined ? readers : []);
+  const delivery = await planDelivery(context, recipients, {
+    mode,
+    doing,
+    regenerate,
+    assertAcceptable(plan) {
+      assertAllFollow({ doing: 'rotating', target }, plan, mode !== 'none');
+      assertNoneFails(target, recipients.readers);
+      assertPasswordArrives(readers, doing);
+    },
+  });
   return {
     ...delivery,
-    readers: confirmRegeneration(context, delivery.readers, { doing, regenerate }),
     target,
     role,
     user,
@@ -113,48 +95,11 @@ export async function planRoleRotation(
   };
 }
 
-/** Finds who reads the role's password, and who restarts. */
-export function planRoleDelivery(
-  context: PlanContext,
-  role: StaticRole,
-  rules: RestartRules,
-): Promise<DeliveryPlan> {
-  return planDeliveryTo(context, context.secretSync.readersOfRole(role), rules);
-}
-
-/** Of a login that Vault makes itself. */
-export async function planDeliveryTo(
-  context: PlanContext,
-  readers: readonly SyncedSecret[],
-  rules: RestartRules,
-): Promise<DeliveryPlan> {
-  const { secrets, permissions, actor, settings } = context;
-  const consumers = secrets.consumersOf(readers);
-  const policyStatusOf = await fetchPolicyStatuses(context, consumers);
-  const planned = planReaders(readers, policyStatusOf('ExternalSecret'), () => true);
-  return {
-    readers: planned.map((each, index) => {
-      const updateBlocker = readers[index]?.updateBlocker;
-      return updateBlocker === undefined
-        ? each
-        : { ...each, state: 'skipped', why: describeFinal(updateBlocker) };
-    }),
-    databaseUsers: [],
-    consumers: planConsumers(consumers, {
-      ...rules,
-      allowed: (namespace) => mayRestart(permissions, actor, namespace),
-      policyStatusOf,
-    }),
-    syncMs: settings.syncSeconds * 1000,
-    rolloutMs: settings.rolloutSeconds * 1000,
-  };
-}
-
 /** Has Vault set a new password in the database, and delivers it. Nobody but Vault and the cluster ever has it. */
 export const rotateStaticRole = defineOperation({
   kind: 'rotate-role',
   state: StaticRoleState,
-  card: rotateRoleCard,
+  card: staticRoleCard,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', {
       namespace: namespaceOf(state.target),
@@ -163,16 +108,11 @@ export const rotateStaticRole = defineOperation({
   touches: touchedByRole,
   provenMs,
   isPending: ({ rotation }) => rotation.state === 'waiting',
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'rotate', run: setInDatabase },
-    { name: 'sync', run: syncReaders },
-    { name: 'restart', run: restartConsumers },
-  ],
+  steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
 });
 
-export function touchedByRole({ target, role, readers, consumers }: StaticRoleState): readonly string[] {
-  return [...touchedNames(target, readers, consumers), credentialsPath(role)];
+export function touchedByRole(state: StaticRoleState): readonly string[] {
+  return [...touchedByDelivery(state), credentialsPath(state.role)];
 }
 
 /** As long as a database usually takes to be up again. */
@@ -246,29 +186,26 @@ async function waitForRotation(
   });
 }
 
-function rotateRoleCard(state: StaticRoleState, { phase, fault, tookMs }: OperationStatus): Card {
-  const { readers, consumers, reason, role } = state;
-  const steps = [
-    rotationStep(state),
-    ...readerSteps(readers, 'the new password'),
-    ...consumerSteps(consumers),
-  ];
-  if (phase === 'working') return { ...workingContent(state), steps };
-  const details = [
-    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
-    `Vault’s role: ${role.mount}/${role.name}`,
-    `Took ${describeDuration(tookMs)}.`,
-  ];
-  const content =
-    fault !== undefined && state.rotation.state !== 'done'
-      ? notRotated(state, fault)
-      : delivered(state, fault);
-  return { ...content, steps: state.rotation.state === 'waiting' ? [] : steps, details };
+function staticRoleCard(state: StaticRoleState, status: OperationStatus): Card {
+  const { target, role, rotation } = state;
+  return deliveryCard(state, status, {
+    working: working(state),
+    writeSteps: [rotationStep(state)],
+    newValue: 'the new password',
+    noun: 'password',
+    details: [...reasonLines(state), `Vault’s role: ${role.mount}/${role.name}`],
+    isUnchanged: rotation.state === 'waiting',
+    failure: rotation.state === 'done' ? undefined : status.fault && notRotated(state, status.fault),
+    incomplete: {
+      explain: (reason) => `The database takes only the new password. ${reason}`,
+      stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
+      hasPlainSyncButton: true,
+    },
+    complete: live(state),
+  });
 }
 
-type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
-
-function workingContent({ target, user, consumers }: StaticRoleState): Content {
+function working({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
   const acted = consumers.filter(({ by }) => by !== 'nobody');
   const restarted = partitionByAction(acted).restarted.map(formatObjectName);
   const then =
@@ -276,15 +213,12 @@ function workingContent({ target, user, consumers }: StaticRoleState): Content {
       ? ''
       : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between`;
   return {
-    state: 'working',
     title: `Rotating the database password of ${target}`,
     lines: [`Vault sets it for ${user}${then}.`],
   };
 }
 
-type Fault = NonNullable<OperationStatus['fault']>;
-
-function notRotated({ target, role, path, rotation }: StaticRoleState, fault: Fault): Content {
+function notRotated({ target, role, path, rotation }: StaticRoleState, fault: StopReason): Conclusion {
   if (rotation.state === 'waiting') {
     return {
       state: 'failure',
@@ -309,27 +243,7 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, fault: Fa
   };
 }
 
-function delivered(state: StaticRoleState, fault: Fault | undefined): Content {
-  const { target } = state;
-  const problem = findProblem(state, 'password') ?? stoppedProblem(target, fault);
-  if (problem === undefined) return live(state);
-  return {
-    state: 'warning',
-    title: problem.title,
-    lines: [
-      `The database takes only the new password. ${problem.why}`,
-      ...nextLines(state, target, fault?.code === 'frozen'),
-    ],
-    actions: canSync(state) ? [syncAction(target)] : [],
-  };
-}
-
-function stoppedProblem(target: string, fault: Fault | undefined) {
-  const title = `The new database password of ${target} is not delivered everywhere`;
-  return fault && { title, why: sentence(fault.wrong) };
-}
-
-function live(state: StaticRoleState): Content {
+function live(state: StaticRoleState): Conclusion {
   const { target, user, readers } = state;
   if (readers.length === 0) {
     return {

@@ -1,3 +1,5 @@
+/** Stores lists in a secret's custom_metadata. */
+
 export type CustomMetadata = Readonly<Record<string, string>>;
 
 /** Changes to custom_metadata; null removes a key. */

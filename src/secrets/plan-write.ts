@@ -1,3 +1,5 @@
+/** Plans the write of a new KV version, or refuses it. */
+
 import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
@@ -8,8 +10,8 @@ import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.
 import type { DatabaseSide } from '../delivery/databases.ts';
 import { findDatabaseSide, isSetInDatabase } from '../delivery/databases.ts';
 import { planDelivery } from '../delivery/plan.ts';
-import { isAffected, reasonForNoUpdates } from '../delivery/recipients.ts';
-import { assertEditKeepsValues, confirmRegeneration } from '../delivery/regeneration.ts';
+import { isAffected, reasonForNoUpdates, recipientsOfKeys } from '../delivery/recipients.ts';
+import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
@@ -92,13 +94,18 @@ export async function planVersion(context: VersionContext, request: VersionReque
     affected.map((reader) => ({ reader, updateBlocker: reasonForNoUpdates(reader, path, properties) })),
   );
   const databases = await findDatabaseSide(context, { readers: affected, path, properties }, context.call);
-  const delivery = await planDelivery(context, { path, properties, mode, databases });
-  if (properties.some((name) => isSetInDatabase(name, databases))) {
-    assertAllFollow({ target, doing: words.doing }, delivery, mode !== 'none');
-    // A first or entered value may be what repairs them.
-    if (words.verb === 'rotate' && created.length === 0)
-      assertNoneFails(target, affected, databases.carriers.users);
-  }
+  const delivery = await planDelivery(context, recipientsOfKeys(context, { path, properties, databases }), {
+    mode,
+    doing: `${words.doing} ${target}`,
+    regenerate: request.regenerate,
+    assertAcceptable(plan) {
+      if (!properties.some((name) => isSetInDatabase(name, databases))) return;
+      assertAllFollow({ target, doing: words.doing }, plan, mode !== 'none');
+      // A first or entered value may be what repairs them.
+      if (words.verb === 'rotate' && created.length === 0)
+        assertNoneFails(target, affected, databases.carriers.users);
+    },
+  });
   const state = {
     target,
     mount: vault.mount,
@@ -107,10 +114,6 @@ export async function planVersion(context: VersionContext, request: VersionReque
     before: metadata.currentVersion,
     write: { state: 'waiting' as const },
     ...delivery,
-    readers: confirmRegeneration(context, delivery.readers, {
-      ...request,
-      doing: `${words.doing} ${target}`,
-    }),
     lastProvenVersion: readProvenVersion(metadata.custom),
   };
   return { state, properties, existing, tree, custom: metadata.custom, databases };

@@ -8,8 +8,7 @@ import { say, suggest } from '../core/message.ts';
 import { VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { noteSeenSecrets } from '../delivery/await-databases.ts';
-import { prepareDelivery, recordRolloutBaselines } from '../delivery/prepare.ts';
-import { restartConsumers } from '../delivery/restart.ts';
+import { recordRolloutBaselines } from '../delivery/prepare.ts';
 import { provenMs } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation, lockWithRetry } from '../engine/operation.ts';
@@ -19,7 +18,7 @@ import { setByHandCard } from './set-cards.ts';
 import { SetByHandState } from './set-state.ts';
 import { readVersionRecords } from './version-metadata.ts';
 import { describeSubject, touchedByVersion } from './version-state.ts';
-import { recordProvenVersion, syncVersion } from './version-steps.ts';
+import { versionSteps } from './version-steps.ts';
 import { isWriteFinished } from './write.ts';
 
 /** Milliseconds between two reads of the path's metadata. */
@@ -39,13 +38,7 @@ export const setByHand = defineOperation({
   check: checkSet,
   touches: touchedByVersion,
   provenMs,
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'wait', run: wait },
-    { name: 'sync', run: (work) => syncVersion(work) },
-    { name: 'restart', run: restartConsumers },
-    { name: 'prove', run: recordProvenVersion },
-  ],
+  steps: versionSteps({ name: 'wait', run: wait }),
 });
 
 /**

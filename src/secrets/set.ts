@@ -1,7 +1,7 @@
+/** The operation that delivers values that a person entered on the one-time page. */
+
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
-import { prepareDelivery } from '../delivery/prepare.ts';
-import { restartConsumers } from '../delivery/restart.ts';
 import { provenMs } from '../delivery/state.ts';
 import type { Operation, Operations, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
@@ -22,7 +22,7 @@ import {
 } from './value-request.ts';
 import { vaultLock } from './vault-lock.ts';
 import { describeSubject, touchedByVersion } from './version-state.ts';
-import { recordProvenVersion, syncVersion, writeVersion } from './version-steps.ts';
+import { versionSteps, writeVersion } from './version-steps.ts';
 
 /** Writes values that a person entered, and delivers them through External Secrets. */
 export function setOperation(pendingValues: PendingValues): Operation {
@@ -33,13 +33,7 @@ export function setOperation(pendingValues: PendingValues): Operation {
     touches: touchedByVersion,
     provenMs,
     isPending: ({ write }) => write.state === 'waiting',
-    steps: [
-      { name: 'prepare', run: prepareDelivery },
-      { name: 'write', run: (context) => write(context, pendingValues) },
-      { name: 'sync', run: (context) => syncVersion(context) },
-      { name: 'restart', run: restartConsumers },
-      { name: 'prove', run: recordProvenVersion },
-    ],
+    steps: versionSteps<SetState>({ name: 'write', run: (context) => write(context, pendingValues) }),
   });
 }
 

@@ -4,31 +4,26 @@ import type { Card } from '../core/card.ts';
 import { adviceLine, formatWords, sentence } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { describeDuration } from '../core/time.ts';
-import {
-  canSync,
-  consumerSteps,
-  databaseSteps,
-  findProblem,
-  nextLines,
-  readerSteps,
-  restartedWords,
-  syncAction,
-} from '../delivery/cards.ts';
+import { nextLines, restartedWords, syncAction } from '../delivery/cards.ts';
+import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { SyncState } from './sync-state.ts';
 
-export function syncCard(state: SyncState, { phase, fault, tookMs }: OperationStatus): Card {
+export function syncCard(state: SyncState, status: OperationStatus): Card {
+  return deliveryCard(state, status, {
+    working: { title: `Syncing ${state.target}` },
+    newValue: 'what Vault holds now',
+    noun: 'value',
+    failure: status.fault && stopped(state, status.fault),
+    incomplete: { explain: (reason) => reason },
+    complete: synced(state),
+  });
+}
+
+function stopped(state: SyncState, fault: StopReason): Conclusion {
   const { target } = state;
-  const steps = [
-    ...readerSteps(state.readers, 'what Vault holds now'),
-    ...databaseSteps(state.databaseUsers),
-    ...consumerSteps(state.consumers),
-  ];
-  if (phase === 'working') return { state: 'working', title: `Syncing ${target}`, steps };
-  const details = [`Took ${describeDuration(tookMs)}.`];
-  if (fault === undefined) return { ...endedCard(state), steps, details };
   const isFrozen = fault.code === 'frozen';
   const isPartly = state.readers.some(isUpToDate);
   return {
@@ -38,23 +33,12 @@ export function syncCard(state: SyncState, { phase, fault, tookMs }: OperationSt
       formatWords(`${sentence(fault.wrong)} ${isFrozen ? '' : fault.state}`.trim()),
       ...(isFrozen ? nextLines(state, target, isFrozen) : [adviceLine(fault)]),
     ],
-    steps,
-    details,
     actions: [syncAction(target, isFrozen)],
   };
 }
 
-function endedCard(state: SyncState): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
+function synced(state: SyncState): Conclusion {
   const { target, readers, unknown } = state;
-  const problem = findProblem(state, 'value');
-  if (problem !== undefined) {
-    return {
-      state: 'warning',
-      title: problem.title,
-      lines: [problem.why, ...nextLines(state, target)].filter((line) => line !== ''),
-      actions: canSync(state) ? [syncAction(target)] : [],
-    };
-  }
   const has = `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} what Vault holds now.`;
   if (unknown.length === 0) {
     return {

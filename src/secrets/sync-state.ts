@@ -2,13 +2,11 @@
 
 import { z } from 'zod';
 import { RoleName, VaultMount, VaultPath } from '../core/names.ts';
-import { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../delivery/state.ts';
+import { deliveryFields } from '../delivery/state.ts';
 
 export const SyncState = z.strictObject({
   target: z.string(),
-  readers: z.array(ReaderProgress),
-  databaseUsers: z.array(DatabaseUserProgress).default([]),
-  consumers: z.array(ConsumerProgress),
+  ...deliveryFields,
   /** The versions that count as proven once they run everywhere. */
   versions: z.array(z.strictObject({ path: VaultPath, version: z.int() })),
   /** Of two that take turns, the one that counts as proven then. */
@@ -24,8 +22,6 @@ export const SyncState = z.strictObject({
   unknown: z.array(z.string()),
   /** Whether the bot can restart any of these, and the actor may have it do so. */
   mayRestart: z.boolean(),
-  syncMs: z.number(),
-  rolloutMs: z.number(),
 });
 
 export type SyncState = z.infer<typeof SyncState>;

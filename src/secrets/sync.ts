@@ -1,22 +1,15 @@
+/** The operation that finishes the delivery of what Vault holds now. */
+
 import { isRecoverable } from '../core/interruption.ts';
-import type { Namespace } from '../core/names.ts';
-import { fetchPolicyStatuses } from '../delivery/admission.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { findDatabaseSide, planDatabaseUsers } from '../delivery/databases.ts';
-import { planReaders } from '../delivery/plan.ts';
-import { prepareDelivery, takeOverFromReloader } from '../delivery/prepare.ts';
-import { confirmRegeneration } from '../delivery/regeneration.ts';
-import { mayRestart, restartConsumers } from '../delivery/restart.ts';
+import { deliverySteps } from '../delivery/pipeline.ts';
+import { planDelivery } from '../delivery/plan.ts';
+import { takeOverFromReloader } from '../delivery/prepare.ts';
+import { mayRestart } from '../delivery/restart.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import { keepsPreviousValue, planConsumers } from '../delivery/restart-decision.ts';
-import {
-  DatabaseUserProgress,
-  formatWorkload,
-  isUnfinished,
-  runsEverywhere,
-  touchedNames,
-} from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
+import { keepsPreviousValue } from '../delivery/restart-decision.ts';
+import { DatabaseUserProgress, formatWorkload, isUnfinished, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
@@ -36,7 +29,7 @@ export async function planSync(
   secret: Secret,
   { mode, regenerate }: { readonly mode: RestartMode; readonly regenerate?: boolean | undefined },
 ): Promise<SyncState> {
-  const { vault, permissions, actor, call, settings, clock } = context;
+  const { vault, permissions, actor, call, clock } = context;
   const versions = await Promise.all(
     secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
   );
@@ -62,14 +55,19 @@ export async function planSync(
     return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
   };
   const consumers = all.filter(isMeant);
-  const policyStatusOf = await fetchPolicyStatuses(context, consumers);
   const login = turn && unprovenLogin(turn);
-  const planned = planConsumers(consumers, {
-    mode,
-    isOtherLogin: login !== undefined,
-    allowed: (namespace) => mayRestart(permissions, actor, namespace),
-    policyStatusOf,
-  });
+  const delivery = await planDelivery(
+    context,
+    { readers: secret.readers, consumers },
+    {
+      mode,
+      isOtherLogin: login !== undefined,
+      maySync: (namespace) => permissions.allows(actor, 'sync', { namespace }),
+      doing: `syncing ${secret.name}`,
+      regenerate,
+      newCredentialsFor: secret.name,
+    },
+  );
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
@@ -80,7 +78,6 @@ export async function planSync(
     const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
     return isMark ? `${known}~${clock.now()}` : undefined;
   };
-  const allowed = (namespace: Namespace): boolean => permissions.allows(actor, 'sync', { namespace });
   const unknown = all.filter(
     (each) =>
       !isMeant(each) &&
@@ -90,21 +87,15 @@ export async function planSync(
   const restartable = unknown.filter((each) => !isRestartedByHand(each));
   return {
     target: secret.name,
-    readers: confirmRegeneration(
-      context,
-      planReaders(secret.readers, policyStatusOf('ExternalSecret'), allowed),
-      { doing: `syncing ${secret.name}`, regenerate, newCredentialsFor: secret.name },
-    ),
+    ...delivery,
     databaseUsers: await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' }),
-    consumers: planned.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
+    consumers: delivery.consumers.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
     versions: versions.filter(({ isProven }) => !isProven).map(({ path, version }) => ({ path, version })),
     login,
     unknown: [...new Set(unknown.map(({ workload }) => formatWorkload(workload)))],
     mayRestart:
       restartable.length > 0 &&
       restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
-    syncMs: settings.syncSeconds * 1000,
-    rolloutMs: settings.rolloutSeconds * 1000,
   };
 }
 
@@ -153,13 +144,8 @@ export const sync = defineOperation({
   state: SyncState,
   card: syncCard,
   check,
-  touches: ({ target, readers, consumers }) => touchedNames(target, readers, consumers),
-  steps: [
-    { name: 'prepare', run: prepareDelivery },
-    { name: 'sync', run: syncReaders },
-    { name: 'restart', run: restart },
-    { name: 'prove', run: prove },
-  ],
+  touches: touchedByDelivery,
+  steps: deliverySteps({ beforeRestart: waitForReloader, onVerified: recordVerified }),
 });
 
 function isAnyReloaded({ consumers }: SyncState): boolean {
@@ -169,24 +155,18 @@ function isAnyReloaded({ consumers }: SyncState): boolean {
 /** Reloader begins its restarts within this time. */
 const reloaderDelayMs = 5_000;
 
-async function restart(context: StepContext<SyncState>): Promise<void> {
-  if (isAnyReloaded(context.state)) {
-    await context.clock.sleep(reloaderDelayMs, context.call.signal);
-    await takeOverFromReloader(context);
-  }
-  await restartConsumers(context);
+async function waitForReloader(context: StepContext<SyncState>): Promise<void> {
+  if (!isAnyReloaded(context.state)) return;
+  await context.clock.sleep(reloaderDelayMs, context.call.signal);
+  await takeOverFromReloader(context);
 }
 
-async function prove(context: StepContext<SyncState>): Promise<void> {
-  if (!isDone(context.state)) return;
-  const { versions, login } = context.state;
+async function recordVerified(context: StepContext<SyncState>): Promise<void> {
+  const { versions, login, unknown } = context.state;
+  if (unknown.length > 0) return;
   for (const { path, version } of versions) await recordProven(context, path, version);
   if (login !== undefined)
     await recordProvenLogin(context, { ...login, operation: login.operation ?? context.id });
-}
-
-function isDone(state: SyncState): boolean {
-  return state.readers.length > 0 && runsEverywhere(state) && state.unknown.length === 0;
 }
 
 /** Checks the right in every namespace where a sync is still to be done. */

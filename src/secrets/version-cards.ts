@@ -1,19 +1,12 @@
+/** The card of an operation that writes a KV version. */
+
 import type { Card, Step, Text } from '../core/card.ts';
 import { errorLines, sentence } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { describeDuration } from '../core/time.ts';
-import {
-  canSync,
-  consumerSteps,
-  databaseSteps,
-  findProblem,
-  nextLines,
-  partitionByAction,
-  readerSteps,
-  restartedWords,
-  syncAction,
-} from '../delivery/cards.ts';
+import { canSync, nextLines, partitionByAction, restartedWords, syncAction } from '../delivery/cards.ts';
+import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { isUpToDate } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
@@ -40,28 +33,36 @@ export interface VersionWords {
 
 /** The card of an operation that writes a new version and delivers it. */
 export function versionCard(state: VersionState, status: OperationStatus, words: VersionWords): Card {
-  const { phase, fault } = status;
-  const steps = stepsOf(state, words);
-  if (phase === 'working') {
-    const title = `${words.doing} ${describeSubject(state)}`;
-    return { state: 'working', title, lines: [...databaseLines(state), ...(words.lines ?? [])], steps };
-  }
-  const details = detailsOf(state, status, words);
-  const isWritten = state.write.state !== 'waiting';
-  if (fault !== undefined)
-    return { ...stoppedCard(state, fault, words), steps: isWritten ? steps : [], details };
-  return { ...endedCard(state, words), steps, details };
+  const { fault } = status;
+  const { lines = [] } = words;
+  return deliveryCard(state, status, {
+    working: {
+      title: `${words.doing} ${describeSubject(state)}`,
+      lines: [...databaseLines(state), ...lines],
+    },
+    writeSteps: [words.write ?? writeStep(state)],
+    newValue: versionName(state),
+    noun: describeProperties(state),
+    details: detailsOf(state, status, words),
+    isUnchanged: fault !== undefined && state.write.state === 'waiting',
+    failure: fault && stoppedCard(state, fault, words),
+    incomplete: {
+      explain: (reason) => `${versionName(state)} is in Vault. ${reason}`,
+      lines: [...unknownWriterLines(state, words), ...lines],
+    },
+    complete: deliveredCard(state, words),
+  });
 }
 
 function detailsOf(
   state: VersionState,
-  { takenOver, tookMs }: OperationStatus,
+  { takenOver }: OperationStatus,
   words: VersionWords,
 ): readonly Text[] {
-  const { before, lastProvenVersion, reason, unrecorded } = state;
+  const { before, lastProvenVersion, unrecorded } = state;
   return [
     `Value: ${words.value}`,
-    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    ...reasonLines(state),
     ...(before === 0 ? [] : [`The previous version is v${before}.`]),
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []
@@ -70,16 +71,6 @@ function detailsOf(
       ? []
       : [`Who asked for this version could not be recorded in Vault: ${unrecorded}.`]),
     ...(takenOver === 0 ? [] : ['Another replica finished it after the first one stopped.']),
-    `Took ${describeDuration(tookMs)}.`,
-  ];
-}
-
-function stepsOf(state: VersionState, words: VersionWords): readonly Step[] {
-  return [
-    words.write ?? writeStep(state),
-    ...readerSteps(state.readers, versionName(state)),
-    ...databaseSteps(state.databaseUsers),
-    ...consumerSteps(state.consumers),
   ];
 }
 
@@ -119,12 +110,8 @@ function versionName({ write, before }: VersionState): string {
   return `v${write.version ?? before + 1}`;
 }
 
-type Fault = NonNullable<OperationStatus['fault']>;
-
-type Content = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
-
 /** What matters most after an error is whether Vault has a new version. */
-function stoppedCard(state: VersionState, fault: Fault, words: VersionWords): Content {
+function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords): Conclusion {
   const subject = describeSubject(state);
   const status = { label: 'Status', command: `secret status ${state.target}` };
   if (state.write.version !== undefined) {
@@ -168,24 +155,10 @@ function isAre({ properties }: VersionState): string {
   return plural(properties.length, 'is', 'are');
 }
 
-function endedCard(state: VersionState, words: VersionWords): Content {
-  const { readers, target } = state;
-  const problem = findProblem(state, describeProperties(state));
+function deliveredCard(state: VersionState, words: VersionWords): Conclusion {
+  const { readers } = state;
   const unknown = unknownWriterLines(state, words);
   const version = versionName(state);
-  if (problem !== undefined) {
-    return {
-      state: 'warning',
-      title: problem.title,
-      lines: [
-        `${version} is in Vault. ${problem.why}`,
-        ...nextLines(state, target),
-        ...unknown,
-        ...(words.lines ?? []),
-      ],
-      actions: canSync(state) ? [syncAction(target)] : [],
-    };
-  }
   const subject = describeSubject(state);
   const delivered =
     readers.length === 0

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { VaultPath } from '../core/names.ts';
 import { nameOrCount } from '../core/text.ts';
 import type { DeliveryState } from '../delivery/state.ts';
-import { ConsumerProgress, DatabaseUserProgress, ReaderProgress, touchedNames } from '../delivery/state.ts';
+import { deliveryFields, touchedByDelivery } from '../delivery/state.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { KeyChoice } from './nested-keys.ts';
 import { WriteProgress } from './write.ts';
@@ -34,11 +34,7 @@ export const versionFields = {
   /** The version when the operation was planned; the write is refused if there is a newer one. */
   before: z.int(),
   write: WriteProgress,
-  readers: z.array(ReaderProgress),
-  databaseUsers: z.array(DatabaseUserProgress).default([]),
-  consumers: z.array(ConsumerProgress),
-  syncMs: z.number(),
-  rolloutMs: z.number(),
+  ...deliveryFields,
   /** The last version that was proven before. */
   lastProvenVersion: z.int().optional(),
   /** Whether custom_metadata says who wrote this version. */
@@ -61,6 +57,6 @@ export function describeProperties({ properties }: Pick<VersionState, 'propertie
 }
 
 /** For freezes. */
-export function touchedByVersion({ target, path, readers, consumers }: VersionState): Touched {
-  return [...touchedNames(target, readers, consumers), path];
+export function touchedByVersion(state: VersionState): Touched {
+  return [...touchedByDelivery(state), state.path];
 }

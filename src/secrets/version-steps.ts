@@ -1,15 +1,25 @@
 /** The pipeline steps of an operation that writes a KV version. */
 
-import { settleAll } from '../core/call.ts';
-import { runsEverywhere } from '../delivery/state.ts';
-import { syncReaders } from '../delivery/sync.ts';
-import type { StepContext } from '../engine/operation.ts';
+import { deliverySteps } from '../delivery/pipeline.ts';
+import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { SecretValues } from '../ports/vault.ts';
-import type { AuthorRequest } from './record-version.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata.ts';
 import { recordAuthor, recordProven } from './record-version.ts';
 import { seenSecretsPatch } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 import { writeValues } from './write.ts';
+
+/** `write` produces the version. `moreMetadata` is stored together with the version's author. */
+export function versionSteps<State extends VersionState>(
+  write: OperationStep<State>,
+  moreMetadata?: (state: Readonly<State>, custom: CustomMetadata) => MetadataPatch,
+): readonly OperationStep<State>[] {
+  return deliverySteps<State>({
+    write: [write],
+    duringSync: (context) => recordVersion(context, (custom) => moreMetadata?.(context.state, custom) ?? {}),
+    onVerified: recordProvenVersion,
+  });
+}
 
 /** Writes the version that such an operation is about; see `writeValues`. */
 export function writeVersion(
@@ -22,7 +32,7 @@ export function writeVersion(
 
 async function recordVersion(
   context: StepContext<VersionState>,
-  more?: AuthorRequest['more'],
+  more: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
   const { path, write, properties, databaseUsers } = context.state;
   const names = properties.map(({ name }) => name);
@@ -32,21 +42,13 @@ async function recordVersion(
     properties: names,
     more: (custom) => ({
       ...(write.version === undefined ? {} : seenSecretsPatch(custom, write.version, databaseUsers)),
-      ...more?.(custom),
+      ...more(custom),
     }),
   });
   context.show(unrecorded === undefined ? { recorded: true } : { unrecorded });
 }
 
-/** Has all readers sync the version, and records at the same time who wrote it. Safe to repeat. */
-export function syncVersion(context: StepContext<VersionState>, more?: AuthorRequest['more']): Promise<void> {
-  return settleAll([recordVersion(context, more), syncReaders(context)]);
-}
-
-/** Records the version as proven if it runs everywhere. */
-export async function recordProvenVersion(context: StepContext<VersionState>): Promise<void> {
-  const { readers, write, path, lastProvenVersion } = context.state;
-  const isProven = readers.length > 0 && runsEverywhere(context.state);
-  if (isProven && write.version !== undefined)
-    await recordProven(context, path, write.version, lastProvenVersion);
+async function recordProvenVersion(context: StepContext<VersionState>): Promise<void> {
+  const { write, path, lastProvenVersion } = context.state;
+  if (write.version !== undefined) await recordProven(context, path, write.version, lastProvenVersion);
 }

@@ -1,3 +1,5 @@
+/** Writes values to Vault as one new KV version. */
+
 import { z } from 'zod';
 import { backoff } from '../core/backoff.ts';
 import { retryDuringElection } from '../core/call.ts';

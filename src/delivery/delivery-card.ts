@@ -1,0 +1,97 @@
+/** The card of an operation that delivers a value. Each operation supplies only its wording. */
+
+import type { Action, Card, Step, Text } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
+import { describeDuration } from '../core/time.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import {
+  canSync,
+  consumerSteps,
+  databaseSteps,
+  findProblem,
+  nextLines,
+  readerSteps,
+  syncAction,
+} from './cards.ts';
+import type { TargetedDelivery } from './state.ts';
+
+/** The part of a card that says how an operation ended. */
+export type Conclusion = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
+
+/** The error that stopped an operation. */
+export type StopReason = NonNullable<OperationStatus['fault']>;
+
+export interface DeliveryWording {
+  readonly working: Pick<Card, 'title' | 'lines'>;
+  /** The steps that come before the sync. */
+  readonly writeSteps?: readonly Step[];
+  /** What each ExternalSecret should get, such as `v8` or `the new password`. */
+  readonly newValue: string;
+  /** Completes "still has the old …", such as `api-key` or `password`. */
+  readonly noun: string;
+  readonly details?: readonly Text[];
+  /** Whether the operation ended before it changed anything. Its last card then lists no steps. */
+  readonly isUnchanged?: boolean;
+  /** If present, this is the conclusion, whatever the state of the delivery. */
+  readonly failure: Conclusion | undefined;
+  readonly incomplete: IncompleteWording;
+  /** The conclusion if everything has the new value. */
+  readonly complete: Conclusion;
+}
+
+/** The wording for a value that exists but has not reached everything. */
+interface IncompleteWording {
+  /** The first line, given the reason as one or more sentences. */
+  explain(reason: string): string;
+  /** The title if an error stopped the operation and no ExternalSecret, database or workload has a problem. */
+  readonly stoppedTitle?: string;
+  /** These follow the advice and the sync button. */
+  readonly lines?: readonly Text[];
+  readonly actions?: readonly Action[];
+  /** Labels the button "Sync" even if a freeze stopped the operation. */
+  readonly hasPlainSyncButton?: boolean;
+}
+
+export function deliveryCard(
+  state: TargetedDelivery,
+  status: OperationStatus,
+  wording: DeliveryWording,
+): Card {
+  const steps = [
+    ...(wording.writeSteps ?? []),
+    ...readerSteps(state.readers, wording.newValue),
+    ...databaseSteps(state.databaseUsers),
+    ...consumerSteps(state.consumers),
+  ];
+  if (status.phase === 'working') return { state: 'working', ...wording.working, steps };
+  return {
+    ...(wording.failure ?? concludeIncomplete(state, status.fault, wording) ?? wording.complete),
+    steps: wording.isUnchanged === true ? [] : steps,
+    details: [...(wording.details ?? []), `Took ${describeDuration(status.tookMs)}.`],
+  };
+}
+
+function concludeIncomplete(
+  state: TargetedDelivery,
+  error: StopReason | undefined,
+  { noun, incomplete }: DeliveryWording,
+): Conclusion | undefined {
+  const { target } = state;
+  const { stoppedTitle = `${target} was only partly synced`, lines = [], actions = [] } = incomplete;
+  const problem = findProblem(state, noun) ?? (error && { title: stoppedTitle, why: sentence(error.wrong) });
+  if (problem === undefined) return undefined;
+  const isFrozen = error?.code === 'frozen';
+  const explanation = incomplete.explain(problem.why);
+  const sync = syncAction(target, isFrozen && incomplete.hasPlainSyncButton !== true);
+  return {
+    state: 'warning',
+    title: problem.title,
+    lines: [...(explanation === '' ? [] : [explanation]), ...nextLines(state, target, isFrozen), ...lines],
+    actions: [...(canSync(state) ? [sync] : []), ...actions],
+  };
+}
+
+/** The detail with the reason that the user gave, if any. */
+export function reasonLines({ reason }: { readonly reason?: string | undefined }): readonly Text[] {
+  return reason === undefined ? [] : [`Reason: ${reason}`];
+}

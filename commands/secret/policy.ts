@@ -9,7 +9,7 @@ import { defineCommand, secretProperties, secretTarget } from '../../src/dispatc
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
-import { findReplaceable } from '../../src/rotation/kv.ts';
+import { findReplaceable } from '../../src/rotation/kv-eligibility.ts';
 import { findSuspectedEncryptionKeys } from '../../src/secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, policyCommand } from '../../src/secrets/location-question.ts';
 import type { Location } from '../../src/secrets/locations.ts';

@@ -9,7 +9,7 @@ import type {
 } from '../delivery/state.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { BatchState } from '../rotation/batch.ts';
+import { BatchState } from '../rotation/batch-state.ts';
 import { DualLoginState } from '../rotation/dual-login.ts';
 import { DynamicRoleState } from '../rotation/dynamic-role.ts';
 import { RotateState } from '../rotation/kv.ts';

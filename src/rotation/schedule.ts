@@ -2,11 +2,15 @@
 
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
+import { PropertyName } from '../core/names.ts';
 import type { DailyHours } from '../core/time.ts';
 import { isWithin, localTime } from '../core/time.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
 import type { RecordKind } from '../engine/records.ts';
+import type { PlannedPath, PlannedRole } from './batch-selection.ts';
+import type { Rotation } from './batch-state.ts';
+import { BatchState, maxPaths } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
@@ -70,4 +74,34 @@ async function claimDue(
   if (checked === 0 && unreadable > 0) return [];
   const claimed = await nights.save(last, night, call);
   return claimed === undefined ? [] : overdue.filter(({ autoBy }) => autoBy !== undefined);
+}
+
+/** What its policy has rotated at night, with the rights of whoever said so. */
+export function stateOfDue(
+  due: readonly ((PlannedPath & { readonly property: PropertyName }) | PlannedRole)[],
+  { since, settings }: Pick<BatchState, 'since' | 'settings'>,
+): BatchState {
+  const roles = due.flatMap((each) => ('role' in each ? [each] : []));
+  const byPath = Map.groupBy(
+    due.flatMap((each) => ('role' in each ? [] : [each])),
+    ({ path }) => path,
+  );
+  const rotations: readonly Rotation[] = [
+    ...[...byPath].map(([path, all]) => ({
+      path,
+      target: all[0]?.target ?? path,
+      properties: all.map(({ property }) => property),
+      state: 'waiting' as const,
+    })),
+    ...roles.map(({ role, target }) => ({ role, target, state: 'waiting' as const })),
+  ];
+  return {
+    scope: 'what is due',
+    isLeak: false,
+    reason: 'due by its policy',
+    rotations: rotations.slice(0, maxPaths),
+    left: [],
+    since,
+    settings: { ...settings },
+  };
 }

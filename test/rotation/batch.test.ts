@@ -1,8 +1,9 @@
 import { expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { stateOfDue } from '../../src/rotation/batch.ts';
+import { stateOfDue } from '../../src/rotation/schedule.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
-import { admin, canary, type House, openHouse, shownText } from '../support/house.ts';
+import type { House } from '../support/house.ts';
+import { admin, canary, openHouse, shownText } from '../support/house.ts';
 
 const paths = ['apps/a', 'apps/b', 'apps/c'];
 

@@ -1,9 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
-import { stateOfDue } from '../../../src/rotation/batch.ts';
+import { stateOfDue } from '../../../src/rotation/schedule.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
-import { admin, canary, type House, openHouse } from '../../support/house.ts';
+import type { House } from '../../support/house.ts';
+import { admin, canary, openHouse } from '../../support/house.ts';
 import { wordsOf } from '../../support/read-card.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'test' };

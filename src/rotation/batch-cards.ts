@@ -1,0 +1,147 @@
+/** The cards of a batch of rotations. */
+
+import type { Action, Card, Step, StepState, Text } from '../core/card.ts';
+import { capitalise, formatWords, storedMentions } from '../core/card.ts';
+import { count, plural, quoteWord } from '../core/text.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import type { BatchPlan, Rotation } from './batch-state.ts';
+import { BatchState, ManualStep } from './batch-state.ts';
+
+export function describePassword(target: string): string {
+  return `the database password of ${target}`;
+}
+
+/** `more`: further flags. */
+function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: readonly string[]): string {
+  const scopes = scope.split(', ');
+  const flags = location === undefined ? more : ['--location', location, ...more];
+  const words = [...(isLeak ? scopes : [scopes.join(',')]), ...flags];
+  const why = reason === undefined ? [] : ['--reason', reason];
+  return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
+}
+
+export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
+  const { scope, isLeak, rotations, left } = state;
+  const confirmUnknown: Action[] = hasUnknownLocation
+    ? [{ label: 'Only Vault has the others', command: commandFor({ ...state, location: 'vault-only' }) }]
+    : [];
+  const values = valuesIn(rotations);
+  const names = rotations.map(describe);
+  if (values === 0) {
+    return {
+      state: 'info',
+      title: `No value in ${scope} can be replaced by one command`,
+      lines: left.length === 0 ? ['Vault has none there.'] : leftLines(left),
+      actions: confirmUnknown,
+    };
+  }
+  return {
+    state: 'info',
+    title: `Rotate ${count(values, 'value')} in ${scope}? Nothing has changed yet`,
+    lines: [
+      `${listSome(names)}, one after the other; apps restart where they have to.${isLeak ? ' Each old value is deleted once nothing needs it.' : ''}`,
+      ...leftLines(left),
+    ],
+    details: names,
+    actions: [
+      {
+        label: `Rotate ${count(values, 'value')}`,
+        command: commandFor(state, '--confirm'),
+        style: 'danger',
+      },
+      ...confirmUnknown,
+    ],
+  };
+}
+
+/** The details have all of them. */
+function listSome(names: readonly string[]): string {
+  const more = names.length - maxNamed;
+  return `${names.slice(0, maxNamed).join('; ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+const maxNamed = 6;
+
+function valuesIn(rotations: readonly Rotation[]): number {
+  return rotations.reduce((sum, each) => sum + ('role' in each ? 1 : each.properties.length), 0);
+}
+
+export function describe(rotation: Rotation): string {
+  const { target } = rotation;
+  return 'role' in rotation ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
+}
+
+const maxLeftLines = 8;
+
+function leftLines(left: readonly ManualStep[]): readonly Text[] {
+  if (left.length === 0) return [];
+  const more = left.length - maxLeftLines;
+  return [
+    `${left.length === 1 ? 'One needs' : `${left.length} others need`} a person first:`,
+    ...left
+      .slice(0, maxLeftLines)
+      .map(({ what, next }) => formatWords(`• ${what}: ${next}`, storedMentions(next))),
+    ...(more > 0 ? [`… and ${more} more.`] : []),
+  ];
+}
+
+function titleOf(scope: string, isLeak: boolean, good: number, all: number): string {
+  const values = `${isLeak ? 'old ' : ''}${plural(all, 'value', 'values')} in ${scope}`;
+  const done = isLeak ? 'worthless' : 'rotated';
+  if (good === 0) return `No ${isLeak ? 'old ' : ''}value in ${scope} is ${done} yet`;
+  if (good < all) return `${good} of ${all} ${values} ${plural(good, 'is', 'are')} ${done}`;
+  return all === 1 ? `The ${values} is ${done}` : `All ${all} ${values} are ${done}`;
+}
+
+const stepStates: Record<Rotation['state'], StepState> = {
+  waiting: 'waiting',
+  rotated: 'done',
+  unproven: 'unsure',
+  failed: 'failed',
+};
+
+export function rotateManyCard(state: BatchState, { phase, fault }: OperationStatus): Card {
+  const { scope, isLeak, rotations, current } = state;
+  const next = rotations.find((each) => each.state === 'waiting');
+  const steps = rotations.map((each): Step => {
+    const isCurrent = phase === 'working' && current !== undefined && each === next;
+    const text =
+      each.why === undefined
+        ? describe(each)
+        : formatWords(`${describe(each)}: ${each.why}`, storedMentions(each.why));
+    return { text, state: isCurrent ? 'working' : stepStates[each.state] };
+  });
+  const done = rotations.filter((each) => each.state === 'rotated');
+  if (phase === 'working') {
+    const title = `Rotating ${scope}: ${done.length} of ${count(rotations.length, 'secret')} done`;
+    return { state: 'working', title, steps };
+  }
+  const waiting = rotations.filter((each) => each.state === 'waiting').length;
+  const [good, all] = [valuesIn(done), valuesIn(rotations) + state.left.length];
+  const isAll = good === all;
+  return {
+    state: isAll ? 'success' : good === 0 ? 'failure' : 'warning',
+    title: titleOf(scope, isLeak, good, all),
+    lines: [
+      ...(fault === undefined
+        ? []
+        : [
+            formatWords(
+              `${capitalise(fault.wrong)}: ${count(waiting, 'secret')} not begun. ${fault.next}`,
+              storedMentions(fault.next),
+            ),
+          ]),
+      ...leftLines(stillOpen(state)),
+    ],
+    steps,
+    actions:
+      waiting === 0
+        ? []
+        : [{ label: 'Go on', command: commandFor(state, '--before', state.since, '--confirm') }],
+  };
+}
+
+export function stillOpen({ rotations, left }: BatchState): readonly ManualStep[] {
+  const unfinished = rotations.filter(({ state }) => state === 'unproven' || state === 'failed');
+  return [...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })), ...left];
+}

@@ -1,0 +1,98 @@
+/** Explains what a person must do about the values that a batch can't rotate. */
+
+import { capitalise } from '../core/card.ts';
+import { isKnownError, isTransient } from '../core/errors.ts';
+import { isRecoverable } from '../core/interruption.ts';
+import { commandExample } from '../core/message.ts';
+import { formatObjectName, namespaceOf, PropertyName } from '../core/names.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
+import type { StoredLocation } from '../secrets/locations.ts';
+import { findLeaves, hasKey } from '../secrets/nested-keys.ts';
+import { propertiesNamedByReaders } from '../secrets/select-properties.ts';
+import type { PlannedPath, Selection } from './batch-selection.ts';
+import { ManualStep } from './batch-state.ts';
+
+/** Users that Vault makes: the old ones live on until somebody ends them. */
+export function madeByVault(all: readonly Selection[]): readonly ManualStep[] {
+  const roles = all.flatMap(({ secret }) =>
+    (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
+  );
+  return [...new Map(roles)].map(([name, role]) => ({
+    what: `the database user of ${name}`,
+    next: `Have Vault make another one: ${commandExample(`/secret rotate ${name} ${role}`)}. The old one lives on; the details of that card say how to end it.`,
+  }));
+}
+
+/** Such an ExternalSecret names no path, so what it reads is only known to External Secrets. */
+export function foundBySearch(all: readonly Selection[]): readonly ManualStep[] {
+  const names = all
+    .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
+    .map(({ secret }) => formatObjectName(secret));
+  return [...new Set(names)].map((what) => ({
+    what,
+    next: 'It reads what a search finds. Name the paths of that in Vault.',
+  }));
+}
+
+/** Leaked values that can't be rotated because the newest version no longer has their keys. */
+export function droppedKeys(
+  { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
+  { path, target }: PlannedPath,
+  { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
+): readonly ManualStep[] {
+  const existing = findLeaves(tree).names;
+  const where = `${vault.mount}/${path}`;
+  const inUse = secretSync.readersOf(path).flatMap((reader) => {
+    // A reader that has never synced is waiting for a first value, so it has no leaked one.
+    if (reader.refreshTime === undefined) return [];
+    const name = formatObjectName(reader);
+    return [...new Set(propertiesNamedByReaders([reader], path, existing))]
+      .filter((key) => !hasKey(tree, key))
+      .map((key) => ({
+        what: `${key} of ${name}`,
+        next: `The newest version of ${where} lacks this key, so the Secret may still have the leaked value. Enter a new one: ${commandExample(`/secret set ${name} ${key}`)}.`,
+      }));
+  });
+  if (inUse.length > 0 || tree.size > 0 || metadata.currentVersion === 0) return inUse;
+  const next = `The newest version of ${where} has no key that Chatelaine can rotate. Replace its values and delete its old versions in Vault.`;
+  return [{ what: target, next }];
+}
+
+/** Why one secret can't be rotated. Throws what stops all of them. */
+export function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error: unknown): string {
+  const isOutage: boolean = isTransient(error);
+  if (isOutage || !isRecoverable(error, call)) throw error;
+  const { wrong, next } = error;
+  const isNamed = wrong.startsWith(`${target} `);
+  return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;
+}
+
+export function nextFor(target: string, name: PropertyName, location: StoredLocation | undefined): string {
+  switch (location) {
+    case 'shared':
+      return `Change it in the database or API first, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
+    case 'external':
+      return `Get a new one from whoever issued it, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
+    case 'vault-only':
+      return 'It is half of a key pair: make a new pair under another name, and have both sides use it.';
+    default:
+      return `Say whether only apps have it: ${commandExample(`/secret policy ${target} ${name} --location vault-only`)}.`;
+  }
+}
+
+/** For who may not do it themselves. */
+export function whomToAsk(
+  { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
+  { path, target }: PlannedPath,
+  location: StoredLocation | undefined,
+): string {
+  const namespace = namespaceOf(target);
+  try {
+    permissions.require(actor, location === undefined ? 'policy' : 'set', { namespace, path });
+    return '';
+  } catch (error) {
+    if (!isKnownError(error, 'not-permitted')) throw error;
+    return ` ${error.next}`;
+  }
+}

@@ -1,0 +1,53 @@
+/** The report that follows a batch of rotations after a leak. */
+
+import type { Card } from '../core/card.ts';
+import type { OperationEnd } from '../engine/operation.ts';
+import { describe, stillOpen } from './batch-cards.ts';
+import { BatchState } from './batch-state.ts';
+
+/** What every surface shows of one card in full. */
+const maxReportLength = 8_000;
+
+/**
+ * The whole of it, to be copied into the incident's file: names, versions, times, and who has to do what; never a value. No
+ * upload, since that would take another scope of Slack.
+ */
+export function reportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
+  const { scope, rotations, since, reason } = state;
+  const waiting = rotations.filter((each) => each.state === 'waiting');
+  const open = [...stillOpen(state), ...waiting.map((each) => ({ what: describe(each), next: 'not begun' }))];
+  const lines = [
+    `Begun ${utc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${reason}`}`,
+    ...rotations
+      .filter((each) => each.state === 'rotated')
+      .map((each) => {
+        const replaced = 'role' in each ? 'replaced' : `replaced by v${each.version}`;
+        return `• ${describe(each)}: ${replaced}, the old ones worthless since ${utc(each.at ?? since)}`;
+      }),
+    open.length === 0 ? 'Nothing is left to do.' : 'Left to do:',
+    ...open.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
+  ];
+  const parts: string[][] = [[]];
+  let length = 0;
+  for (const line of lines) {
+    length += line.length + 1;
+    if (length > maxReportLength) {
+      parts.push([]);
+      length = line.length + 1;
+    }
+    parts.at(-1)?.push(line);
+  }
+  return parts.map((part, index) => ({
+    state: 'info',
+    title: [
+      `Report of the leak in ${scope}${parts.length === 1 ? '' : `, part ${index + 1} of ${parts.length}`}, for `,
+      { person: actor },
+    ],
+    lines: part,
+  }));
+}
+
+/** For a file that people in several time zones read. */
+function utc(time: string): string {
+  return `${time.slice(0, 16).replace('T', ' ')} UTC`;
+}

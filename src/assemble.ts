@@ -36,10 +36,7 @@ import { Confirmations } from './recovery/confirmations.ts';
 import type { Recovery } from './recovery/readiness.ts';
 import { takeSnapshot } from './recovery/snapshot.ts';
 import { rotateBatch } from './rotation/batch.ts';
-import { switchDualLogin } from './rotation/dual-login.ts';
-import { rotateDynamicRole } from './rotation/dynamic-role.ts';
-import { rotate } from './rotation/kv.ts';
-import { rotateStaticRole } from './rotation/static-role.ts';
+import { rotationOperations } from './rotation/kinds.ts';
 import { handleSetValues, setOperation } from './secrets/set.ts';
 import { setByHand } from './secrets/set-by-hand.ts';
 import { sync } from './secrets/sync.ts';
@@ -200,11 +197,8 @@ export function operationKinds(
 ): readonly Operation[] {
   const { pendingValues, gitops } = options;
   return [
-    rotate,
+    ...rotationOperations,
     rotateBatch,
-    rotateStaticRole,
-    rotateDynamicRole,
-    switchDualLogin,
     renew,
     sync,
     setOperation(pendingValues),

@@ -7,10 +7,10 @@ import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
 import { undeleteCommand } from '../../src/ports/vault.ts';
+import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { restoreCommand } from '../../src/secrets/command-by-hand.ts';
 import { planSet } from '../../src/secrets/plan-set.ts';
 import { readProvenBefore, readProvenVersion } from '../../src/secrets/version-metadata.ts';
-import { switchLogins } from './rotate.ts';
 import { byHand } from './set.ts';
 
 /** The bot may not read the old value, so a person brings it back, and the bot delivers and proves it. */
@@ -43,11 +43,21 @@ export const undo = defineCommand({
   positional: ['target'],
   async handler(context, { target, version, overlap, reason, regenerate }) {
     const { secrets, vault, call } = context;
+    // An undo writes no first values, so it needs no approval.
+    const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
     const secret = secrets.find(target, 'set');
     const { paths, target: reader } = secret;
     if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
       if (version !== undefined) throw withoutVersions(secret.name);
-      return switchLogins(context, { secret, mode: 'needed', reason, regenerate, isUndo: true });
+      return startRotation(planning, {
+        secret,
+        properties: [],
+        overlap: true,
+        mode: 'needed',
+        reason,
+        regenerate,
+        isUndo: true,
+      });
     }
     if (reader.dualLogin !== undefined && version === undefined) throw whichOfBoth(secret.name);
     const path = singlePath(secret, vault.mount);
@@ -56,10 +66,15 @@ export const undo = defineCommand({
       vault.properties(path, call),
     ]);
     const restores = findVersion(secret.name, `${vault.mount}/${path}`, metadata, version);
-    const state = await planSet(
-      { ...context, approved: async () => [], assertApproved: async () => undefined },
-      { target: secret.name, properties, mode: 'needed', reason, regenerate, path, isRestore: true },
-    );
+    const state = await planSet(planning, {
+      target: secret.name,
+      properties,
+      mode: 'needed',
+      reason,
+      regenerate,
+      path,
+      isRestore: true,
+    });
     return byHand(context, state, { restores, command: restoreCommand(state, restores) });
   },
 });

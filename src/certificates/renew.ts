@@ -5,6 +5,7 @@ import type { Answer } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
 import type { RequestContext, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
@@ -49,6 +50,7 @@ export const renew = defineOperation({
   kind: 'renew',
   state: RenewState,
   card: renewCard,
+  facts: renewalFacts,
   check: ({ state, permissions, actor }) =>
     permissions.require(actor, 'rotate', { namespace: state.namespace }),
   touches: (state) => [state.namespace, formatObjectName(state)],
@@ -79,4 +81,24 @@ async function awaitRenewal(context: StepContext<RenewState>): Promise<void> {
   const open = progress.state === 'failed' || progress.state === 'late';
   const request = open ? await certificates.lastRequest(ticket.name, call).catch(() => undefined) : undefined;
   await context.save({ progress, why: request?.why });
+}
+
+const renewalStates = {
+  waiting: 'not-started',
+  requested: 'pending',
+  renewed: 'renewed',
+  failed: 'failed',
+  late: 'timed-out',
+  gone: 'gone',
+} as const;
+
+function renewalFacts(state: RenewState): ResultFacts {
+  const { progress, revision } = state;
+  const issued =
+    progress.state === 'renewed'
+      ? { revision: progress.revision, notAfter: progress.notAfter }
+      : { revision };
+  return {
+    certificate: { name: formatObjectName(state), renewal: renewalStates[progress.state], ...issued },
+  };
 }

@@ -6,6 +6,7 @@ import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card, CardState } from '../core/card.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
@@ -22,14 +23,20 @@ import type { Workloads } from '../ports/workloads.ts';
 import type { JournalEntry, JournalState } from './journal-entry.ts';
 import { safeParseStored } from './unknown-fields.ts';
 
+/** An operation without its steps, which may depend on services that the caller doesn't have. */
+export interface OperationType<State extends z.ZodObject = z.ZodObject> {
+  readonly kind: string;
+  readonly state: State;
+  /** Describes the state for the `result` of JSON output. */
+  facts?(state: z.infer<State>): ResultFacts;
+}
+
 /**
  * Work that survives the death of its bot pod. Its state is plain data without secret values, saved in a journal (a
  * Lease) before and after each change to another system. Its card is built from the state alone, so a pod that takes
  * over shows the same card.
  */
-export interface Operation<State extends z.ZodObject = z.ZodObject> {
-  readonly kind: string;
-  readonly state: State;
+export interface Operation<State extends z.ZodObject = z.ZodObject> extends OperationType<State> {
   /**
    * Throws if the actor lacks permission. It is called whenever a pod starts or takes over the operation, at any
    * step, because the permission may have been revoked, and an attacker can restore an old version of the journal.
@@ -61,9 +68,6 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> {
    */
   provenMs?(state: z.infer<State>): number | undefined;
 }
-
-/** Identifies an operation without its steps, which may depend on services that the caller doesn't have. */
-export type OperationType<State extends z.ZodObject = z.ZodObject> = Pick<Operation<State>, 'kind' | 'state'>;
 
 /** The kind of a journal whose request hasn't started an operation. */
 export const requestKind = 'request';

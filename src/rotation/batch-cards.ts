@@ -5,7 +5,7 @@ import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import { count, plural, quoteWord } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import type { BatchPlan, Rotation } from './batch-state.ts';
-import { BatchState, ManualStep } from './batch-state.ts';
+import { BatchState, isRoleItem, ManualStep } from './batch-state.ts';
 
 export function describePassword(target: string): string {
   return `the database password of ${target}`;
@@ -63,12 +63,12 @@ function listSome(names: readonly string[]): string {
 const maxNamed = 6;
 
 function valuesIn(rotations: readonly Rotation[]): number {
-  return rotations.reduce((sum, each) => sum + ('role' in each ? 1 : each.properties.length), 0);
+  return rotations.reduce((sum, each) => sum + (isRoleItem(each) ? 1 : each.properties.length), 0);
 }
 
 export function describe(rotation: Rotation): string {
   const { target } = rotation;
-  return 'role' in rotation ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
+  return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
 }
 
 const maxLeftLines = 8;

@@ -8,12 +8,10 @@ import { credentialsPath } from '../ports/vault.ts';
 import { isTurnProven, readActiveLogin } from '../secrets/active-login.ts';
 import { hasRead, isBehind, newestPassword } from '../secrets/newest.ts';
 import { readProvenVersion } from '../secrets/version-metadata.ts';
-import type { ManyRequest } from './batch-plan.ts';
 import type { PlannedRole } from './batch-selection.ts';
-import { PathRotation } from './batch-state.ts';
-import { DualLoginState, planSwitch } from './dual-login.ts';
-import { planRotation, RotateState } from './kv.ts';
-import { planRoleRotation, StaticRoleState } from './static-role.ts';
+import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';
+import type { BatchResult, RotationRequest } from './kind.ts';
+import { batchKinds, kindFor } from './kinds.ts';
 
 /** Whether the newest value was written since and runs everywhere. After a leak nobody may read an older one, either. */
 export function isReplaced(
@@ -29,15 +27,21 @@ export function isReplaced(
   );
 }
 
-export type OneRequest = Pick<PathRotation, 'path' | 'target' | 'properties'> &
-  Pick<ManyRequest, 'isLeak' | 'reason' | 'location'>;
+/** The keys of one KV path, or the password of one static role. */
+export type BatchItem = Pick<PathRotation, 'path' | 'target' | 'properties'> | PlannedRole;
 
-/** Its values exist, so none of them is the first one of something that waits for an approval. */
-export function planOne(
+export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location'>;
+
+/** Returns the first state of the item's rotation, or throws the reason for refusing. Changes nothing. */
+export async function planItem(
   context: PlanContext,
-  { path, target, properties, isLeak, reason, location }: OneRequest,
-): Promise<RotateState> {
-  const secret = { ...context.secrets.find(target, 'rotate', properties), paths: [path] };
+  item: BatchItem,
+  options: BatchOptions,
+): Promise<BatchState['current']> {
+  const request = await requestFor(context, item, options);
+  const { target } = item;
+  const { properties } = request;
+  // A batch only replaces values. A key that would get its first value has been removed since it was selected.
   const assertApproved = async (): Promise<void> => {
     throw new ChatelaineError({
       code: 'no-such-property',
@@ -47,25 +51,45 @@ export function planOne(
       next: say`See what it has with ${suggest(`/secret status ${target}`)}.`,
     });
   };
-  return planRotation(
-    { ...context, assertApproved },
-    // What mounts a value may have read the old one at its start.
-    { secret, properties, recipeOptions: {}, mode: isLeak ? 'all' : 'needed', reason, location },
-  );
+  return kindFor(request, batchKinds).plan({ ...context, assertApproved }, request);
 }
 
-/** If apps have it and another user can take its turn, they go over to that one first. */
-export async function planOneRole(
+async function requestFor(
   context: PlanContext,
-  { role, target, isLeak, reason }: PlannedRole & Pick<ManyRequest, 'isLeak' | 'reason'>,
-): Promise<StaticRoleState | DualLoginState> {
-  // The right to rotate is that to the role, whatever else the secret has.
-  const secret = context.secrets.find(target, 'read');
-  const request = { secret, mode: isLeak ? 'all' : 'needed', reason } as const;
-  const turn = await readActiveLogin(context, secret.target);
-  return turn !== undefined && credentialsPath(turn.active.role) === credentialsPath(role)
-    ? planSwitch(context, { ...request, isUndo: false })
-    : planRoleRotation(context, { ...request, role });
+  item: BatchItem,
+  { isLeak, reason, location }: BatchOptions,
+): Promise<RotationRequest> {
+  // After a leak everything restarts: an app that mounts the value may have read the old one at its start.
+  const common = { mode: isLeak ? 'all' : 'needed', reason } as const;
+  if (!isRoleItem(item)) {
+    const { target, path, properties } = item;
+    // Without its roles, so that a key that is named like a role is still rotated as a key.
+    const secret = { ...context.secrets.find(target, 'rotate', properties), paths: [path], staticRoles: [] };
+    return { ...common, secret, properties, location };
+  }
+  // Rotating a role takes the permission for that role, whatever else the secret reads.
+  const secret = context.secrets.find(item.target, 'read');
+  // If the apps use this role of a dual login, they switch to the other one first.
+  const login = await readActiveLogin(context, secret.target);
+  const overlap = login !== undefined && credentialsPath(login.active.role) === credentialsPath(item.role);
+  return { ...common, secret, properties: [], role: item.role, overlap };
+}
+
+/** The item's result if its value was already replaced after `since`; undefined if it still has to be rotated. */
+export async function findEarlierResult(
+  context: PlanContext,
+  item: BatchItem,
+  { since, isLeak }: Pick<BatchState, 'since' | 'isLeak'>,
+): Promise<BatchResult | undefined> {
+  if (isRoleItem(item))
+    return (await isPasswordReplaced(context, item.role, since)) ? { state: 'rotated' } : undefined;
+  const metadata = await context.vault.metadata(item.path, context.call);
+  if (!isReplaced(metadata, { since, isLeak })) return undefined;
+  return {
+    state: 'rotated',
+    version: metadata.currentVersion,
+    at: new Date(metadata.updatedTime).toISOString(),
+  };
 }
 
 /** Whether Vault has set one since, and everything runs with that. */
@@ -88,8 +112,4 @@ export async function isPasswordReplaced(
       .consumersOf(readers)
       .every((each) => !isBehind(each, newest, 'no') && !isBehind(each, newest, 'unknown'))
   );
-}
-
-export function isoTime(at: string | number): string {
-  return new Date(at).toISOString();
 }

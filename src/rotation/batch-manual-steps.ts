@@ -10,11 +10,11 @@ import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { findLeaves, hasKey } from '../secrets/nested-keys.ts';
 import { propertiesNamedByReaders } from '../secrets/select-properties.ts';
-import type { PlannedPath, Selection } from './batch-selection.ts';
+import type { PlannedPath, SelectedSecret } from './batch-selection.ts';
 import { ManualStep } from './batch-state.ts';
 
 /** Users that Vault makes: the old ones live on until somebody ends them. */
-export function madeByVault(all: readonly Selection[]): readonly ManualStep[] {
+export function madeByVault(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const roles = all.flatMap(({ secret }) =>
     (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
   );
@@ -25,7 +25,7 @@ export function madeByVault(all: readonly Selection[]): readonly ManualStep[] {
 }
 
 /** Such an ExternalSecret names no path, so what it reads is only known to External Secrets. */
-export function foundBySearch(all: readonly Selection[]): readonly ManualStep[] {
+export function foundBySearch(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const names = all
     .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
     .map(({ secret }) => formatObjectName(secret));

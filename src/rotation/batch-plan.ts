@@ -13,8 +13,8 @@ import type { StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
 import { changeInVault, findLeaves } from '../secrets/nested-keys.ts';
 import { describePassword } from './batch-cards.ts';
-import type { OneRequest } from './batch-item.ts';
-import { isPasswordReplaced, isReplaced, planOne, planOneRole } from './batch-item.ts';
+import type { BatchItem, BatchOptions } from './batch-item.ts';
+import { isPasswordReplaced, isReplaced, planItem } from './batch-item.ts';
 import {
   droppedKeys,
   foundBySearch,
@@ -26,10 +26,10 @@ import {
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import { secretsIn, targetsByPath, targetsByRole } from './batch-selection.ts';
 import type { BatchPlan, Rotation } from './batch-state.ts';
-import { BatchState, ManualStep, maxPaths } from './batch-state.ts';
+import { ManualStep, maxPaths } from './batch-state.ts';
 import { findReplaceable } from './kv-eligibility.ts';
 
-export interface ManyRequest extends Pick<BatchState, 'isLeak' | 'reason' | 'location'> {
+export interface ManyRequest extends BatchOptions {
   readonly scopes: readonly FreezeScope[];
   /** Leaves out what has run everywhere with a newer value than this, ISO 8601. */
   readonly before?: string | undefined;
@@ -87,13 +87,13 @@ interface OnePlan {
 
 async function planRole(
   context: RequestContext,
-  { isLeak, reason, before: since }: ManyRequest,
+  { before: since, ...options }: ManyRequest,
   { role, target }: PlannedRole,
 ): Promise<OnePlan> {
   try {
     if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
-    // Throws what stands against it.
-    await planOneRole(context, { role, target, isLeak, reason });
+    // Throws if the rotation would be refused.
+    await planItem(context, { role, target }, options);
     return { left: [], rotation: { target, role, state: 'waiting' } };
   } catch (error) {
     return { left: [{ what: describePassword(target), next: reasonOf(context, target, error) }] };
@@ -133,7 +133,7 @@ async function planPath(
             return { what, next: `${capitalise(protection.wrong)}. ${toMessage(protection.next).text}` };
           const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
-            ? await whyRefused(context, { ...request, path, target, properties: [name] })
+            ? await whyRefused(context, { path, target, properties: [name] }, request)
             : undefined;
           const next =
             refusal ?? nextFor(target, name, location) + whomToAsk(context, { path, target }, location);
@@ -148,7 +148,7 @@ async function planPath(
     if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, tree }));
     if (properties.length === 0 || (since !== undefined && isReplaced(metadata, { since, isLeak })))
       return { left };
-    const refusal = await whyRefused(context, { ...request, path, target, properties });
+    const refusal = await whyRefused(context, { path, target, properties }, request);
     if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
     return { left, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
@@ -158,11 +158,15 @@ async function planPath(
 }
 
 /** What `rotate` says to it: the answer depends on what sets the password. */
-async function whyRefused(context: RequestContext, request: OneRequest): Promise<string | undefined> {
+async function whyRefused(
+  context: RequestContext,
+  item: BatchItem,
+  options: BatchOptions,
+): Promise<string | undefined> {
   try {
-    await planOne(context, request);
+    await planItem(context, item, options);
     return undefined;
   } catch (error) {
-    return reasonOf(context, request.target, error);
+    return reasonOf(context, item.target, error);
   }
 }

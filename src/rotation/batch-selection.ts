@@ -13,18 +13,21 @@ import { credentialsPath } from '../ports/vault.ts';
 import { PathRotation, RoleRotation } from './batch-state.ts';
 
 /** A secret, and those of its paths and roles that are meant. */
-export interface Selection {
+export interface SelectedSecret {
   readonly secret: SyncedSecret;
   readonly paths: readonly VaultPath[];
   readonly roles: readonly StaticRole[];
 }
 
-function allOf(secret: SyncedSecret): Selection {
+function allOf(secret: SyncedSecret): SelectedSecret {
   return { secret, paths: pathsOf(secret), roles: secret.staticRoles ?? [] };
 }
 
 /** A scope is a namespace, a secret, a path, a workload, a pattern of these, or a person: all that their grants reach. */
-export function secretsIn(context: RequestContext, scopes: readonly FreezeScope[]): readonly Selection[] {
+export function secretsIn(
+  context: RequestContext,
+  scopes: readonly FreezeScope[],
+): readonly SelectedSecret[] {
   const { secrets, secretSync, workloads, permissions, vault } = context;
   const all = secrets.all();
   return scopes.flatMap((scope) => {
@@ -37,7 +40,7 @@ export function secretsIn(context: RequestContext, scopes: readonly FreezeScope[
       return all.filter((each) => theirs.has(each)).map(allOf);
     }
     const isMeant = compilePattern(scope);
-    const found = all.flatMap((secret): readonly Selection[] => {
+    const found = all.flatMap((secret): readonly SelectedSecret[] => {
       const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
       const names = [secret.namespace, formatObjectName(secret), ...users];
       const everything = allOf(secret);
@@ -60,7 +63,7 @@ export function secretsIn(context: RequestContext, scopes: readonly FreezeScope[
 }
 
 /** Each path once, by the secret that it is named after, if there is one. */
-export function targetsByPath(all: readonly Selection[]): ReadonlyMap<VaultPath, string> {
+export function targetsByPath(all: readonly SelectedSecret[]): ReadonlyMap<VaultPath, string> {
   const targets = new Map<VaultPath, string>();
   for (const { secret, paths } of all) {
     const name = formatObjectName(secret);
@@ -70,7 +73,7 @@ export function targetsByPath(all: readonly Selection[]): ReadonlyMap<VaultPath,
 }
 
 /** Each role once, by the first secret that reads it. */
-export function targetsByRole(all: readonly Selection[]): readonly PlannedRole[] {
+export function targetsByRole(all: readonly SelectedSecret[]): readonly PlannedRole[] {
   const targets = new Map<string, PlannedRole>();
   for (const { secret, roles } of all) {
     for (const role of roles) {

@@ -2,9 +2,9 @@
 
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
+import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { DualLoginState } from './dual-login.ts';
-import { RotateState } from './kv.ts';
+import { batchKinds } from './kinds.ts';
 import { StaticRoleState } from './static-role.ts';
 
 /** More than a homelab has; a journal holds them all. */
@@ -35,8 +35,6 @@ export type RoleRotation = z.infer<typeof RoleRotation>;
 
 export type Rotation = PathRotation | RoleRotation;
 
-export type Result = Pick<PathRotation, 'state' | 'why' | 'version' | 'at'>;
-
 /** A value that one command can't replace, and what a person does about it. */
 export const ManualStep = z.strictObject({ what: z.string(), next: z.string() });
 
@@ -51,8 +49,8 @@ export const BatchState = z.strictObject({
   location: z.enum(['vault-only']).optional(),
   rotations: z.array(z.union([PathRotation, RoleRotation])).max(maxPaths),
   left: z.array(ManualStep),
-  /** The one at work. */
-  current: z.union([RotateState, StaticRoleState, DualLoginState]).optional(),
+  /** The state of the rotation that is running. */
+  current: z.union(batchKinds.map(({ operation }) => operation.state)).optional(),
   /** Newer values are left alone if they run everywhere: this, or what it goes on with, made them. ISO 8601. */
   since: z.iso.datetime(),
   settings: z.strictObject({
@@ -71,7 +69,13 @@ export interface BatchPlan {
   readonly hasUnknownLocation: boolean;
 }
 
-/** Where Vault has it. */
-export function vaultPathOf(rotation: Rotation): string {
-  return 'role' in rotation ? credentialsPath(rotation.role) : rotation.path;
+/** Whether an item, stored or only selected, is a static role's password rather than keys of a KV path. */
+export function isRoleItem<Item extends object>(
+  item: Item,
+): item is Extract<Item, { readonly role: StaticRole }> {
+  return 'role' in item;
+}
+
+export function vaultPathOfItem(item: Rotation): string {
+  return isRoleItem(item) ? credentialsPath(item.role) : item.path;
 }

@@ -1,27 +1,23 @@
-import { z } from 'zod';
+/** The operation that runs a batch of rotations, one after the other. */
+
 import type { Answer } from '../core/card.ts';
 import { namespaceOf } from '../core/names.ts';
-import { findProblem } from '../delivery/cards.ts';
-import type { Operation, RequestContext, StepContext } from '../engine/operation.ts';
+import type { RequestContext, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { credentialsPath } from '../ports/vault.ts';
-import { vaultLock } from '../secrets/vault-lock.ts';
-import { touchedByVersion } from '../secrets/version-state.ts';
 import { previewCard, rotateManyCard } from './batch-cards.ts';
-import { isoTime, isPasswordReplaced, isReplaced, planOne, planOneRole } from './batch-item.ts';
+import { batchFacts } from './batch-facts.ts';
+import { findEarlierResult, planItem } from './batch-item.ts';
 import { reasonOf } from './batch-manual-steps.ts';
 import type { ManyRequest } from './batch-plan.ts';
 import { planMany } from './batch-plan.ts';
-import type { Result } from './batch-state.ts';
-import { BatchState, PathRotation, RoleRotation, vaultPathOf } from './batch-state.ts';
-import { deleteLeakedVersions } from './delete-leaked-versions.ts';
-import { DualLoginState, switchDualLogin, touchedBySwitch } from './dual-login.ts';
-import { RotateState, rotate } from './kv.ts';
+import type { Rotation } from './batch-state.ts';
+import { BatchState, vaultPathOfItem } from './batch-state.ts';
+import type { BatchResult } from './kind.ts';
+import { kindOfBatchState, rotationLocks } from './kinds.ts';
 import { reportCards } from './leak-report.ts';
-import { rotateStaticRole, StaticRoleState, touchedByRole } from './static-role.ts';
 
 /**
  * Rotates many secrets as `rotate` does, one after the other: each is proven before the next begins, so that a fault stops
@@ -31,19 +27,20 @@ export const rotateBatch = defineOperation({
   kind: 'rotate-many',
   state: BatchState,
   card: rotateManyCard,
+  facts: batchFacts,
   check(context) {
     const { permissions, actor, state } = context;
     permissions.require(actor, 'rotate', {});
-    if (state.current === undefined) return;
-    if ('turn' in state.current) switchDualLogin.check(contextOfCurrent(context, DualLoginState, 0));
-    else if ('role' in state.current) rotateStaticRole.check(contextOfCurrent(context, StaticRoleState, 0));
-    else rotate.check(contextOfCurrent(context, RotateState, 0));
+    if (state.current !== undefined)
+      kindOfBatchState(state.current).operation.check(contextOfCurrent(context, 0));
   },
   touches({ current, rotations }) {
-    if (current !== undefined && 'turn' in current) return touchedBySwitch(current);
-    if (current !== undefined) return 'role' in current ? touchedByRole(current) : touchedByVersion(current);
+    if (current !== undefined) {
+      const { touches } = kindOfBatchState(current).operation;
+      return touches === 'no secret' ? [] : touches(current);
+    }
     const next = rotations.find(({ state }) => state === 'waiting');
-    return next === undefined ? [] : [next.target, namespaceOf(next.target), vaultPathOf(next)];
+    return next === undefined ? [] : [next.target, namespaceOf(next.target), vaultPathOfItem(next)];
   },
   isPending: ({ current, rotations }) =>
     current === undefined && rotations.every(({ state }) => state === 'waiting'),
@@ -57,43 +54,34 @@ async function rotateAll(context: StepContext<BatchState>): Promise<void> {
     const index = rotations.findIndex(({ state }) => state === 'waiting');
     const rotation = rotations[index];
     if (rotation === undefined) return;
-    const rotating =
-      'role' in rotation ? rotateNextRole(context, rotation, index) : rotateNext(context, rotation, index);
-    const result = await rotating.catch((error: unknown) => {
+    const result = await rotateItem(context, rotation, index).catch((error: unknown) => {
       return { state: 'failed' as const, why: reasonOf(context, rotation.target, error) };
     });
     await context.save({ current: undefined, rotations: rotations.with(index, { ...rotation, ...result }) });
   }
 }
 
-/** The database refuses the old password, so nothing is to be deleted. */
-async function rotateNextRole(
+/** Plans the item's rotation, unless the journal already has one, and runs all of its steps. */
+async function rotateItem(
   context: StepContext<BatchState>,
-  rotation: RoleRotation,
+  item: Rotation,
   index: number,
-): Promise<Result> {
-  const { isLeak, reason, settings, current, since } = context.state;
-  const { role, target } = rotation;
-  const planning = { ...context, settings, secrets: secretsOfActor(context) };
-  if (current === undefined) {
-    if (await isPasswordReplaced(planning, role, since)) return { state: 'rotated' };
-    await context.save({ current: await planOneRole(planning, { role, target, isLeak, reason }) });
+): Promise<BatchResult> {
+  const batch = context.state;
+  if (batch.current === undefined) {
+    const planning = { ...context, settings: batch.settings, secrets: secretsOfActor(context) };
+    const earlier = await findEarlierResult(planning, item, batch);
+    if (earlier !== undefined) return earlier;
+    await context.save({ current: await planItem(planning, item, batch) });
   }
-  const planned = context.state.current;
-  const isSwitch = planned !== undefined && 'turn' in planned;
-  const place = credentialsPath(role);
-  const one = isSwitch
-    ? await runSteps(context, switchDualLogin, contextOfCurrent(context, DualLoginState, index), [
-        place,
-        credentialsPath(planned.role),
-      ])
-    : await runSteps(context, rotateStaticRole, contextOfCurrent(context, StaticRoleState, index), [place]);
-  const problem = findProblem(one, 'password');
-  if (problem !== undefined) return unproven(problem);
-  if (!isSwitch) return { state: 'rotated', at: isoTime(context.clock.now()) };
-  // No app has it any more, so that its old password can end.
+  const inner = contextOfCurrent(context, index);
+  const kind = kindOfBatchState(inner.state);
+  await context.lock(rotationLocks(context.vault, item.target, kind.locks(inner.state)));
+  for (const step of kind.operation.steps) await step.run(inner);
+  const result = await kind.finishInBatch(inner, batch.isLeak);
+  if (result !== 'repeat') return result;
   await context.save({ current: undefined });
-  return rotateNextRole(context, rotation, index);
+  return rotateItem(context, item, index);
 }
 
 function secretsOfActor({
@@ -106,58 +94,13 @@ function secretsOfActor({
   return secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
 }
 
-/** Runs the steps that one secret has by itself, with these places of Vault locked. Answers how it stands then. */
-async function runSteps<State extends RotateState | StaticRoleState | DualLoginState>(
+/** The context that the running rotation's own steps see. Sync marks and version records need an ID for each item. */
+function contextOfCurrent(
   context: StepContext<BatchState>,
-  { steps }: Pick<Operation, 'steps'>,
-  one: StepContext<State>,
-  places: readonly string[],
-): Promise<State> {
-  const what = `rotating ${one.state.target}`;
-  await context.lock(places.map((place) => vaultLock(context.vault, place, what)));
-  for (const step of steps) await step.run(one);
-  return one.state;
-}
-
-function unproven({ title, why }: { readonly title: string; readonly why: string }): Result {
-  return { state: 'unproven', why: `${title}. ${why}`.trim() };
-}
-
-async function rotateNext(
-  context: StepContext<BatchState>,
-  rotation: PathRotation,
   index: number,
-): Promise<Result> {
-  const { vault, clock } = context;
-  const { isLeak, reason, location, settings, current, since } = context.state;
-  if (current === undefined) {
-    const metadata = await vault.metadata(rotation.path, context.call);
-    if (isReplaced(metadata, { since, isLeak }))
-      return { state: 'rotated', version: metadata.currentVersion, at: isoTime(metadata.updatedTime) };
-    const planning = { ...context, secrets: secretsOfActor(context), settings };
-    await context.save({ current: await planOne(planning, { ...rotation, isLeak, reason, location }) });
-  }
-  const one = await runSteps(context, rotate, contextOfCurrent(context, RotateState, index), [rotation.path]);
-  const { readers, write } = one;
-  const problem = findProblem(one, 'value');
-  if (problem !== undefined) return unproven(problem);
-  if (write.state !== 'written' || write.version === undefined)
-    return { state: 'unproven', why: 'the new value may be somebody else’s' };
-  const { path, properties: rotated } = rotation;
-  const why = isLeak
-    ? await deleteLeakedVersions(context, { path, rotated, written: write.version, verified: readers })
-    : undefined;
-  const result: Result = why === undefined ? { state: 'rotated' } : { state: 'unproven', why };
-  return { ...result, version: write.version, at: isoTime(clock.now()) };
-}
-
-/** The work on one secret, as its own operation sees it. Marks and records need an id for each. */
-function contextOfCurrent<State extends RotateState | StaticRoleState | DualLoginState>(
-  context: StepContext<BatchState>,
-  schema: z.ZodType<State>,
-  index: number,
-): StepContext<State> {
-  const currentState = (): State => schema.parse(context.state.current);
+): StepContext<Record<string, unknown>> {
+  const schema = kindOfBatchState(context.state.current).operation.state;
+  const currentState = (): Record<string, unknown> => schema.parse(context.state.current);
   return {
     ...context,
     id: `${context.id}-${index + 1}`,

@@ -1,22 +1,17 @@
+/** Rotates a dual login by switching the apps to its other database user. */
+
 import { z } from 'zod';
-import type { Action, Card, Step } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName, namespaceOf, VaultPath } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
-import { restartedWords } from '../delivery/cards.ts';
+import type { ResultFacts } from '../core/result.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
-import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
-import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { provenMs } from '../delivery/state.ts';
-import type { OperationStatus, StepContext } from '../engine/operation.ts';
-import { defineOperation } from '../engine/operation.ts';
-import type { Secret } from '../permissions/visible-secrets.ts';
+import type { StepContext } from '../engine/operation.ts';
 import type { DualLoginSide } from '../ports/secret-sync.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { ActiveLogin } from '../secrets/active-login.ts';
@@ -28,7 +23,9 @@ import {
   requireActiveLogin,
 } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import { rotationStep, StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
+import type { RotationRequest } from './kind.ts';
+import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
+import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
 
 /** `role` and `user` are those that the apps go over to. */
 export const DualLoginState = z.strictObject({
@@ -46,19 +43,16 @@ export const DualLoginState = z.strictObject({
 
 export type DualLoginState = z.infer<typeof DualLoginState>;
 
-export interface SwitchRequest {
-  readonly secret: Secret;
-  readonly mode: RestartMode;
-  readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
-  readonly isUndo: boolean;
+/** Whether the user asked for a switch, or named a secret that has nothing but a dual login. */
+function isSwitchMeant({ secret, properties, role, overlap }: RotationRequest): boolean {
+  const isWholeSecret = role === undefined && properties.length === 0 && secret.paths.length === 0;
+  return overlap === true || (isWholeSecret && secret.target.dualLogin !== undefined);
 }
 
 /** Finds everything that a switch to the other login will touch, or throws the reason for refusing. Changes nothing. */
-export async function planSwitch(
-  context: PlanContext,
-  { secret, mode, reason, regenerate, isUndo }: SwitchRequest,
-): Promise<DualLoginState> {
+async function planSwitch(context: PlanContext, request: RotationRequest): Promise<DualLoginState> {
+  assertNoValueOptions(request, request.properties);
+  const { secret, mode, reason, regenerate, isUndo = false } = request;
   const { vault, call } = context;
   const target = secret.name;
   const turn = await requireActiveLogin(context, secret);
@@ -151,25 +145,32 @@ function checkPermission({
  * Has apps log in to their database as another user, whose password is new, or the one from before. Both users can log in all the
  * while, whatever step it stops at.
  */
-export const switchDualLogin = defineOperation({
-  kind: 'switch-login',
-  state: DualLoginState,
-  card: dualLoginCard,
-  check: checkPermission,
-  touches: touchedBySwitch,
-  provenMs,
-  isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
-  steps: deliverySteps<DualLoginState>({
-    write: [
-      { name: 'rotate', run: setInDatabase },
-      { name: 'switch', run: switchTurn },
-    ],
-    // Only after this may the other login get a new password.
-    onVerified: (context) => recordProvenLogin(context, { ...context.state, operation: context.id }),
-  }),
+export const dualLoginRotation = defineRotation({
+  applies: isSwitchMeant,
+  plan: planSwitch,
+  locks: ({ role, old }) => [credentialsPath(role), credentialsPath(old.role)],
+  // No app uses the old login any more, so the batch can now rotate its password as a static role.
+  finishInBatch: async ({ state }) => unverifiedResult(state, 'password') ?? 'repeat',
+  operation: {
+    kind: 'switch-login',
+    state: DualLoginState,
+    facts: switchFacts,
+    check: checkPermission,
+    touches: touchedBySwitch,
+    provenMs,
+    isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
+    steps: deliverySteps<DualLoginState>({
+      write: [
+        { name: 'rotate', run: setInDatabase },
+        { name: 'switch', run: switchTurn },
+      ],
+      // Only after this may the other login get a new password.
+      onVerified: (context) => recordProvenLogin(context, { ...context.state, operation: context.id }),
+    }),
+  },
 });
 
-export function touchedBySwitch(state: DualLoginState): readonly string[] {
+function touchedBySwitch(state: DualLoginState): readonly string[] {
   return [...touchedByRole(state), state.path, credentialsPath(state.old.role)];
 }
 
@@ -184,86 +185,10 @@ async function switchTurn(context: StepContext<DualLoginState>): Promise<void> {
   await context.save({ turn: 'done' });
 }
 
-function dualLoginCard(state: DualLoginState, status: OperationStatus): Card {
-  const { target, user, role, old, isUndo } = state;
-  const isSwitching = state.turn !== 'waiting';
-  return deliveryCard(state, status, {
-    working: working(state),
-    writeSteps: [...(isUndo ? [] : [rotationStep(state)]), turnStep(state)],
-    newValue: 'the other login',
-    noun: 'login',
-    details: [
-      ...reasonLines(state),
-      `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
-    ],
-    isUnchanged: !isSwitching && state.rotation.state === 'waiting',
-    failure: isSwitching ? undefined : status.fault && notSwitched(state, status.fault),
-    incomplete: {
-      explain: (reason) => `Nobody is locked out: ${old.user} and ${user} can both log in. ${reason}`,
-      stoppedTitle: `Not every app of ${target} has its new login`,
-      actions: undoActions(state),
-    },
-    complete: switched(state),
-  });
-}
-
-function working({ target, user, old, consumers, isUndo }: DualLoginState): DeliveryWording['working'] {
-  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
-  const goOver =
-    restarted.length === 0
-      ? `apps go over to ${user}`
-      : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
-  return {
-    title: isUndo
-      ? `Going back to the previous database login of ${target}`
-      : `Rotating the database password of ${target}`,
-    lines: [
-      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${goOver}. ${old.user} can log in all the while.`,
-    ],
-  };
-}
-
-function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: StopReason): Conclusion {
-  const title = isUndo
-    ? `${target} still has its newest database login`
-    : `The database password of ${target} was not rotated`;
-  // What was begun has changed only the password that no app has.
-  if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(fault) };
-  return {
-    state: 'failure',
-    title,
-    lines: [`${sentence(fault.wrong)} Apps go on as ${old.user}, whose password works.`],
-    actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
-  };
-}
-
-function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
-  return isUndo ? [] : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
-}
-
-function switched(state: DualLoginState): Conclusion {
-  const { target, user, old, isUndo } = state;
-  const end: Action = { label: 'End the old password', command: `secret rotate ${target} ${old.role.name}` };
-  return {
-    state: 'success',
-    title: isUndo
-      ? `${target} has its previous database login again`
-      : `The database password of ${target} is rotated`,
-    lines: [
-      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${restartedWords(state)}`,
-      `The password of ${old.user} still works. End it if somebody else may know it.`,
-    ],
-    actions: [end, ...undoActions(state)],
-  };
-}
-
-function turnStep({ turn, user }: DualLoginState): Step {
-  switch (turn) {
-    case 'waiting':
-      return { state: 'waiting', text: `have the Secret take ${user}` };
-    case 'intended':
-      return { state: 'working', text: `having the Secret take ${user}` };
-    case 'done':
-      return { state: 'done', text: `the Secret takes ${user} from now on` };
-  }
+function switchFacts(state: DualLoginState): ResultFacts {
+  const { role, user, old, rotation, turn, isUndo } = state;
+  // An undo keeps both passwords. Its only write is the switch itself.
+  const write = writeStates[isUndo ? turn : rotation.state];
+  const switched = { ...role, type: 'static', user, previousUser: old.user, write } as const;
+  return { ...deliveryFacts(state), roles: [switched] };
 }

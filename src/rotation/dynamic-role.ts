@@ -1,25 +1,21 @@
+/** Replaces the database user that an app gets from a dynamic role. */
+
 import { z } from 'zod';
-import type { Card, Text } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import { formatObjectName, namespaceOf, RoleName, VaultMount } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
-import { describeDuration } from '../core/time.ts';
-import { restartedWords } from '../delivery/cards.ts';
+import { namespaceOf, RoleName, VaultMount } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
 import type { PlanContext } from '../delivery/context.ts';
-import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
-import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliveryFacts } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
-import type { RestartMode } from '../delivery/restart-decision.ts';
-import { deliveryFields, isUpToDate, provenMs, touchedByDelivery } from '../delivery/state.ts';
-import type { OperationStatus } from '../engine/operation.ts';
-import { defineOperation } from '../engine/operation.ts';
+import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DynamicRole } from '../ports/vault.ts';
 import { newUserPath } from '../ports/vault.ts';
+import type { RotationRequest } from './kind.ts';
+import { assertNoValueOptions, defineRotation } from './kind.ts';
 
 export const DynamicRoleState = z.strictObject({
   /** `home/reports` */
@@ -33,18 +29,10 @@ export const DynamicRoleState = z.strictObject({
 
 export type DynamicRoleState = z.infer<typeof DynamicRoleState>;
 
-export interface UserRotationRequest {
-  readonly secret: Secret;
-  readonly mode: RestartMode;
-  readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
-}
-
 /** Finds who restarts with the new user, or throws the reason for refusing. Changes nothing. */
-export async function planUserRotation(
-  context: PlanContext,
-  { secret, mode, reason, regenerate }: UserRotationRequest,
-): Promise<DynamicRoleState> {
+async function planUserRotation(context: PlanContext, request: RotationRequest): Promise<DynamicRoleState> {
+  assertNoValueOptions(request);
+  const { secret, mode, reason, regenerate } = request;
   const { name, target, dynamicRoles } = secret;
   context.permissions.require(context.actor, 'rotate', { namespace: target.namespace });
   if (target.updateBlocker !== undefined) {
@@ -73,16 +61,21 @@ export async function planUserRotation(
 }
 
 /** Each read of External Secrets makes another user. Nobody is logged out: the old one outlives the restart. */
-export const rotateDynamicRole = defineOperation({
-  kind: 'rotate-user',
-  state: DynamicRoleState,
-  card: dynamicRoleCard,
-  check: ({ state, permissions, actor }) =>
-    permissions.require(actor, 'rotate', { namespace: namespaceOf(state.target) }),
-  touches: (state) => [...touchedByDelivery(state), ...state.roles.map(newUserPath)],
-  provenMs,
-  isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),
-  steps: deliverySteps(),
+export const dynamicRoleRotation = defineRotation({
+  applies: ({ secret, properties }) => isUserMeant(secret, properties),
+  plan: planUserRotation,
+  locks: ({ target }) => [`users/${target}`],
+  operation: {
+    kind: 'rotate-user',
+    state: DynamicRoleState,
+    facts: userFacts,
+    check: ({ state, permissions, actor }) =>
+      permissions.require(actor, 'rotate', { namespace: namespaceOf(state.target) }),
+    touches: (state) => [...touchedByDelivery(state), ...state.roles.map(newUserPath)],
+    provenMs,
+    isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),
+    steps: deliverySteps(),
+  },
 });
 
 /** Undefined if it can't be told: nothing depends on it. */
@@ -98,72 +91,15 @@ export async function longestLife(
   }
 }
 
-/** Vault's own rule. When that token ends is a setting that the bot may not read. */
-export function describeEnd(longestMs: number | undefined): string {
-  const latest =
-    longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
-  return `ends with the token in Vault that External Secrets got it by${latest}`;
+/** Whether it is the user that Vault makes for an app: all that it has, or named by its role. */
+function isUserMeant(
+  { paths, staticRoles, dynamicRoles }: Secret,
+  [property, another]: readonly string[],
+): boolean {
+  if (property === undefined) return paths.length + staticRoles.length === 0 && dynamicRoles.length > 0;
+  return another === undefined && dynamicRoles.some(({ name }) => name === property);
 }
 
-function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus): Card {
-  const { target, readers } = state;
-  const end = describeEnd(state.longestMs);
-  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
-  return deliveryCard(state, status, {
-    working: working(state),
-    newValue: 'a new user',
-    noun: 'user',
-    details: detailsOf(state),
-    failure: readers.some(isUpToDate) ? undefined : noNewUser(state, status.fault),
-    incomplete: {
-      explain: (reason) => `${reason} The old one ${end}, and locks out who still has it.`,
-      stoppedTitle: `Not every app has the new user of ${target}`,
-      hasPlainSyncButton: true,
-    },
-    complete: {
-      state: 'success',
-      title: `${target} has a new user`,
-      lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
-    },
-  });
-}
-
-function working({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
-  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
-  const then =
-    restarted.length === 0
-      ? ''
-      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
-  return {
-    title: `Rotating the user of ${target}`,
-    lines: [`Vault makes another one${then}. The old one works until then.`],
-  };
-}
-
-function detailsOf(state: DynamicRoleState): readonly Text[] {
-  const { readers, roles } = state;
-  return [
-    ...reasonLines(state),
-    // Threat: a role of others, named in somebody's own namespace. It brings no user there, and no command against all of its users.
-    ...(readers.some(isUpToDate) ? roles : []).map(
-      (role): Text => [
-        'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',
-        { code: `bao lease revoke -sync -prefix ${newUserPath(role)}` },
-      ],
-    ),
-  ];
-}
-
-function noNewUser(
-  { target, readers, longestMs }: DynamicRoleState,
-  fault: StopReason | undefined,
-): Conclusion {
-  const end = describeEnd(longestMs);
-  const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
-  return {
-    state: 'failure',
-    title: `${target} got no new user`,
-    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
-    actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
-  };
+function userFacts(state: DynamicRoleState): ResultFacts {
+  return { ...deliveryFacts(state), roles: state.roles.map((role) => ({ ...role, type: 'dynamic' })) };
 }

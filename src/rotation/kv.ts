@@ -1,20 +1,17 @@
+/** Rotates KV keys by writing generated values. */
+
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
-import type { Card } from '../core/card.ts';
 import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
-import type { RestartMode } from '../delivery/restart-decision.ts';
 import { provenMs } from '../delivery/state.ts';
-import type { OperationStatus, StepContext } from '../engine/operation.ts';
-import { defineOperation } from '../engine/operation.ts';
-import type { Secret } from '../permissions/visible-secrets.ts';
+import type { StepContext } from '../engine/operation.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 import { decodingsOf, recipeThatArrives } from '../secrets/decoding.ts';
-import type { Alphabet, Recipe, ValueKind } from '../secrets/generate.ts';
-import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from '../secrets/generate.ts';
-import type { RotationLocation } from '../secrets/locations.ts';
+import type { Recipe } from '../secrets/generate.ts';
+import { alphabets, createRecipe, generate, valueKinds } from '../secrets/generate.ts';
 import { locationsPatch, readLocations, rotationLocations } from '../secrets/locations.ts';
 import type { CustomMetadata, MetadataPatch } from '../secrets/metadata.ts';
 import { chooseKey, KeyChoice } from '../secrets/nested-keys.ts';
@@ -22,9 +19,11 @@ import type { VersionContext } from '../secrets/plan-write.ts';
 import { planVersion } from '../secrets/plan-write.ts';
 import { assertUnprotected, findProtections } from '../secrets/protection.ts';
 import { readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
-import { versionCard } from '../secrets/version-cards.ts';
-import { touchedByVersion, versionFields } from '../secrets/version-state.ts';
+import { touchedByVersion, versionFacts, versionFields } from '../secrets/version-state.ts';
 import { versionSteps, writeVersion } from '../secrets/version-steps.ts';
+import { deleteLeakedVersions } from './delete-leaked-versions.ts';
+import type { BatchResult, RecipeOptions, RotationRequest } from './kind.ts';
+import { defineRotation, unverifiedResult } from './kind.ts';
 import {
   assertNotInKeyPair,
   assertRotatable,
@@ -48,26 +47,22 @@ export const RotateState = z.strictObject({
 export type RotateState = z.infer<typeof RotateState>;
 
 /** Generates new values for properties of one path, and delivers them through External Secrets. */
-export const rotate = defineOperation({
-  kind: 'rotate',
-  state: RotateState,
-  card: rotateCard,
-  check: checkPermission,
-  touches: touchedByVersion,
-  provenMs,
-  isPending: ({ write }) => write.state === 'waiting',
-  steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
+export const kvRotation = defineRotation({
+  applies: () => true,
+  plan: planRotation,
+  locks: ({ path }) => [path],
+  finishInBatch,
+  operation: {
+    kind: 'rotate',
+    state: RotateState,
+    facts: versionFacts,
+    check: checkPermission,
+    touches: touchedByVersion,
+    provenMs,
+    isPending: ({ write }) => write.state === 'waiting',
+    steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
+  },
 });
-
-export function rotateCard(state: RotateState, status: OperationStatus): Card {
-  const recipes = [...new Set(state.properties.map(({ recipe }) => describeRecipe(recipe)))];
-  return versionCard(state, status, {
-    doing: 'Rotating',
-    done: 'rotated',
-    retryVerb: 'rotate',
-    value: recipes.join('; '),
-  });
-}
 
 /** One grant has to cover both the secret's namespace and the path. */
 function checkPermission({
@@ -105,27 +100,16 @@ function newLocationsPatch(
     : locationsPatch(custom, new Map(names.map((name) => [name, location])));
 }
 
-export interface RotationRequest {
-  readonly secret: Secret;
-  readonly properties: readonly PropertyName[];
-  readonly recipeOptions: { kind?: ValueKind; length?: number; alphabet?: Alphabet };
-  readonly mode: RestartMode;
-  readonly reason?: string;
-  readonly regenerate?: boolean | undefined;
-  /** For properties whose location isn't known yet. */
-  readonly location?: RotationLocation;
-}
-
 const planWords = { verb: 'rotate', doing: 'rotating', done: 'rotated', newFlags: '' } as const;
 
 /** Finds everything that a rotation will touch, or throws the reason for refusing. Changes nothing. */
-export async function planRotation(context: VersionContext, request: RotationRequest): Promise<RotateState> {
-  const { secret, location } = request;
+async function planRotation(context: VersionContext, request: RotationRequest): Promise<RotateState> {
+  const { secret, location, recipeOptions = {} } = request;
   const path = singlePath(secret, context.vault.mount);
   const plan = await planVersion(context, { ...request, path, words: planWords });
   const { properties, existing, custom, databases } = plan;
   const locations = knownLocations(custom, properties, location);
-  const hasFormat = request.recipeOptions.kind !== undefined;
+  const hasFormat = recipeOptions.kind !== undefined;
   assertUnprotected(
     `rotating ${secret.name}`,
     findProtections(context, { target: secret.name, path, custom, properties, existing, hasFormat }),
@@ -137,14 +121,14 @@ export async function planRotation(context: VersionContext, request: RotationReq
   const readers = context.secretSync.readersOf(path);
   const arrival = {
     doing: `rotating ${secret.name}`,
-    isLengthChosen: request.recipeOptions.length !== undefined,
+    isLengthChosen: recipeOptions.length !== undefined,
   };
   const state: RotateState = {
     ...plan.state,
     properties: properties.map((name) => ({
       ...chooseKey(plan.tree, name),
       recipe: recipeThatArrives(
-        recipeFor(request, custom, name),
+        recipeFor(recipeOptions, custom, name),
         decodingsOf(readers, path, name, plan.tree),
         arrival,
       ),
@@ -157,7 +141,7 @@ export async function planRotation(context: VersionContext, request: RotationReq
 
 /** The requested recipe, or the one of the last generated value, or else a password. */
 function recipeFor(
-  { recipeOptions }: RotationRequest,
+  recipeOptions: RecipeOptions,
   custom: SecretMetadata['custom'],
   name: PropertyName,
 ): Recipe {
@@ -170,4 +154,19 @@ function recipeFor(
     length,
     alphabet,
   });
+}
+
+/** After a leak, the old versions are deleted as soon as the new one runs everywhere. */
+async function finishInBatch(context: StepContext<RotateState>, isLeak: boolean): Promise<BatchResult> {
+  const { path, properties, readers, write } = context.state;
+  const unverified = unverifiedResult(context.state, 'value');
+  if (unverified !== undefined) return unverified;
+  if (write.state !== 'written' || write.version === undefined)
+    return { state: 'unproven', why: 'the new value may be somebody else’s' };
+  const rotated = properties.map(({ name }) => name);
+  const why = isLeak
+    ? await deleteLeakedVersions(context, { path, rotated, written: write.version, verified: readers })
+    : undefined;
+  const result: BatchResult = why === undefined ? { state: 'rotated' } : { state: 'unproven', why };
+  return { ...result, version: write.version, at: new Date(context.clock.now()).toISOString() };
 }

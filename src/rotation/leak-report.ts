@@ -3,7 +3,7 @@
 import type { Card } from '../core/card.ts';
 import type { OperationEnd } from '../engine/operation.ts';
 import { describe, stillOpen } from './batch-cards.ts';
-import { BatchState } from './batch-state.ts';
+import { BatchState, isRoleItem } from './batch-state.ts';
 
 /** What every surface shows of one card in full. */
 const maxReportLength = 8_000;
@@ -21,7 +21,7 @@ export function reportCards(state: BatchState, { actor, requestId }: OperationEn
     ...rotations
       .filter((each) => each.state === 'rotated')
       .map((each) => {
-        const replaced = 'role' in each ? 'replaced' : `replaced by v${each.version}`;
+        const replaced = isRoleItem(each) ? 'replaced' : `replaced by v${each.version}`;
         return `• ${describe(each)}: ${replaced}, the old ones worthless since ${utc(each.at ?? since)}`;
       }),
     open.length === 0 ? 'Nothing is left to do.' : 'Left to do:',

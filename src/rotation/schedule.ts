@@ -10,7 +10,7 @@ import { everyWhileLeading } from '../engine/loops.ts';
 import type { RecordKind } from '../engine/records.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import type { Rotation } from './batch-state.ts';
-import { BatchState, maxPaths } from './batch-state.ts';
+import { BatchState, isRoleItem, maxPaths } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
@@ -81,9 +81,9 @@ export function stateOfDue(
   due: readonly ((PlannedPath & { readonly property: PropertyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,
 ): BatchState {
-  const roles = due.flatMap((each) => ('role' in each ? [each] : []));
+  const roles = due.flatMap((each) => (isRoleItem(each) ? [each] : []));
   const byPath = Map.groupBy(
-    due.flatMap((each) => ('role' in each ? [] : [each])),
+    due.flatMap((each) => (isRoleItem(each) ? [] : [each])),
     ({ path }) => path,
   );
   const rotations: readonly Rotation[] = [

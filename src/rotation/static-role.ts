@@ -1,31 +1,29 @@
+/** Rotates the password of a static role in Vault's database engine. */
+
 import { z } from 'zod';
 import { retryWhileUnavailable } from '../core/call.ts';
-import type { Card, Step } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
-import { formatObjectName, namespaceOf, RoleName, VaultMount, VaultPath } from '../core/names.ts';
+import { namespaceOf, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import type { ResultFacts } from '../core/result.ts';
+import { plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import { partitionByAction, restartedWords } from '../delivery/cards.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
-import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
-import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
-import type { RestartMode } from '../delivery/restart-decision.ts';
-import { deliveryFields, isUpToDate, provenMs, touchedByDelivery } from '../delivery/state.ts';
-import type { OperationStatus, StepContext } from '../engine/operation.ts';
-import { defineOperation } from '../engine/operation.ts';
-import type { Secret } from '../permissions/visible-secrets.ts';
+import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
+import type { StepContext } from '../engine/operation.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { assertStillIdle, findIdleTurn, noteChange } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
+import type { RotationRequest } from './kind.ts';
+import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
 
 export const StaticRoleState = z.strictObject({
   /** `home/paperless` */
@@ -50,19 +48,10 @@ export const StaticRoleState = z.strictObject({
 
 export type StaticRoleState = z.infer<typeof StaticRoleState>;
 
-export interface RoleRotationRequest {
-  readonly secret: Secret;
-  readonly role: StaticRole;
-  readonly mode: RestartMode;
-  readonly reason?: string | undefined;
-  readonly regenerate?: boolean | undefined;
-}
-
 /** Finds everything that a new password will touch, or throws the reason for refusing. Changes nothing. */
-export async function planRoleRotation(
-  context: PlanContext,
-  { secret, role, mode, reason, regenerate }: RoleRotationRequest,
-): Promise<StaticRoleState> {
+async function planRoleRotation(context: PlanContext, request: RotationRequest): Promise<StaticRoleState> {
+  const { secret, mode, reason, regenerate, role = chooseRole(request) } = request;
+  assertNoValueOptions(request);
   const { permissions, actor, vault, secretSync, call } = context;
   const target = secret.name;
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
@@ -96,19 +85,27 @@ export async function planRoleRotation(
 }
 
 /** Has Vault set a new password in the database, and delivers it. Nobody but Vault and the cluster ever has it. */
-export const rotateStaticRole = defineOperation({
-  kind: 'rotate-role',
-  state: StaticRoleState,
-  card: staticRoleCard,
-  check: ({ state, permissions, actor }) =>
-    permissions.require(actor, 'rotate', {
-      namespace: namespaceOf(state.target),
-      role: state.role,
-    }),
-  touches: touchedByRole,
-  provenMs,
-  isPending: ({ rotation }) => rotation.state === 'waiting',
-  steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
+export const staticRoleRotation = defineRotation({
+  applies: isRoleMeant,
+  plan: planRoleRotation,
+  locks: ({ role }) => [credentialsPath(role)],
+  // The database refuses the old password, so a leak leaves nothing to delete.
+  finishInBatch: async ({ state, clock }) =>
+    unverifiedResult(state, 'password') ?? { state: 'rotated', at: new Date(clock.now()).toISOString() },
+  operation: {
+    kind: 'rotate-role',
+    state: StaticRoleState,
+    facts: roleFacts,
+    check: ({ state, permissions, actor }) =>
+      permissions.require(actor, 'rotate', {
+        namespace: namespaceOf(state.target),
+        role: state.role,
+      }),
+    touches: touchedByRole,
+    provenMs,
+    isPending: ({ rotation }) => rotation.state === 'waiting',
+    steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
+  },
 });
 
 export function touchedByRole(state: StaticRoleState): readonly string[] {
@@ -186,87 +183,38 @@ async function waitForRotation(
   });
 }
 
-function staticRoleCard(state: StaticRoleState, status: OperationStatus): Card {
-  const { target, role, rotation } = state;
-  return deliveryCard(state, status, {
-    working: working(state),
-    writeSteps: [rotationStep(state)],
-    newValue: 'the new password',
-    noun: 'password',
-    details: [...reasonLines(state), `Vault’s role: ${role.mount}/${role.name}`],
-    isUnchanged: rotation.state === 'waiting',
-    failure: rotation.state === 'done' ? undefined : status.fault && notRotated(state, status.fault),
-    incomplete: {
-      explain: (reason) => `The database takes only the new password. ${reason}`,
-      stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
-      hasPlainSyncButton: true,
-    },
-    complete: live(state),
+function namedRole({ secret, properties }: RotationRequest): StaticRole | undefined {
+  const word: string | undefined = properties.length === 1 ? properties[0] : undefined;
+  return secret.staticRoles.find(({ name }) => name === word);
+}
+
+/** If a secret has both a static role and KV keys, words that don't name the role are keys. */
+function isRoleMeant(request: RotationRequest): boolean {
+  const { secret, properties, role = namedRole(request) } = request;
+  const areKeysNamed = secret.paths.length > 0 && properties.length > 0;
+  return role !== undefined || (secret.staticRoles.length > 0 && !areKeysNamed);
+}
+
+/** Returns the named role, or the only thing that the secret reads. Throws ambiguous-secret. */
+function chooseRole(request: RotationRequest): StaticRole {
+  const { name, paths, staticRoles, target } = request.secret;
+  const isOnly = staticRoles.length === 1 && paths.length === 0 && request.properties.length === 0;
+  const chosen = isOnly ? staticRoles[0] : namedRole(request);
+  if (chosen !== undefined) return chosen;
+  const names = staticRoles.map((role) => role.name);
+  const commands = target.dualLogin === undefined ? names : ['--overlap'];
+  throw new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `rotating ${name}`,
+    wrong: `it has ${names.length} ${plural(names.length, 'password', 'passwords')} that Vault sets in a database (${names.join(', ')})${paths.length === 0 ? '' : ', and others'}`,
+    state: 'Nothing changed.',
+    next: say`Say which: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
+    candidates: commands.map((each) => `${name} ${each}`),
   });
 }
 
-function working({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
-  const acted = consumers.filter(({ by }) => by !== 'nobody');
-  const restarted = partitionByAction(acted).restarted.map(formatObjectName);
-  const then =
-    restarted.length === 0
-      ? ''
-      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between`;
-  return {
-    title: `Rotating the database password of ${target}`,
-    lines: [`Vault sets it for ${user}${then}.`],
-  };
-}
-
-function notRotated({ target, role, path, rotation }: StaticRoleState, fault: StopReason): Conclusion {
-  if (rotation.state === 'waiting') {
-    return {
-      state: 'failure',
-      title: `The database password of ${target} was not rotated`,
-      lines: errorLines(fault),
-    };
-  }
-  // No app has it: what matters is whether somebody else could still use it.
-  if (path !== undefined) {
-    return {
-      state: 'warning',
-      title: `The old database password of ${target} may still work`,
-      lines: errorLines(fault),
-      actions: [{ label: 'End it again', command: `secret rotate ${target} ${role.name}` }],
-    };
-  }
-  return {
-    state: 'warning',
-    title: `The database password of ${target} may have changed`,
-    lines: errorLines(fault),
-    actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
-  };
-}
-
-function live(state: StaticRoleState): Conclusion {
-  const { target, user, readers } = state;
-  if (readers.length === 0) {
-    return {
-      state: 'success',
-      title: `The old database password of ${target} has ended`,
-      lines: [`Vault set a new one for ${user}, which no app uses now. Nothing had to restart.`],
-    };
-  }
-  const names = nameOrCount(readers.filter(isUpToDate).map(formatObjectName), 'ExternalSecret');
-  return {
-    state: 'success',
-    title: `The database password of ${target} is rotated`,
-    lines: [`Vault set it for ${user}. Live in ${names}.${restartedWords(state)}`],
-  };
-}
-
-export function rotationStep({ rotation, user }: Pick<StaticRoleState, 'rotation' | 'user'>): Step {
-  switch (rotation.state) {
-    case 'waiting':
-      return { state: 'waiting', text: `Vault sets a new password for ${user}` };
-    case 'intended':
-      return { state: 'working', text: `waiting until Vault has set a new password for ${user}` };
-    case 'done':
-      return { state: 'done', text: `Vault set a new password for ${user}`, tookMs: rotation.tookMs };
-  }
+function roleFacts(state: StaticRoleState): ResultFacts {
+  const { role, user, rotation } = state;
+  const write = writeStates[rotation.state];
+  return { ...deliveryFacts(state), roles: [{ ...role, type: 'static', user, write }] };
 }

@@ -17,7 +17,7 @@ import { checkSet } from './plan-set.ts';
 import { setByHandCard } from './set-cards.ts';
 import { SetByHandState } from './set-state.ts';
 import { readVersionRecords } from './version-metadata.ts';
-import { describeSubject, touchedByVersion } from './version-state.ts';
+import { describeSubject, touchedByVersion, versionFacts } from './version-state.ts';
 import { versionSteps } from './version-steps.ts';
 import { isWriteFinished } from './write.ts';
 
@@ -35,6 +35,7 @@ export const setByHand = defineOperation({
   kind: 'set-by-hand',
   state: SetByHandState,
   card: setByHandCard,
+  facts: versionFacts,
   check: checkSet,
   touches: touchedByVersion,
   provenMs,

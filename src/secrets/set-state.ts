@@ -1,8 +1,9 @@
 /** The journal states of `/secret set`. */
 
 import { z } from 'zod';
+import type { OperationType } from '../engine/operation.ts';
 import { KeyChoice } from './nested-keys.ts';
-import { versionFields } from './version-state.ts';
+import { versionFacts, versionFields } from './version-state.ts';
 
 /** Never contains a value. */
 export const SetState = z.strictObject({
@@ -14,7 +15,7 @@ export const SetState = z.strictObject({
 
 export type SetState = z.infer<typeof SetState>;
 
-export const setType = { kind: 'set', state: SetState };
+export const setType: OperationType<typeof SetState> = { kind: 'set', state: SetState, facts: versionFacts };
 
 /** The state of `set` while a person writes the value with Vault's own program. */
 export const SetByHandState = z.strictObject({

@@ -1,8 +1,10 @@
 /** The operation that finishes the delivery of what Vault holds now. */
 
 import { isRecoverable } from '../core/interruption.ts';
+import type { ResultEntry, ResultFacts } from '../core/result.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { findDatabaseSide, planDatabaseUsers } from '../delivery/databases.ts';
+import { deliveryFacts } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import { takeOverFromReloader } from '../delivery/prepare.ts';
@@ -143,6 +145,7 @@ export const sync = defineOperation({
   kind: 'sync',
   state: SyncState,
   card: syncCard,
+  facts: syncFacts,
   check,
   touches: touchedByDelivery,
   steps: deliverySteps({ beforeRestart: waitForReloader, onVerified: recordVerified }),
@@ -174,4 +177,13 @@ function check({ state, permissions, actor }: StepContext<SyncState>): void {
   for (const reader of state.readers.filter(isUnfinished)) {
     permissions.require(actor, 'sync', { namespace: reader.namespace });
   }
+}
+
+function syncFacts(state: SyncState): ResultFacts {
+  const facts = deliveryFacts(state);
+  const unknown = state.unknown.map((workload): ResultEntry<'workloads'> => {
+    const [kind = '', name = ''] = workload.split(' ');
+    return { kind, name, state: 'unverifiable' };
+  });
+  return { ...facts, workloads: [...(facts.workloads ?? []), ...unknown] };
 }

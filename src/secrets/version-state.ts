@@ -2,7 +2,9 @@
 
 import { z } from 'zod';
 import { VaultPath } from '../core/names.ts';
+import type { ResultFacts } from '../core/result.ts';
 import { nameOrCount } from '../core/text.ts';
+import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { deliveryFields, touchedByDelivery } from '../delivery/state.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
@@ -59,4 +61,18 @@ export function describeProperties({ properties }: Pick<VersionState, 'propertie
 /** For freezes. */
 export function touchedByVersion(state: VersionState): Touched {
   return [...touchedByDelivery(state), state.path];
+}
+
+export function versionFacts(state: VersionState & { readonly restores?: number | undefined }): ResultFacts {
+  const { mount, path, write, before, properties } = state;
+  const written = {
+    mount,
+    path,
+    write: writeStates[write.state],
+    version: write.version,
+    previousVersion: before,
+    restoredVersion: state.restores,
+    keys: properties.map(({ name }) => name),
+  };
+  return { ...deliveryFacts(state), paths: [written] };
 }

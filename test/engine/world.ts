@@ -21,8 +21,8 @@ import type { SecretSync, SyncTicket } from '../../src/ports/secret-sync.ts';
 import type { CardChange, OperationSurface, StoredRequest } from '../../src/ports/surface.ts';
 import type { Vault } from '../../src/ports/vault.ts';
 import type { RolloutBaseline, Workloads } from '../../src/ports/workloads.ts';
+import { rotationOperations } from '../../src/rotation/kinds.ts';
 import type { RotateState } from '../../src/rotation/kv.ts';
-import { rotate } from '../../src/rotation/kv.ts';
 import { sync } from '../../src/secrets/sync.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
 import { clusterPorts } from '../support/fake-cluster.ts';
@@ -141,7 +141,7 @@ export class Replica {
       permissions,
       clock: hastyClock(haste),
       log: options.log ?? silentLog,
-      kinds: options.kinds ?? [rotate, renew, sync],
+      kinds: options.kinds ?? [...rotationOperations, renew, sync],
       holder: name,
       leaseSeconds: (options.leaseSeconds ?? 0.3) * haste,
       takesOver: options.resumes ?? true,

@@ -55,7 +55,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/freeze': foundation,
   'src/delivery': foundation,
   'src/secrets': [...foundation, 'src/delivery'],
-  'src/rotation': [...foundation, 'src/delivery', 'src/secrets'],
+  'src/rotation': [...foundation, 'src/delivery', 'src/secrets', 'src/certificates'],
   'src/certificates': foundation,
   'src/access': foundation,
   'src/recovery': foundation,

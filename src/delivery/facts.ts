@@ -1,0 +1,54 @@
+/** Describes a delivery for JSON output. */
+
+import { formatObjectName } from '../core/names.ts';
+import type { ResultEntry, ResultFacts } from '../core/result.ts';
+import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress, TargetedDelivery } from './state.ts';
+
+export const writeStates = {
+  waiting: 'not-written',
+  intended: 'uncertain',
+  unknown: 'uncertain',
+  written: 'written',
+  done: 'written',
+} as const;
+
+type Delivery = Pick<ResultEntry<'workloads'>, 'state' | 'cause'>;
+
+type Progress = (ReaderProgress | ConsumerProgress | DatabaseUserProgress)['state'];
+
+const deliveryStates: Readonly<Record<Progress, Delivery>> = {
+  live: { state: 'verified' },
+  ready: { state: 'verified' },
+  set: { state: 'verified' },
+  waiting: { state: 'pending' },
+  working: { state: 'unverifiable', cause: 'interrupted' },
+  unprovable: { state: 'unverifiable' },
+  failed: { state: 'unverifiable', cause: 'failed' },
+  late: { state: 'unverifiable', cause: 'timed-out' },
+  gone: { state: 'unverifiable', cause: 'gone' },
+  skipped: { state: 'unverifiable', cause: 'skipped' },
+};
+
+export function deliveryFacts({ target, readers, consumers, databaseUsers }: TargetedDelivery): ResultFacts {
+  return {
+    secret: target,
+    externalSecrets: readers.map((each) => ({ name: formatObjectName(each), ...deliveryStates[each.state] })),
+    workloads: consumers.map((each) => ({
+      kind: each.kind,
+      name: formatObjectName(each),
+      restartedBy: each.by,
+      ...workloadDelivery(each),
+    })),
+    databaseUsers: databaseUsers.map((each) => ({
+      kind: each.kind,
+      name: formatObjectName(each),
+      user: each.user,
+      ...deliveryStates[each.state],
+    })),
+  };
+}
+
+function workloadDelivery({ by, outdated, state }: ConsumerProgress): Delivery {
+  if (by !== 'nobody') return deliveryStates[state];
+  return { state: outdated === true ? 'stale' : 'no-restart-needed' };
+}

@@ -1,0 +1,97 @@
+/** The card of a dual login's switch. */
+
+import type { Action, Card, Step } from '../core/card.ts';
+import { errorLines, sentence } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { restartedWords } from '../delivery/cards.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { credentialsPath } from '../ports/vault.ts';
+import { DualLoginState } from './dual-login.ts';
+import { rotationStep } from './static-role-cards.ts';
+
+export function dualLoginCard(state: DualLoginState, status: OperationStatus): Card {
+  const { target, user, role, old, isUndo } = state;
+  const isSwitching = state.turn !== 'waiting';
+  return deliveryCard(state, status, {
+    working: working(state),
+    writeSteps: [...(isUndo ? [] : [rotationStep(state)]), turnStep(state)],
+    newValue: 'the other login',
+    noun: 'login',
+    details: [
+      ...reasonLines(state),
+      `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
+    ],
+    isUnchanged: !isSwitching && state.rotation.state === 'waiting',
+    failure: isSwitching ? undefined : status.fault && notSwitched(state, status.fault),
+    incomplete: {
+      explain: (reason) => `Nobody is locked out: ${old.user} and ${user} can both log in. ${reason}`,
+      stoppedTitle: `Not every app of ${target} has its new login`,
+      actions: undoActions(state),
+    },
+    complete: switched(state),
+  });
+}
+
+function working({ target, user, old, consumers, isUndo }: DualLoginState): DeliveryWording['working'] {
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
+  const goOver =
+    restarted.length === 0
+      ? `apps go over to ${user}`
+      : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
+  return {
+    title: isUndo
+      ? `Going back to the previous database login of ${target}`
+      : `Rotating the database password of ${target}`,
+    lines: [
+      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${goOver}. ${old.user} can log in all the while.`,
+    ],
+  };
+}
+
+function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: StopReason): Conclusion {
+  const title = isUndo
+    ? `${target} still has its newest database login`
+    : `The database password of ${target} was not rotated`;
+  // What was begun has changed only the password that no app has.
+  if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(fault) };
+  return {
+    state: 'failure',
+    title,
+    lines: [`${sentence(fault.wrong)} Apps go on as ${old.user}, whose password works.`],
+    actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
+  };
+}
+
+function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
+  return isUndo ? [] : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
+}
+
+function switched(state: DualLoginState): Conclusion {
+  const { target, user, old, isUndo } = state;
+  const end: Action = { label: 'End the old password', command: `secret rotate ${target} ${old.role.name}` };
+  return {
+    state: 'success',
+    title: isUndo
+      ? `${target} has its previous database login again`
+      : `The database password of ${target} is rotated`,
+    lines: [
+      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${restartedWords(state)}`,
+      `The password of ${old.user} still works. End it if somebody else may know it.`,
+    ],
+    actions: [end, ...undoActions(state)],
+  };
+}
+
+function turnStep({ turn, user }: DualLoginState): Step {
+  switch (turn) {
+    case 'waiting':
+      return { state: 'waiting', text: `have the Secret take ${user}` };
+    case 'intended':
+      return { state: 'working', text: `having the Secret take ${user}` };
+    case 'done':
+      return { state: 'done', text: `the Secret takes ${user} from now on` };
+  }
+}

@@ -1,0 +1,84 @@
+/** The card of a dynamic role's rotation. */
+
+import type { Card, Text } from '../core/card.ts';
+import { errorLines, sentence } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { describeDuration } from '../core/time.ts';
+import { restartedWords } from '../delivery/cards.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { isUpToDate } from '../delivery/state.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { newUserPath } from '../ports/vault.ts';
+import { DynamicRoleState } from './dynamic-role.ts';
+
+/** Vault's own rule. When that token ends is a setting that the bot may not read. */
+export function describeEnd(longestMs: number | undefined): string {
+  const latest =
+    longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
+  return `ends with the token in Vault that External Secrets got it by${latest}`;
+}
+
+export function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus): Card {
+  const { target, readers } = state;
+  const end = describeEnd(state.longestMs);
+  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
+  return deliveryCard(state, status, {
+    working: working(state),
+    newValue: 'a new user',
+    noun: 'user',
+    details: detailsOf(state),
+    failure: readers.some(isUpToDate) ? undefined : noNewUser(state, status.fault),
+    incomplete: {
+      explain: (reason) => `${reason} The old one ${end}, and locks out who still has it.`,
+      stoppedTitle: `Not every app has the new user of ${target}`,
+      hasPlainSyncButton: true,
+    },
+    complete: {
+      state: 'success',
+      title: `${target} has a new user`,
+      lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
+    },
+  });
+}
+
+function working({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
+  const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
+  const then =
+    restarted.length === 0
+      ? ''
+      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
+  return {
+    title: `Rotating the user of ${target}`,
+    lines: [`Vault makes another one${then}. The old one works until then.`],
+  };
+}
+
+function detailsOf(state: DynamicRoleState): readonly Text[] {
+  const { readers, roles } = state;
+  return [
+    ...reasonLines(state),
+    // Threat: a role of others, named in somebody's own namespace. It brings no user there, and no command against all of its users.
+    ...(readers.some(isUpToDate) ? roles : []).map(
+      (role): Text => [
+        'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',
+        { code: `bao lease revoke -sync -prefix ${newUserPath(role)}` },
+      ],
+    ),
+  ];
+}
+
+function noNewUser(
+  { target, readers, longestMs }: DynamicRoleState,
+  fault: StopReason | undefined,
+): Conclusion {
+  const end = describeEnd(longestMs);
+  const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
+  return {
+    state: 'failure',
+    title: `${target} got no new user`,
+    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
+    actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
+  };
+}

@@ -1,0 +1,103 @@
+/** The interface that each kind of rotation implements. The kinds are listed in kinds.ts. */
+
+import type { z } from 'zod';
+import { ChatelaineError } from '../core/errors.ts';
+import type { PropertyName } from '../core/names.ts';
+import { findProblem } from '../delivery/cards.ts';
+import type { RestartMode } from '../delivery/restart-decision.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import type { Operation, StepContext } from '../engine/operation.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { StaticRole } from '../ports/vault.ts';
+import type { Alphabet, ValueKind } from '../secrets/generate.ts';
+import type { RotationLocation } from '../secrets/locations.ts';
+import type { VersionContext } from '../secrets/plan-write.ts';
+
+/** A request to rotate one secret, from a command, a batch or the schedule. */
+export interface RotationRequest {
+  readonly secret: Secret;
+  /** The words after the secret's name: KV keys, or the name of a database role. */
+  readonly properties: readonly PropertyName[];
+  /** The static role, if the caller has already chosen one. */
+  readonly role?: StaticRole;
+  /** Whether the apps should switch to the other user of a dual login. */
+  readonly overlap?: boolean | undefined;
+  /** Whether that switch leads back to the previous user, whose password stays as it is. */
+  readonly isUndo?: boolean;
+  readonly recipeOptions?: RecipeOptions;
+  /** The location of the keys that don't have one yet. */
+  readonly location?: RotationLocation | undefined;
+  readonly mode: RestartMode;
+  readonly reason?: string | undefined;
+  readonly regenerate?: boolean | undefined;
+}
+
+/** The format that the user chose for a generated value. An option that wasn't given is absent. */
+export interface RecipeOptions {
+  readonly kind?: ValueKind;
+  readonly length?: number;
+  readonly alphabet?: Alphabet;
+}
+
+export interface RotationDefinition<Schema extends z.ZodObject> {
+  /** The card is added in the table, so that the steps don't depend on the wording. */
+  readonly operation: Omit<Operation<Schema>, 'card'>;
+  /** Whether the request means this kind, given that no earlier row of the table applies. */
+  applies(request: RotationRequest): boolean;
+  /** Returns the operation's first state, or throws the reason for refusing. Changes nothing. */
+  plan(context: VersionContext, request: RotationRequest): Promise<z.infer<Schema>>;
+  /** The places in Vault that no other operation may change meanwhile. */
+  locks(state: z.infer<Schema>): readonly string[];
+  /**
+   * Runs after the operation's steps in a batch. 'repeat' makes the batch plan the same item again. Batches
+   * and the schedule don't use a kind that lacks this method.
+   */
+  finishInBatch?(context: StepContext<z.infer<Schema>>, isLeak: boolean): Promise<BatchResult | 'repeat'>;
+}
+
+export interface RotationKind<Schema extends z.ZodObject = z.ZodObject> extends RotationDefinition<Schema> {
+  readonly operation: Operation<Schema>;
+}
+
+/** Checks the types of a kind's functions against the schema of its state. */
+export function defineRotation<Schema extends z.ZodObject>(
+  definition: RotationDefinition<Schema>,
+): RotationDefinition<Schema> {
+  return definition;
+}
+
+/** How one item of a batch ended. */
+export interface BatchResult {
+  readonly state: 'rotated' | 'unproven' | 'failed';
+  readonly why?: string;
+  /** The KV version with the new values. */
+  readonly version?: number;
+  /** When the value was replaced, in ISO 8601. */
+  readonly at?: string;
+}
+
+/** The result for a delivery that has a problem; undefined if it has none. `noun` is `value` or `password`. */
+export function unverifiedResult(delivery: DeliveryState, noun: string): BatchResult | undefined {
+  const problem = findProblem(delivery, noun);
+  return problem && { state: 'unproven', why: `${problem.title}. ${problem.why}`.trim() };
+}
+
+/** Throws bad-argument if the request has options that only fit a value that the bot generates, or any `extraWords`. */
+export function assertNoValueOptions(
+  { secret, recipeOptions = {}, location }: RotationRequest,
+  extraWords: readonly string[] = [],
+): void {
+  const unusable = [
+    ...extraWords,
+    ...Object.keys(recipeOptions),
+    ...(location === undefined ? [] : ['location']),
+  ];
+  if (unusable.length === 0) return;
+  throw new ChatelaineError({
+    code: 'bad-argument',
+    doing: `rotating ${secret.name}`,
+    wrong: `Vault itself makes this password, so ${unusable.join(', ')} can’t be chosen here`,
+    state: 'Nothing changed.',
+    next: 'Its form is a setting of Vault’s database engine: the connection’s `password_policy`.',
+  });
+}

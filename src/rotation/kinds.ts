@@ -1,0 +1,54 @@
+/** The table of rotation kinds, used by `/secret rotate`, batches and the schedule. */
+
+import type { z } from 'zod';
+import type { Lock, Operation } from '../engine/operation.ts';
+import type { Vault } from '../ports/vault.ts';
+import { vaultLock } from '../secrets/vault-lock.ts';
+import { dualLoginRotation } from './dual-login.ts';
+import { dualLoginCard } from './dual-login-cards.ts';
+import { dynamicRoleRotation } from './dynamic-role.ts';
+import { dynamicRoleCard } from './dynamic-role-cards.ts';
+import type { RotationDefinition, RotationKind, RotationRequest } from './kind.ts';
+import { kvRotation } from './kv.ts';
+import { kvCard } from './kv-cards.ts';
+import { staticRoleRotation } from './static-role.ts';
+import { staticRoleCard } from './static-role-cards.ts';
+
+/** The first row that applies is used. KV applies to every request, so it stays last. */
+const rotationKinds: readonly RotationKind[] = [
+  row(dualLoginRotation, dualLoginCard),
+  row(dynamicRoleRotation, dynamicRoleCard),
+  row(staticRoleRotation, staticRoleCard),
+  row(kvRotation, kvCard),
+];
+
+function row<Schema extends z.ZodObject>(
+  definition: RotationDefinition<Schema>,
+  card: Operation<Schema>['card'],
+): RotationKind<Schema> {
+  return { ...definition, operation: { ...definition.operation, card } };
+}
+
+export const rotationOperations: readonly Operation[] = rotationKinds.map(({ operation }) => operation);
+
+export type BatchKind = Required<RotationKind>;
+
+export const batchKinds = rotationKinds.filter((kind): kind is BatchKind => kind.finishInBatch !== undefined);
+
+export function kindFor(request: RotationRequest, kinds = rotationKinds): RotationKind {
+  const kind = kinds.find((each) => each.applies(request));
+  if (kind === undefined) throw new Error('no kind of rotation applies');
+  return kind;
+}
+
+/** A batch stores the state of its running rotation without the kind, so the kinds' schemas must not overlap. */
+export function kindOfBatchState(state: unknown): BatchKind {
+  const kind = batchKinds.find(({ operation }) => operation.state.safeParse(state).success);
+  if (kind === undefined) throw new Error('the state belongs to no kind of rotation');
+  return kind;
+}
+
+/** The locks for the places that a kind's `locks` returned. */
+export function rotationLocks(vault: Vault, target: string, places: readonly string[]): readonly Lock[] {
+  return places.map((place) => vaultLock(vault, place, `rotating ${target}`));
+}

@@ -1,0 +1,126 @@
+/** Decides what the target of `/secret rotate` is: several secrets, a certificate, or one secret. */
+
+import { z } from 'zod';
+import { renewCertificate } from '../certificates/renew.ts';
+import type { Answer, Card } from '../core/card.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { PropertyName } from '../core/names.ts';
+import { errorFacts } from '../core/result.ts';
+import { restartModeOf } from '../delivery/restart-decision.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import { FreezeScope } from '../permissions/freeze-scope.ts';
+import { findSecretOrCertificate } from '../permissions/visible-certificates.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import { singlePath } from '../permissions/visible-secrets.ts';
+import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
+import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-question.ts';
+import type { RotationLocation } from '../secrets/locations.ts';
+import { answerMany } from './batch.ts';
+import type { RecipeOptions } from './kind.ts';
+import type { RotationContext } from './start-rotation.ts';
+import { startRotation } from './start-rotation.ts';
+
+export interface RotateArguments extends RecipeOptions {
+  readonly target: string;
+  readonly properties: readonly PropertyName[];
+  readonly restart?: boolean;
+  readonly overlap?: boolean;
+  readonly reason?: string;
+  readonly regenerate?: boolean;
+  readonly location?: RotationLocation;
+  /** Only for several secrets. */
+  readonly before?: string;
+  readonly confirm?: boolean;
+}
+
+interface RotateContext extends RotationContext {
+  /** The command that a button runs to rotate with these arguments. */
+  formatCommand(args: RotateArguments): string;
+}
+
+export function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
+  const { confirm: _confirm, before: _before, ...forOne } = args;
+  return /[*,]/.test(args.target) ? rotateSeveral(context, args) : rotateOne(context, forOne);
+}
+
+async function rotateSeveral(
+  context: RequestContext,
+  { target, properties, reason, location, confirm, before, ...rest }: RotateArguments,
+): Promise<Answer> {
+  const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
+  const unusable = [...properties, ...Object.keys(withoutUndefined(rest))];
+  if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
+    throw notForMany(target, unusable);
+  return answerMany(context, { scopes: scopes.data, reason, location, isLeak: false, confirm, before });
+}
+
+async function rotateOne(
+  context: RotateContext,
+  args: Omit<RotateArguments, 'confirm' | 'before'>,
+): Promise<Answer> {
+  const { target, properties, restart, reason, location, overlap, regenerate, ...format } = args;
+  const recipeOptions = withoutUndefined(format);
+  const find = (): Secret => context.secrets.find(target, 'rotate', properties);
+  const found = await findSecretOrCertificate(context, target, 'rotate', find);
+  // A certificate is not a kind of rotation: cert-manager issues it, without Vault or a delivery.
+  if ('certificate' in found) {
+    const flags = withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate });
+    const notApplicable = [...properties, ...Object.keys(flags)];
+    return renewCertificate(context, found.certificate, { reason, notApplicable });
+  }
+  const { secret } = found;
+  const mode = restartModeOf(restart);
+  try {
+    return await startRotation(context, {
+      secret,
+      properties,
+      recipeOptions,
+      location,
+      overlap,
+      mode,
+      reason,
+      regenerate,
+    });
+  } catch (error) {
+    if (!isKnownError(error, 'location-unknown')) throw error;
+    const flags = { ...recipeOptions, properties, restart, reason, regenerate };
+    return { card: askLocation(context, secret, error, flags), facts: () => errorFacts(error) };
+  }
+}
+
+/** Asked only once: each answer is a command, whose result is stored with the secret. */
+function askLocation(
+  context: RotateContext,
+  secret: Secret,
+  fault: ChatelaineError,
+  { properties, ...flags }: Omit<RotateArguments, 'target'>,
+): Card {
+  const unknown = z.array(PropertyName).parse(fault.candidates ?? properties);
+  const names = findSuspectedEncryptionKeys(context, singlePath(secret, context.vault.mount), unknown);
+  if (names.length === 0) {
+    const keys = properties.length > 0 ? properties : unknown;
+    const line = context.formatCommand({ ...withoutUndefined(flags), target: secret.name, properties: keys });
+    return locationQuestion(secret.name, unknown, line);
+  }
+  const confirmCommand = `${policyCommand(secret.name, names, 'vault-only')} --confirm`;
+  return encryptionKeyQuestion({ target: secret.name, names, isMarked: false, confirmCommand });
+}
+
+function notForMany(target: string, unusable: readonly string[]): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: `rotating ${target}`,
+    wrong:
+      unusable.length === 0
+        ? 'that names no secrets'
+        : `${unusable.join(', ')} can’t be said of several secrets at once`,
+    state: 'Nothing changed.',
+    next: 'Several secrets are named as `media/*` or `media/sonarr,media/radarr`, and each value keeps its form.',
+  });
+}
+
+function withoutUndefined<T extends object>(given: T): { [Key in keyof T]?: NonNullable<T[Key]> } {
+  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as {
+    [Key in keyof T]?: NonNullable<T[Key]>;
+  };
+}

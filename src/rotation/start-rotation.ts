@@ -1,0 +1,18 @@
+/** Starts the rotation of one secret, of whichever kind applies. */
+
+import type { Answer } from '../core/card.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
+import type { VersionContext } from '../secrets/plan-write.ts';
+import type { RotationRequest } from './kind.ts';
+import { kindFor, rotationLocks } from './kinds.ts';
+
+export type RotationContext = RequestContext & VersionContext;
+
+/** Throws the reason for refusing, before anything has changed. */
+export async function startRotation(context: RotationContext, request: RotationRequest): Promise<Answer> {
+  const kind = kindFor(request);
+  const state = await kind.plan(context, request);
+  const locks = rotationLocks(context.vault, request.secret.name, kind.locks(state));
+  return { operationCard: await start(context, kind.operation, state, locks) };
+}

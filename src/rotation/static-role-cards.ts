@@ -1,0 +1,97 @@
+/** The card of a static role's rotation. */
+
+import type { Card, Step } from '../core/card.ts';
+import { errorLines } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { partitionByAction, restartedWords } from '../delivery/cards.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
+import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { isUpToDate } from '../delivery/state.ts';
+import type { OperationStatus } from '../engine/operation.ts';
+import { StaticRoleState } from './static-role.ts';
+
+export function staticRoleCard(state: StaticRoleState, status: OperationStatus): Card {
+  const { target, role, rotation } = state;
+  return deliveryCard(state, status, {
+    working: working(state),
+    writeSteps: [rotationStep(state)],
+    newValue: 'the new password',
+    noun: 'password',
+    details: [...reasonLines(state), `Vault’s role: ${role.mount}/${role.name}`],
+    isUnchanged: rotation.state === 'waiting',
+    failure: rotation.state === 'done' ? undefined : status.fault && notRotated(state, status.fault),
+    incomplete: {
+      explain: (reason) => `The database takes only the new password. ${reason}`,
+      stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
+      hasPlainSyncButton: true,
+    },
+    complete: live(state),
+  });
+}
+
+function working({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
+  const acted = consumers.filter(({ by }) => by !== 'nobody');
+  const restarted = partitionByAction(acted).restarted.map(formatObjectName);
+  const then =
+    restarted.length === 0
+      ? ''
+      : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between`;
+  return {
+    title: `Rotating the database password of ${target}`,
+    lines: [`Vault sets it for ${user}${then}.`],
+  };
+}
+
+function notRotated({ target, role, path, rotation }: StaticRoleState, fault: StopReason): Conclusion {
+  if (rotation.state === 'waiting') {
+    return {
+      state: 'failure',
+      title: `The database password of ${target} was not rotated`,
+      lines: errorLines(fault),
+    };
+  }
+  // No app has it: what matters is whether somebody else could still use it.
+  if (path !== undefined) {
+    return {
+      state: 'warning',
+      title: `The old database password of ${target} may still work`,
+      lines: errorLines(fault),
+      actions: [{ label: 'End it again', command: `secret rotate ${target} ${role.name}` }],
+    };
+  }
+  return {
+    state: 'warning',
+    title: `The database password of ${target} may have changed`,
+    lines: errorLines(fault),
+    actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
+  };
+}
+
+function live(state: StaticRoleState): Conclusion {
+  const { target, user, readers } = state;
+  if (readers.length === 0) {
+    return {
+      state: 'success',
+      title: `The old database password of ${target} has ended`,
+      lines: [`Vault set a new one for ${user}, which no app uses now. Nothing had to restart.`],
+    };
+  }
+  const names = nameOrCount(readers.filter(isUpToDate).map(formatObjectName), 'ExternalSecret');
+  return {
+    state: 'success',
+    title: `The database password of ${target} is rotated`,
+    lines: [`Vault set it for ${user}. Live in ${names}.${restartedWords(state)}`],
+  };
+}
+
+export function rotationStep({ rotation, user }: Pick<StaticRoleState, 'rotation' | 'user'>): Step {
+  switch (rotation.state) {
+    case 'waiting':
+      return { state: 'waiting', text: `Vault sets a new password for ${user}` };
+    case 'intended':
+      return { state: 'working', text: `waiting until Vault has set a new password for ${user}` };
+    case 'done':
+      return { state: 'done', text: `Vault set a new password for ${user}`, tookMs: rotation.tookMs };
+  }
+}

@@ -4,15 +4,9 @@ import type { Action, Card, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import {
-  canSync,
-  consumerSteps,
-  databaseSteps,
-  findProblem,
-  nextLines,
-  readerSteps,
-  syncAction,
-} from './cards.ts';
+import { canSync, nextLines, syncAction } from './advice-cards.ts';
+import { findProblem } from './problem-cards.ts';
+import { consumerSteps, databaseSteps, readerSteps } from './progress-cards.ts';
 import type { TargetedDelivery } from './state.ts';
 
 /** The part of a card that says how an operation ended. */

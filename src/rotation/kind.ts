@@ -3,7 +3,7 @@
 import type { z } from 'zod';
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
-import { findProblem } from '../delivery/cards.ts';
+import { findProblem } from '../delivery/problem-cards.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';

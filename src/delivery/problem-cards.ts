@@ -1,0 +1,95 @@
+/** Describes the worst problem that a delivery has left. */
+
+import { capitalise } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { nameOrCount, plural } from '../core/text.ts';
+import { nameWorkloads, partitionByAction } from './cards.ts';
+import type { ConsumerProgress, DatabaseUserProgress, DeliveryState } from './state.ts';
+import { formatWorkload, isUpToDate } from './state.ts';
+
+interface DeliveryProblem {
+  readonly title: string;
+  readonly why: string;
+}
+
+/** The worst that is left after a delivery. `value`: `api-key`. Undefined if everything runs with the new version. */
+export function findProblem(
+  { readers, databaseUsers, consumers }: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>,
+  value: string,
+): DeliveryProblem | undefined {
+  const outdated = readers.filter((each) => !isUpToDate(each));
+  if (outdated.length > 0) {
+    const names = nameOrCount(outdated.map(formatObjectName), 'ExternalSecret');
+    const title = `${names} still ${plural(outdated.length, 'has', 'have')} the old ${value}`;
+    return { title, why: reasons(outdated, formatObjectName, 'ExternalSecret') };
+  }
+  const unset = databaseUsers.find(({ state }) => state !== 'set' && state !== 'unprovable');
+  if (unset !== undefined) return databaseProblem(unset, consumers, value);
+  const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
+  const down = restarted.filter(({ state }) => state === 'failed' || state === 'late');
+  if (down.length > 0) {
+    const names = nameOrCount(down.map(formatWorkload), 'workload');
+    const title = `${names} ${plural(down.length, 'is', 'are')} not ready after the restart`;
+    return { title, why: reasons(down, formatWorkload, 'workload') };
+  }
+  const old = consumers.filter((each) =>
+    each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
+  );
+  if (old.length > 0) {
+    const areAllReconciled = partitionByAction(old).restarted.length === 0;
+    const has = areAllReconciled
+      ? plural(old.length, 'has', 'have')
+      : `${plural(old.length, 'runs', 'run')} with`;
+    const title = `${nameWorkloads(old)} still ${has} the old ${value}`;
+    return { title, why: reasons(old, formatWorkload, 'workload') };
+  }
+  const unsure = databaseUsers.find(({ state }) => state === 'unprovable');
+  if (unsure !== undefined) {
+    return {
+      title: `Whether ${unsure.server} has the new ${value} can’t be told`,
+      why: `${capitalise(unsure.why ?? '')}.`,
+    };
+  }
+  const unproven = readers.filter(({ state }) => state === 'unprovable');
+  if (unproven.length === 0) return undefined;
+  const names = nameOrCount(unproven.map(formatObjectName), 'ExternalSecret');
+  return {
+    title: `${names} can’t prove the new ${value}`,
+    why: reasons(unproven, formatObjectName, 'ExternalSecret'),
+  };
+}
+
+function databaseProblem(
+  unset: DatabaseUserProgress,
+  consumers: readonly ConsumerProgress[],
+  value: string,
+): DeliveryProblem {
+  const { server, user, operator, why = `${operator} no longer has this user` } = unset;
+  if (unset.state === 'skipped') {
+    return {
+      title: `Whether ${server} has the new ${value} can’t be told`,
+      why: `${capitalise(why)}. So nothing was restarted.`,
+    };
+  }
+  const isReloaded = consumers.some(({ by }) => by === 'reloader');
+  return {
+    title: `${server} still has the old ${value}`,
+    why: `${capitalise(why)}. Running pods can log in as ${user}; one that starts now can’t, until ${server} has the new one.${isReloaded ? ' That includes what Reloader has restarted.' : ''}`,
+  };
+}
+
+/** The first few, each once; the steps have all of them. */
+function reasons<T extends { readonly why?: string | undefined }>(
+  all: readonly T[],
+  nameOf: (each: T) => string,
+  noun: string,
+): string {
+  const namesByReason = Map.groupBy(
+    all.filter(({ why }) => why !== undefined),
+    ({ why = '' }) => why.replace(/\.$/, ''),
+  );
+  return [...namesByReason]
+    .slice(0, 2)
+    .map(([why, those]) => `${nameOrCount(those.map(nameOf), noun)}: ${why}.`)
+    .join(' ');
+}

@@ -1,0 +1,132 @@
+/** Shows each ExternalSecret, database user and workload of a delivery as a step on a card. */
+
+import type { Step, StepState } from '../core/card.ts';
+import { formatObjectName } from '../core/names.ts';
+import { reconcilerOf } from '../ports/workloads.ts';
+import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from './state.ts';
+import { formatWorkload } from './state.ts';
+
+const readerStates: Record<ReaderProgress['state'], StepState> = {
+  waiting: 'waiting',
+  working: 'working',
+  live: 'done',
+  unprovable: 'unsure',
+  failed: 'failed',
+  late: 'failed',
+  gone: 'failed',
+  skipped: 'skipped',
+};
+
+/** One step per reader; `version` is the one that it should get (`v8`). */
+export function readerSteps(readers: readonly ReaderProgress[], version: string): readonly Step[] {
+  return readers.map((reader) => ({
+    state: readerStates[reader.state],
+    text: readerText(reader, version),
+    tookMs: reader.tookMs,
+  }));
+}
+
+function readerText(reader: ReaderProgress, version: string): string {
+  const name = formatObjectName(reader);
+  const why = reader.why === undefined ? '' : `: ${reader.why}`;
+  switch (reader.state) {
+    case 'waiting':
+      return `sync ${name}`;
+    case 'working':
+      return `${name} waiting for External Secrets`;
+    case 'live':
+      return `${name} Ready with ${version}${reader.regenerates === undefined ? '' : ' and new generated values'}`;
+    case 'unprovable':
+      return `${name} Ready, but ${version} can't be proven${why}`;
+    case 'late':
+      return `${name} has not answered in time${why}`;
+    default:
+      return `${name}${why}`;
+  }
+}
+
+const databaseStates: Record<DatabaseUserProgress['state'], StepState> = {
+  waiting: 'waiting',
+  working: 'working',
+  set: 'done',
+  unprovable: 'unsure',
+  failed: 'failed',
+  late: 'failed',
+  gone: 'failed',
+  skipped: 'skipped',
+};
+
+export function databaseSteps(users: readonly DatabaseUserProgress[]): readonly Step[] {
+  return users.map((each) => ({
+    state: databaseStates[each.state],
+    text: databaseText(each),
+    tookMs: each.tookMs,
+  }));
+}
+
+function databaseText({ state, user, server, operator, why = '' }: DatabaseUserProgress): string {
+  switch (state) {
+    case 'waiting':
+      return `${operator} sets it for ${server}’s user ${user}`;
+    case 'working':
+      return `waiting until ${operator} has set it for ${server}’s user ${user}`;
+    case 'set':
+      return `${operator} set it for ${server}’s user ${user}`;
+    case 'gone':
+      return `${operator} no longer has a user ${user}`;
+    default:
+      return `${server}’s user ${user}: ${why}`;
+  }
+}
+
+const consumerStates: Record<ConsumerProgress['state'], StepState> = {
+  waiting: 'waiting',
+  working: 'working',
+  ready: 'done',
+  failed: 'failed',
+  late: 'failed',
+  gone: 'failed',
+  skipped: 'skipped',
+};
+
+export function consumerSteps(consumers: readonly ConsumerProgress[]): readonly Step[] {
+  return consumers.map((consumer) => ({
+    state: consumerStates[consumer.state],
+    text: reconcileText(consumer) ?? consumerText(consumer),
+    tookMs: consumer.tookMs,
+  }));
+}
+
+/** Returns undefined for workloads that run pods. */
+function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | undefined {
+  const deployer = reconcilerOf(consumer.kind)?.deployer;
+  if (deployer === undefined) return undefined;
+  const name = formatWorkload(consumer);
+  switch (consumer.state) {
+    case 'waiting':
+      return `have ${deployer} reconcile ${name}`;
+    case 'working':
+      return `${name} waiting for ${deployer}`;
+    case 'ready':
+      return `${deployer} reconciled ${name} with the new value`;
+    default:
+      return `${name}: ${why}`;
+  }
+}
+
+function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
+  const name = formatWorkload(consumer);
+  const byReloader = consumer.by === 'reloader';
+  switch (consumer.state) {
+    case 'waiting':
+      return byReloader ? `${name}, which Reloader restarts` : `restart ${name}`;
+    case 'working':
+      return `${name} restarting${byReloader ? ' by Reloader' : ''}`;
+    case 'ready':
+      return `${name} restarted${byReloader ? ' by Reloader' : ''} and ready (${why})`;
+    case 'skipped':
+      return `${name} ${why}`;
+    default:
+      return `${name}: ${why}`;
+  }
+}

@@ -1,3 +1,5 @@
+/** `/secret leaked`: replaces every value in a scope after a leak. */
+
 import { z } from 'zod';
 import { defineCommand, reasonArgument } from '../../src/dispatcher/command.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';

@@ -1,3 +1,5 @@
+/** `/secret set`: has a person enter a value. */
+
 import { z } from 'zod';
 import type { Call } from '../../src/core/call.ts';
 import type { Answer } from '../../src/core/card.ts';

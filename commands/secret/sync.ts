@@ -1,3 +1,5 @@
+/** `/secret sync`: delivers what Vault holds now. */
+
 import { z } from 'zod';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';

@@ -1,3 +1,5 @@
+/** `/secret undo`: goes back to an earlier version or database login. */
+
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { Wording } from '../../src/core/message.ts';

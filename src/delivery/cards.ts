@@ -1,4 +1,4 @@
-/** The parts of a card that describe a delivery. */
+/** Names the workloads of a delivery in the sentences of a card. */
 
 import type { Field } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';

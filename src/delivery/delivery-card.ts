@@ -5,6 +5,7 @@ import { sentence } from '../core/card.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { canSync, nextLines, syncAction } from './advice-cards.ts';
+import type { DeliveryProblem } from './problem-cards.ts';
 import { findProblem } from './problem-cards.ts';
 import { consumerSteps, databaseSteps, readerSteps } from './progress-cards.ts';
 import type { TargetedDelivery } from './state.ts';
@@ -71,8 +72,8 @@ function concludeIncomplete(
   { noun, incomplete }: DeliveryWording,
 ): Conclusion | undefined {
   const { target } = state;
-  const { stoppedTitle = `${target} was only partly synced`, lines = [], actions = [] } = incomplete;
-  const problem = findProblem(state, noun) ?? (error && { title: stoppedTitle, why: sentence(error.wrong) });
+  const { lines = [], actions = [] } = incomplete;
+  const problem = findProblem(state, noun) ?? (error && stopProblem(target, error, incomplete));
   if (problem === undefined) return undefined;
   const isFrozen = error?.code === 'frozen';
   const explanation = incomplete.explain(problem.why);
@@ -83,6 +84,14 @@ function concludeIncomplete(
     lines: [...(explanation === '' ? [] : [explanation]), ...nextLines(state, target, isFrozen), ...lines],
     actions: [...(canSync(state) ? [sync] : []), ...actions],
   };
+}
+
+function stopProblem(
+  target: string,
+  error: StopReason,
+  { stoppedTitle }: IncompleteWording,
+): DeliveryProblem {
+  return { title: stoppedTitle ?? `${target} was only partly synced`, why: sentence(error.wrong) };
 }
 
 /** The detail with the reason that the user gave, if any. */

@@ -7,7 +7,7 @@ import { nameWorkloads, partitionByAction } from './cards.ts';
 import type { ConsumerProgress, DatabaseUserProgress, DeliveryState } from './state.ts';
 import { formatWorkload, isUpToDate } from './state.ts';
 
-interface DeliveryProblem {
+export interface DeliveryProblem {
   readonly title: string;
   readonly why: string;
 }

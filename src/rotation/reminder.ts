@@ -1,3 +1,5 @@
+/** Posts the weekly reminder of overdue rotations. */
+
 import { z } from 'zod';
 import type { Call, Clock } from '../core/call.ts';
 import type { Log } from '../core/log.ts';

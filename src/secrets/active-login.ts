@@ -1,3 +1,5 @@
+/** Tracks which of the two database users of a dual login the apps use. */
+
 import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { isInterruption } from '../core/interruption.ts';

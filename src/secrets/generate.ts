@@ -1,3 +1,5 @@
+/** Generates a random value from a recipe. */
+
 import { ChatelaineError } from '../core/errors.ts';
 import type { Random } from '../core/secret-value.ts';
 import { SecretValue } from '../core/secret-value.ts';

@@ -1,3 +1,5 @@
+/** Describes where the values of a new secret come from. */
+
 import { z } from 'zod';
 import { ChatelaineError } from '../core/errors.ts';
 import { PropertyName } from '../core/names.ts';

@@ -1,3 +1,5 @@
+/** Carries the values that a person enters on the one-time page to the operation that writes them. */
+
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { plainText } from '../core/card.ts';

@@ -36,7 +36,7 @@ test('no other method is called anywhere', async () => {
   for (const name of await readdir(folder)) {
     const source = await readFile(new URL(name, folder), 'utf8');
     for (const [, method] of source.matchAll(/\bcall\(\s*'([\w.]+)'/g)) called.add(method ?? '');
-    if (name !== 'post.ts') expect(source).not.toMatch(/new WebClient|\.apiCall\(/);
+    if (name !== 'api-client.ts') expect(source).not.toMatch(/new WebClient|\.apiCall\(/);
   }
   expect([...called].sort()).toEqual(Object.keys(methodScopes).sort());
 });

@@ -9,7 +9,7 @@ import type { VaultAdapter } from './clients/vault/connect.ts';
 import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import { createProposalServices, openGit, openKubernetes, openVault } from './connect.ts';
-import type { Clock } from './core/call.ts';
+import type { Clock } from './core/clock.ts';
 import { isKnownError } from './core/errors.ts';
 import type { Dispatcher } from './dispatcher/command.ts';
 import { createDispatcher } from './dispatcher/dispatcher.ts';

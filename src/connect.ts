@@ -10,7 +10,7 @@ import type { VaultAdapter } from './clients/vault/connect.ts';
 import { connectVault } from './clients/vault/connect.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import type { Configuration } from './config/schema.ts';
-import type { Clock } from './core/call.ts';
+import type { Clock } from './core/clock.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
 import { fillSecretPath } from './core/names.ts';

@@ -2,8 +2,8 @@
 
 import type { GitAuth } from './clients/git/connect.ts';
 import { connectGit } from './clients/git/connect.ts';
-import type { Clock } from './core/call.ts';
 import { plainText } from './core/card.ts';
+import type { Clock } from './core/clock.ts';
 import { isRecoverable } from './core/interruption.ts';
 import type { Log } from './core/log.ts';
 import type { BranchName } from './core/names.ts';

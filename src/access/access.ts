@@ -5,10 +5,10 @@
  * and reports to the channel. A stolen bot token can do no more than that, and no access stays open if the bot dies.
  */
 
-import type { Clock } from '../core/call.ts';
-import { retryWhileUnavailable } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isTransient } from '../core/errors.ts';
 import { poll, waitUntil } from '../core/poll.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { accessCard, approvedCard, outcomeTitle } from './cards.ts';

@@ -1,11 +1,11 @@
 /** The operation that renews a certificate through cert-manager. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import type { Answer } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { RequestContext, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';

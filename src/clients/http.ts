@@ -5,7 +5,7 @@ import type { Dispatcher } from 'undici';
 import { Agent } from 'undici';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, describeConnectionFault, isKnownError } from '../core/errors.ts';
 
 /** How a request is sent and retried. */

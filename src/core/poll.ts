@@ -1,5 +1,6 @@
 /** Repeats a check until it has a result. */
-import type { Call, Clock } from './call.ts';
+import type { Call } from './call.ts';
+import type { Clock } from './clock.ts';
 import { isTimeout } from './interruption.ts';
 
 export interface PollContext {

@@ -1,6 +1,7 @@
 /** Waits until database operators have set a new password. */
 
-import { retryWhileUnavailable, settleAll } from '../core/call.ts';
+import { settleAll } from '../core/promises.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { DatabaseUserProgress, isUnfinished } from './state.ts';
 

@@ -1,6 +1,6 @@
 /** The pipeline that every new value goes through: write → sync → restart → verify. */
 
-import { settleAll } from '../core/call.ts';
+import { settleAll } from '../core/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import { prepareDelivery } from './prepare.ts';
 import { restartConsumers } from './restart.ts';

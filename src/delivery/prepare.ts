@@ -1,7 +1,7 @@
 /** The delivery step that records the state of workloads before their Secret changes. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { RolloutBaseline } from '../ports/workloads.ts';
 import { noteSeenSecrets } from './await-databases.ts';

@@ -1,11 +1,12 @@
 /** The delivery step that restarts workloads. */
 
 import pLimit from 'p-limit';
-import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName, Namespace } from '../core/names.ts';
+import { settleAll } from '../core/promises.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { count } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Permissions } from '../permissions/permissions.ts';

@@ -2,10 +2,11 @@
 
 import pLimit from 'p-limit';
 import type { Call } from '../core/call.ts';
-import { retryWhileUnavailable, settleAll } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
+import { settleAll } from '../core/promises.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { SyncOutcome } from '../ports/secret-sync.ts';
 import { notLiveReason } from '../ports/secret-sync.ts';

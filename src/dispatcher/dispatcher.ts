@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { Clock } from '../core/call.ts';
 import { withDeadline } from '../core/call.ts';
 import type { Action, Answer, Card, CardState } from '../core/card.ts';
 import { errorCard, internalError } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import type { ErrorCode } from '../core/errors.ts';
 import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';

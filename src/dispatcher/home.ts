@@ -1,8 +1,9 @@
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Inline, Link, Text } from '../core/card.ts';
 import { errorCard, mentionActor } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';

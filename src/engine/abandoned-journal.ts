@@ -5,7 +5,8 @@
  * the older release may still be working on it.
  */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { poll } from '../core/poll.ts';
 import type { Lease, Leases } from '../ports/leases.ts';
 

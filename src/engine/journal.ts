@@ -3,7 +3,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import type { Lease, NewLease } from '../ports/leases.ts';
 import { JournalEntry, journalName, journals } from './journal-entry.ts';

@@ -1,7 +1,8 @@
 /** The locks that keep two operations from changing the same secret at once. */
 
 import { createHash } from 'node:crypto';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Lease } from '../ports/leases.ts';

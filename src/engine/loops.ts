@@ -2,8 +2,9 @@
 
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { describeDuration } from '../core/time.ts';

@@ -3,9 +3,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log, LogFields } from '../core/log.ts';
 import { waitUntil } from '../core/poll.ts';

@@ -1,12 +1,13 @@
 /** The types that define an operation and the context in which its steps run. */
 
 import type { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
-import { retryWhileUnavailable } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import type { Card, CardState } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';

@@ -1,11 +1,12 @@
 /** Starts operations, making sure that each request runs only once across all bot pods. */
 
 import type { Call } from '../core/call.ts';
-import { retryWhileUnavailable, within } from '../core/call.ts';
+import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
 import { adviceOf, ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StoredRequest } from '../ports/surface.ts';
 import type { JournalOptions } from './journal.ts';
 import { Journal } from './journal.ts';

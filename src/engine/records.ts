@@ -10,7 +10,8 @@
  */
 
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Lease, Leases, NewLease } from '../ports/leases.ts';

@@ -1,13 +1,15 @@
 /** Runs one operation from its journal, on the bot pod that holds the journal. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Call, Clock } from '../core/call.ts';
-import { retryWhileUnavailable, withDeadline } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import { withDeadline } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { internalError } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { waitUntil } from '../core/poll.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { OperationSurface } from '../ports/surface.ts';

@@ -1,7 +1,8 @@
 /** Announces freezes and thaws in the alerts channel, wherever they were requested. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Role } from '../engine/leader-election.ts';

@@ -1,6 +1,7 @@
 /** The gate that blocks an operation's changes during a freeze. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { CreateGate, Ports } from '../engine/operation.ts';
 import type { Permissions } from '../permissions/permissions.ts';

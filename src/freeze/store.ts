@@ -1,7 +1,8 @@
 /** Stores the freezes in one Lease that every bot pod and terminal reads. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';

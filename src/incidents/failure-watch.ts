@@ -1,7 +1,8 @@
 /** Monitors ExternalSecrets for sync failures. */
 
 import { LRUCache } from 'lru-cache';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';

@@ -1,9 +1,10 @@
 /** Keeps the message and thread of each incident up to date. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { RecordKind } from '../engine/records.ts';
 import type { CardChange, MessageRef, ReplyTarget, ThreadedSurface } from '../ports/surface.ts';

@@ -1,8 +1,9 @@
 /** Resyncs the ExternalSecrets that failed while Vault was unavailable. */
 
 import pLimit from 'p-limit';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Log } from '../core/log.ts';
 import { formatObjectName } from '../core/names.ts';

@@ -1,6 +1,6 @@
 /** Monitors the seal status of Vault's nodes for incidents. */
 
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';

@@ -1,6 +1,7 @@
 /** Monitors Vault's snapshot CronJob for incidents. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Role } from '../engine/leader-election.ts';

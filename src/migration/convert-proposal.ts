@@ -6,7 +6,8 @@
  * commit, so only a review or an `/approve` comment on the Git host can satisfy the second-person rule.
  */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';

@@ -2,8 +2,8 @@
 
 import { createInterface } from 'node:readline';
 import type { Call } from '../core/call.ts';
-import { untilAborted } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
+import { untilAborted } from '../core/promises.ts';
 import { count } from '../core/text.ts';
 import type { RecordStore } from '../engine/records.ts';
 import { listSome } from '../ports/doctor.ts';

@@ -1,10 +1,10 @@
 /** Asks the deployer to apply the merge commit of a proposal. */
 
 import type { Call } from '../core/call.ts';
-import { retryWhileUnavailable } from '../core/call.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import type { CommitId } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { ApplyOutcome } from '../ports/deployer.ts';
 import type { StepProgress } from './proposal.ts';

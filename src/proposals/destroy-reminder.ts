@@ -1,7 +1,8 @@
 /** Reminds people to destroy a soft-deleted path when its grace period ends. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Role } from '../engine/leader-election.ts';

@@ -1,7 +1,8 @@
 /** Follows a branch on which a person edits an encrypted file. */
 
 import { LRUCache } from 'lru-cache';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { CommitId } from '../core/names.ts';
 import { RepoPath } from '../core/names.ts';

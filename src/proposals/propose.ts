@@ -1,10 +1,10 @@
 /** The operation that opens a proposal's pull request. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown } from '../core/errors.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { RepoPath } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { dayMs } from '../core/time.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation, maxTakeOvers, takenOverTooOften } from '../engine/operation.ts';

@@ -1,9 +1,9 @@
 /** Soft-deletes a removed secret's path in Vault after the merge. */
 
 import type { Call } from '../core/call.ts';
-import { retryWhileUnavailable } from '../core/call.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { dayMs } from '../core/time.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { ApplyState, StepProgress } from './proposal.ts';

@@ -1,6 +1,7 @@
 /** Gives the rest of the bot access to the stored proposals. */
 
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { RecordListing } from '../engine/records.ts';
 import type { Proposals } from './proposal.ts';

@@ -1,6 +1,6 @@
 /** What the parts of the proposal watch share. */
 
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Operations } from '../engine/operation.ts';

@@ -1,9 +1,9 @@
 /** Writes the values of an approved and merged proposal to Vault. */
 
 import type { Call } from '../core/call.ts';
-import { retryWhileUnavailable } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { Random } from '../core/secret-value.ts';
 import { plural } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';

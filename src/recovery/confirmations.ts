@@ -1,7 +1,8 @@
 /** Stores people's confirmations of the restore prerequisites that the bot can't check. */
 
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Actor } from '../core/names.ts';
 import { StoredActor } from '../core/names.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';

@@ -1,7 +1,7 @@
 /** The operation that takes a Vault snapshot on request. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Snapshots } from '../ports/snapshots.ts';

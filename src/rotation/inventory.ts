@@ -2,7 +2,8 @@
 
 import { LRUCache } from 'lru-cache';
 import pLimit from 'p-limit';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { VaultPath } from '../core/names.ts';

@@ -1,7 +1,8 @@
 /** Posts the weekly reminder of overdue rotations. */
 
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import { dayMs, localTime } from '../core/time.ts';
 import type { Role } from '../engine/leader-election.ts';

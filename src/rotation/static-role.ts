@@ -1,13 +1,13 @@
 /** Rotates the password of a static role in Vault's database engine. */
 
 import { z } from 'zod';
-import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
 import { namespaceOf, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import type { ResultFacts } from '../core/result.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import type { PlanContext } from '../delivery/context.ts';

@@ -1,12 +1,12 @@
 /** Tracks which of the two database users of a dual login the apps use. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import { isInterruption } from '../core/interruption.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';

@@ -1,10 +1,10 @@
 /** Records the author and the verification of a KV version in its metadata. */
 
-import { retryWhileUnavailable } from '../core/call.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { isInterruption } from '../core/interruption.ts';
 import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { MetadataPatch } from './metadata.ts';
 import { lastRotationPatch } from './rotation-policy.ts';

@@ -1,12 +1,12 @@
 /** The operation that delivers a version that a person writes with the Vault CLI. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { retryWhileUnavailable } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
 import { VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
+import { retryWhileUnavailable } from '../core/retry.ts';
 import { noteSeenSecrets } from '../delivery/await-databases.ts';
 import { recordRolloutBaselines } from '../delivery/prepare.ts';
 import { provenMs } from '../delivery/state.ts';

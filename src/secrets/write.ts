@@ -2,11 +2,11 @@
 
 import { z } from 'zod';
 import { backoff } from '../core/backoff.ts';
-import { retryDuringElection } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { say, suggest } from '../core/message.ts';
 import { VaultPath } from '../core/names.ts';
+import { retryDuringElection } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { KeyTree, SecretValues, Vault } from '../ports/vault.ts';
 import { existingKeys } from './existing-keys.ts';

@@ -1,10 +1,10 @@
 /** Answers a submitted form. */
 
-import { waitAtMost } from '../core/call.ts';
 import { errorCard, internalError, plainText } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
+import { waitAtMost } from '../core/promises.ts';
 import type { ParseResult } from '../dispatcher/command.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import type { Acknowledgement } from './acknowledge.ts';

@@ -1,7 +1,7 @@
 /** Answers Slack's requests for the options of a select menu. */
 
-import { waitAtMost } from '../core/call.ts';
 import { describeUnknown } from '../core/errors.ts';
+import { waitAtMost } from '../core/promises.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { commandFromForm } from './answer-form.ts';
 import { maxOptions, toOption } from './build-form.ts';

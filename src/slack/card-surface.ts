@@ -1,8 +1,9 @@
 /** Shows the cards of operations as Slack messages that are edited in place. */
 
 import { z } from 'zod';
-import type { Call, Clock } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import { say, suggest } from '../core/message.ts';

@@ -1,11 +1,12 @@
 /** Assembles the Slack adapter from its parts. */
 
 import { LRUCache } from 'lru-cache';
-import type { Call, Clock } from '../core/call.ts';
-import { untilAborted, waitAtMost } from '../core/call.ts';
+import type { Call } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
+import { untilAborted, waitAtMost } from '../core/promises.ts';
 import type { Dispatcher } from '../dispatcher/command.ts';
 import type { OperationSurface, StoredRequest } from '../ports/surface.ts';
 import type { Fetch } from './api-client.ts';

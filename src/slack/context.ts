@@ -1,7 +1,7 @@
 /** The state that all handlers of Slack requests share. */
 
 import type { LRUCache } from 'lru-cache';
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import type { Log } from '../core/log.ts';
 import type { Dispatcher } from '../dispatcher/command.ts';

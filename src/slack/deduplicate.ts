@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 
 export interface Deliveries {
   /** Returns true only the first time. */

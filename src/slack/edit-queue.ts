@@ -1,8 +1,8 @@
 /** Queues the edits of the bot's Slack messages. */
 
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { CardChange } from '../ports/surface.ts';
 import { SlackError, toSlackError } from './api-errors.ts';

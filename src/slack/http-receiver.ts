@@ -2,7 +2,7 @@
 
 import type { Logger } from '@slack/bolt';
 import { HTTPReceiver } from '@slack/bolt';
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { createDeliveries } from './deduplicate.ts';
 
 /** More than Slack's largest payload, a form with all its fields filled in. */

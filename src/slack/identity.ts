@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Clock } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { SlackCall } from './api-client.ts';

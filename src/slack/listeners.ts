@@ -2,10 +2,10 @@
 
 import type { App } from '@slack/bolt';
 import type { z } from 'zod';
-import { waitAtMost } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { describeUnknown } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
+import { waitAtMost } from '../core/promises.ts';
 import type { Acknowledgement } from './acknowledge.ts';
 import { Acknowledger, ephemeralResponse, replaceForm } from './acknowledge.ts';
 import { answerAction } from './answer-button.ts';

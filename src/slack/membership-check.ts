@@ -2,10 +2,10 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { Clock } from '../core/call.ts';
-import { waitAtMost } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
+import { waitAtMost } from '../core/promises.ts';
 import type { SlackCall } from './api-client.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
 

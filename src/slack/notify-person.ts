@@ -1,8 +1,8 @@
 /** Shows a card privately to one user. */
 
 import { backoff } from '../core/backoff.ts';
-import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { Fetch, SlackCall } from './api-client.ts';
 import { SlackError, toSlackError } from './api-errors.ts';

@@ -3,8 +3,8 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { backoff } from '../core/backoff.ts';
-import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import type { SlackCall } from './api-client.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
 import type { SlackMessage } from './render.ts';

@@ -2,10 +2,10 @@
 
 import type { Logger, Receiver } from '@slack/bolt';
 import { App, SocketModeReceiver } from '@slack/bolt';
-import type { Clock } from '../core/call.ts';
-import { waitAtMost } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, describeUnknown } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
+import { waitAtMost } from '../core/promises.ts';
 import type { Fetch } from './api-client.ts';
 import { clientOptions } from './api-client.ts';
 import { describeSlackFailure, toSlackError } from './api-errors.ts';

@@ -1,9 +1,9 @@
 /** Replies privately to the user who made a request. */
 
-import { waitAtMost } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { errorCard, internalError, plainText } from '../core/card.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
+import { waitAtMost } from '../core/promises.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { toModal } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';

@@ -1,12 +1,12 @@
 /** Runs a command from Slack so that another bot pod can take it over. */
 
-import { waitAtMost } from '../core/call.ts';
 import type { Answer, Card } from '../core/card.ts';
 import { errorCard, formatWords, plainText, sentence } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isHandover } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
+import { waitAtMost } from '../core/promises.ts';
 import type { DispatchRequest, ParseResult } from '../dispatcher/command.ts';
 import { isJournaled } from '../dispatcher/command.ts';
 import { notBegun, refusedCard, requestIdOf } from '../dispatcher/dispatcher.ts';

@@ -3,9 +3,9 @@
 import type { SocketModeReceiver } from '@slack/bolt';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
-import type { Clock } from '../core/call.ts';
-import { waitAtMost } from '../core/call.ts';
+import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
+import { waitAtMost } from '../core/promises.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
 
 export interface SuperviseOptions {

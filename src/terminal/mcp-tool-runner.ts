@@ -1,9 +1,9 @@
 /** Runs the tool calls of a coding agent as commands, with the permissions of the actor `agent`. */
 
 import { randomUUID } from 'node:crypto';
-import type { Clock } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
 import { errorCard, internalError } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { quote } from '../core/text.ts';
 import type { Command, Dispatcher, RawArguments } from '../dispatcher/command.ts';

@@ -1,6 +1,6 @@
 import { startBot, version } from '../../src/app.ts';
 import { loadConfiguration } from '../../src/config/load.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { createLog } from '../../src/core/log.ts';
 
 /*

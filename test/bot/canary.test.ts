@@ -10,7 +10,7 @@ import { waitFor } from '../../playground/wait-for.ts';
 import { startTerminal } from '../../src/app.ts';
 import type { CommandRunner } from '../../src/assemble.ts';
 import { loadConfiguration } from '../../src/config/load.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { createLog } from '../../src/core/log.ts';
 import type { Dispatcher } from '../../src/dispatcher/command.ts';
 import { keyPairKinds } from '../../src/secrets/key-pairs.ts';

@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { readConfiguration } from '../../src/config/load.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { runMigrate } from '../../src/migrate.ts';
 import { exitCodes } from '../../src/terminal/cli.ts';

@@ -5,7 +5,7 @@ import { KubeConfig } from '@kubernetes/client-node';
 import { request } from 'undici';
 import { expect, onTestFinished, test } from 'vitest';
 import { openConnection } from '../../src/clients/kubernetes/connection.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { makeCertificate } from './vault/make-certificate.ts';
 
 test('the API server is spoken to by HTTP/1.1, though it would take HTTP/2', async () => {

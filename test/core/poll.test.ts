@@ -1,6 +1,7 @@
 import { describe, expect, test, vi } from 'vitest';
-import type { Clock } from '../../src/core/call.ts';
-import { ChatelaineError, type ErrorCode } from '../../src/core/errors.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import type { ErrorCode } from '../../src/core/errors.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
 import { poll, pollUntilDeadline, waitUntil } from '../../src/core/poll.ts';
 
 const errorWith = (code: ErrorCode) =>

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
-import { systemClock } from '../../src/core/call.ts';
 import type { Answer } from '../../src/core/card.ts';
 import { errorCard, internalError, plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Command, DispatchRequest } from '../../src/dispatcher/command.ts';

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { Journal } from '../../src/engine/journal.ts';
 import type { Lease, Leases } from '../../src/ports/leases.ts';
 import { recordsIn } from '../support/records.ts';

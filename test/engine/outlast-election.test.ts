@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { type Clock, retryDuringElection } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
 import type { ErrorCode } from '../../src/core/errors.ts';
+import { retryDuringElection } from '../../src/core/retry.ts';
 import { fault } from './world.ts';
 
 /** A clock that moves only when somebody sleeps. */

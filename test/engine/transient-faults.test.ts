@@ -1,5 +1,5 @@
 import { describe, expect, it, test, vi } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { ErrorCode } from '../../src/core/errors.ts';
 import type { JournalEntry } from '../../src/engine/journal-entry.ts';
 import { acquireLocks } from '../../src/engine/locks.ts';

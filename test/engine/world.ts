@@ -1,8 +1,8 @@
 import type { KvVersion } from '../../playground/vault/kv-store.ts';
 import { renew } from '../../src/certificates/renew.ts';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { Log } from '../../src/core/log.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Namespace, PropertyName, ResourceName, VaultPath } from '../../src/core/names.ts';

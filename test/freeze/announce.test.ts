@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { announceFreezes } from '../../src/freeze/announce.ts';
 import { Freezes } from '../../src/freeze/store.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { Call } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { createGates } from '../../src/freeze/gate.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { clusterPorts } from '../support/fake-cluster.ts';

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { Namespace, ResourceName } from '../../src/core/names.ts';
 import type { Freeze } from '../../src/freeze/state.ts';
 import { Freezes } from '../../src/freeze/store.ts';

@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Call, Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Call } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { Freeze } from '../../src/freeze/state.ts';
 import { findBlockingFreeze, maxFreezes } from '../../src/freeze/state.ts';
 import { Freezes } from '../../src/freeze/store.ts';

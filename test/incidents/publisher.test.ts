@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { duplicateCard, timelineCard } from '../../src/incidents/cards.ts';
 import type { Incidents } from '../../src/incidents/incident.ts';
 import { markPublished, newIncident } from '../../src/incidents/incident.ts';

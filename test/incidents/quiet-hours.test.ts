@@ -1,7 +1,7 @@
 import { afterEach, expect, test } from 'vitest';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { Freezes } from '../../src/freeze/store.ts';
 import type { Replica } from '../../src/ports/vault.ts';

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
 import type { Call } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { ObjectName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { Freezes } from '../../src/freeze/store.ts';

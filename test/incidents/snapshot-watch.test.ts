@@ -1,9 +1,9 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { waitFor } from '../../playground/wait-for.ts';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { SnapshotWatch } from '../../src/incidents/snapshot-watch.ts';
 import type { SnapshotStatus } from '../../src/ports/snapshots.ts';

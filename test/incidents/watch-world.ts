@@ -1,9 +1,9 @@
 import type { VaultStandIn } from '../../playground/vault/stand-in.ts';
 import { startVault } from '../../playground/vault/stand-in.ts';
 import { connectVault } from '../../src/clients/vault/connect.ts';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { VaultMount } from '../../src/core/names.ts';
 import { Freezes } from '../../src/freeze/store.ts';

@@ -1,7 +1,7 @@
 import { gzipSync } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Actor } from '../../src/core/names.ts';
 import { BranchName } from '../../src/core/names.ts';

@@ -1,16 +1,14 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type GitHostStandIn, startGitHost } from '../../playground/git-host/stand-in.ts';
-import { connectGit, type GitAdapter } from '../../src/clients/git/connect.ts';
-import { type Request, Transport } from '../../src/clients/http.ts';
-import { type Call, systemClock } from '../../src/core/call.ts';
-import {
-  BranchName,
-  type Namespace,
-  type PropertyName,
-  RepositoryName,
-  type ResourceName,
-  type VaultPath,
-} from '../../src/core/names.ts';
+import type { GitHostStandIn } from '../../playground/git-host/stand-in.ts';
+import { startGitHost } from '../../playground/git-host/stand-in.ts';
+import type { GitAdapter } from '../../src/clients/git/connect.ts';
+import { connectGit } from '../../src/clients/git/connect.ts';
+import type { Request } from '../../src/clients/http.ts';
+import { Transport } from '../../src/clients/http.ts';
+import type { Call } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
+import type { Namespace, PropertyName, ResourceName, VaultPath } from '../../src/core/names.ts';
+import { BranchName, RepositoryName } from '../../src/core/names.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { Plan, RepositorySnapshot } from '../../src/proposals/manifests/manifests.ts';
 import { snapshotAt } from '../../src/proposals/repository.ts';

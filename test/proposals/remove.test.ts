@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultPath } from '../../src/core/names.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';

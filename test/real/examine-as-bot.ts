@@ -1,8 +1,8 @@
 import { stringify } from 'yaml';
 import { signing, signingKeys } from '../../playground/configuration.ts';
 import { readConfiguration } from '../../src/config/load.ts';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { openDoctorSession } from '../../src/doctor.ts';
 import type { Area, Finding } from '../../src/ports/doctor.ts';

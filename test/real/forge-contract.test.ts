@@ -1,16 +1,19 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { connectGit, type GitAdapter } from '../../src/clients/git/connect.ts';
+import type { GitAdapter } from '../../src/clients/git/connect.ts';
+import { connectGit } from '../../src/clients/git/connect.ts';
 import { Transport } from '../../src/clients/http.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { BranchName, RepoPath, RepositoryName } from '../../src/core/names.ts';
 import type { ContractForge, Token } from '../contract/forge/contract-forge.ts';
 import { runForgeContract } from '../contract/forge/run-contract.ts';
 import { makeBareRepository } from '../servers/bare-repository.ts';
-import { type ForgeRepository, type Gitea, startGitea } from '../servers/gitea.ts';
+import type { ForgeRepository, Gitea } from '../servers/gitea.ts';
+import { startGitea } from '../servers/gitea.ts';
 import { whyNot } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
+import type { Processes } from '../servers/processes.ts';
+import { openProcesses } from '../servers/processes.ts';
 import { sendInRounds } from '../support/send-in-rounds.ts';
 import { personOn } from './gitea-person.ts';
 

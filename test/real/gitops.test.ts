@@ -4,7 +4,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { readSchema } from '../../src/clients/kubernetes/openapi.ts';
 import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import type { Namespace, PropertyName, ResourceName, VaultPath } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { readExternalSecret } from '../../src/integrations/external-secrets/external-secret.ts';

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { encryptDocument } from '../../src/clients/sops/encrypt-document.ts';
 import { chooseRule } from '../../src/clients/sops/rules.ts';
 import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { Namespace, PropertyName, ResourceName } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import { hunt } from '../bot/hunt.ts';

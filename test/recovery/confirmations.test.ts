@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
 import { FakeLeases } from '../support/fake-leases.ts';
 import { admin, mediaPerson } from '../support/house.ts';

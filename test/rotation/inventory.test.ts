@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import type { Call, Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Call } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { VaultPath } from '../../src/core/names.ts';
 import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import { externalSecret } from '../support/fake-cluster.ts';

@@ -1,8 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import type { Call, Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Call } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Leases } from '../../src/ports/leases.ts';
 import { MetadataInventory } from '../../src/rotation/inventory.ts';

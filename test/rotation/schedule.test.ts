@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { PropertyName, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import { MetadataInventory, readerOf } from '../../src/rotation/inventory.ts';

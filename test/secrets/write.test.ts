@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import type { Clock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { SecretValue } from '../../src/core/secret-value.ts';
 import type { Vault } from '../../src/ports/vault.ts';
-import { type WriteOptions, type WriteProgress, writeValues } from '../../src/secrets/write.ts';
+import type { WriteOptions, WriteProgress } from '../../src/secrets/write.ts';
+import { writeValues } from '../../src/secrets/write.ts';
 import { FakeVault, fault } from '../support/fake-vault.ts';
 import { intercept } from '../support/mortal.ts';
 

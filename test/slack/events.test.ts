@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import type { SlackStandIn } from '../../playground/slack/stand-in.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { connectSlack } from '../../src/slack/connect.ts';
 import { ada, closeAll, dropSocketsOnceKept, robin, startBot, visibleMessages } from './start-bot.ts';

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
 
 /** A clock that only moves when a test says so. */
 export interface ManualClock extends Clock {

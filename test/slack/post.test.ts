@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../src/core/call.ts';
 import type { Card } from '../../src/core/card.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { SlackError } from '../../src/slack/api-errors.ts';
 import { createNotifyPerson } from '../../src/slack/notify-person.ts';
 import { createPoster } from '../../src/slack/post.ts';

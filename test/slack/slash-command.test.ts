@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { app, channels, people } from '../../playground/slack/seed.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { connectSlack } from '../../src/slack/connect.ts';

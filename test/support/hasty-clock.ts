@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
 
 /** Milliseconds of the machine between two looks at who is to wake up. */
 const tick = 5;

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
-import { systemClock } from '../../src/core/call.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { Namespace, SecretPathTemplate } from '../../src/core/names.ts';
 import { fillSecretPath } from '../../src/core/names.ts';

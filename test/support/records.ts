@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { Clock } from '../../src/core/call.ts';
-import { systemClock } from '../../src/core/call.ts';
+import type { Clock } from '../../src/core/clock.ts';
+import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import type { RecordStoreOptions } from '../../src/engine/records.ts';
 import { RecordStore } from '../../src/engine/records.ts';

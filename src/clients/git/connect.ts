@@ -1,6 +1,7 @@
 /** Builds the `GitHost` port for GitHub or Gitea from the configuration. */
 
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { BranchName, RepositoryName } from '../../core/names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';

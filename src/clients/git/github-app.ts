@@ -2,9 +2,10 @@
 
 import { createSign } from 'node:crypto';
 import { z } from 'zod';
-import type { Call, Clock } from '../../core/call.ts';
-import { untilAborted } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { untilAborted } from '../../core/promises.ts';
 import type { RepositoryInfo, Tristate } from '../../ports/git-host.ts';
 import { abortReason } from '../http.ts';
 import { gitHostError } from './errors.ts';

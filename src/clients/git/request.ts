@@ -2,7 +2,8 @@
 
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { RepositoryName } from '../../core/names.ts';
 import type { Request as HttpRequest, HttpResponse, NoResponse, Transport } from '../http.ts';
 import { exchange } from '../http.ts';

@@ -3,8 +3,8 @@
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { untilAborted } from '../../core/call.ts';
 import type { CommitId } from '../../core/names.ts';
+import { untilAborted } from '../../core/promises.ts';
 import type { FolderEntry, GitHost } from '../../ports/git-host.ts';
 import { gitHostError, unexpectedResponseError } from './errors.ts';
 import type { HostClient, Request } from './request.ts';

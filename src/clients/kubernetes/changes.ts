@@ -1,6 +1,6 @@
 /** Lets a caller wait for the next change to one cached object. */
 
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { isKnownError } from '../../core/errors.ts';
 import type { ObjectName } from '../../core/names.ts';
 import type { ResourceKind } from './resources.ts';

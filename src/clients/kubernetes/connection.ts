@@ -6,7 +6,7 @@ import type { Cluster } from '@kubernetes/client-node';
 import { HttpMethod, KubeConfig, RequestContext } from '@kubernetes/client-node';
 import type { buildConnector, Dispatcher } from 'undici';
 import { Agent } from 'undici';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { TokenFile } from './token-file.ts';
 
 /** The connection pool and the token that requests and watches share. */

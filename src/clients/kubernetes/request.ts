@@ -1,6 +1,7 @@
 /** Sends one request to the API server, with retries. */
 
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import { headerSafe } from '../../core/text.ts';

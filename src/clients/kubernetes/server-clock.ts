@@ -1,6 +1,6 @@
 /** Corrects the local clock to match the API server's. */
 
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { Log } from '../../core/log.ts';
 import { clockSkew } from '../../ports/clock-skew.ts';
 

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import type { User } from '@kubernetes/client-node';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 
 const authProviderName = 'chatelaine-token-file';
 

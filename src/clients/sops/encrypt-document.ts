@@ -3,7 +3,7 @@
 import type { Hash } from 'node:crypto';
 import { createCipheriv, createHash } from 'node:crypto';
 import { Encrypter as AgeEncrypter, armor } from 'age-encryption';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { Random } from '../../core/secret-value.ts';
 import type { EncryptionRule, Selection, SelectionKind } from '../../ports/encrypter.ts';
 import type { Branch, Comment, Leaf, LeafType, List, Tree } from './document.ts';

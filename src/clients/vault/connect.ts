@@ -1,8 +1,8 @@
 /** Builds the `Vault` port from the configuration. */
 
 import { readFileSync } from 'node:fs';
-import type { Clock } from '../../core/call.ts';
-import { systemClock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import { systemClock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names.ts';

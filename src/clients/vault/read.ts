@@ -1,6 +1,7 @@
 /** Reads the metadata and key names of KV v2 secrets, never their values. */
 
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { VaultMount } from '../../core/names.ts';
 import { PropertyName, VaultPath } from '../../core/names.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../../ports/vault.ts';

@@ -1,7 +1,7 @@
 /** Fetches the seal and leader status of each Vault node. */
 
 import { z } from 'zod';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import type { Replica } from '../../ports/vault.ts';
 import type { HttpResponse, Transport } from '../http.ts';

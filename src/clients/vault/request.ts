@@ -1,7 +1,7 @@
 /** Sends requests to Vault's HTTP API. */
 
 import nodeVault from 'node-vault';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { VaultMount, VaultPath } from '../../core/names.ts';
 import type { HttpResponse, NoResponse, Transport } from '../http.ts';
 import { exchange, isServerError } from '../http.ts';

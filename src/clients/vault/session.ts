@@ -3,9 +3,9 @@
 import { stat } from 'node:fs/promises';
 import type { Backoff } from '../../core/backoff.ts';
 import { backoff } from '../../core/backoff.ts';
-import { untilAborted } from '../../core/call.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
+import { untilAborted } from '../../core/promises.ts';
 import type { VaultSession } from '../../ports/vault.ts';
 import type { IssuedToken, VaultAuth } from './auth.ts';
 import { logIn, lookUpToken, renewToken, revokeToken } from './auth.ts';

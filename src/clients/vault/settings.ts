@@ -1,8 +1,9 @@
 /** Accesses Vault's settings with a user's own token, for `chatelaine init vault`. */
 
 import { z } from 'zod';
-import type { Call, Clock } from '../../core/call.ts';
-import { systemClock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import { systemClock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import { Transport } from '../http.ts';

@@ -1,6 +1,6 @@
 /** Decides from a version's `deletion_time` whether Vault still serves that version. */
 
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { SecretVersion } from '../../ports/vault.ts';
 import type { HttpResponse } from '../http.ts';
 

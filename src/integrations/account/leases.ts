@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { isRecoverable } from '../../core/interruption.ts';
 import { checkClock } from '../../ports/clock-skew.ts';
 import type { Finding } from '../../ports/doctor.ts';

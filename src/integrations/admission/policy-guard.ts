@@ -2,7 +2,8 @@
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import type { Probe } from '../../clients/kubernetes/probes.ts';
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../../core/errors.ts';
 import { isRecoverable } from '../../core/interruption.ts';
 import { say, suggest } from '../../core/message.ts';

@@ -1,6 +1,7 @@
 /** Doctor checks for cert-manager. */
 
-import type { Call, Clock } from '../../core/call.ts';
+import type { Call } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import { isRecoverable } from '../../core/interruption.ts';
 import { formatObjectName } from '../../core/names.ts';
 import { count } from '../../core/text.ts';

@@ -2,7 +2,7 @@
 
 import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
 import { Changes } from '../../clients/kubernetes/changes.ts';
-import type { Clock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
 import type { AdmissionGuard } from '../../ports/admission.ts';
 import type { StoreName } from '../../ports/secret-sync.ts';
 import { SecretIndex } from './secret-index.ts';

@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import { boundedText, listOf } from '../../clients/kubernetes/fields.ts';
-import type { Clock } from '../../core/call.ts';
-import { systemClock } from '../../core/call.ts';
+import type { Clock } from '../../core/clock.ts';
+import { systemClock } from '../../core/clock.ts';
 import { MultiMap } from '../../core/multi-map.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration } from '../../core/time.ts';

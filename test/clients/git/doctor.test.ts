@@ -6,7 +6,7 @@ import type { GitOptions } from '../../../src/clients/git/connect.ts';
 import { connectGit } from '../../../src/clients/git/connect.ts';
 import type { WebhookDoctorOptions } from '../../../src/clients/git/webhook-doctor.ts';
 import type { Call } from '../../../src/core/call.ts';
-import { systemClock } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 import { BranchName, RepositoryName } from '../../../src/core/names.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };

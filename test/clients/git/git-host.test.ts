@@ -1,8 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type GitHostStandIn, startGitHost } from '../../../playground/git-host/stand-in.ts';
+import type { GitHostStandIn } from '../../../playground/git-host/stand-in.ts';
+import { startGitHost } from '../../../playground/git-host/stand-in.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
-import { connectGit, type GitAdapter, type GitAuth } from '../../../src/clients/git/connect.ts';
-import { type Call, systemClock } from '../../../src/core/call.ts';
+import type { GitAdapter, GitAuth } from '../../../src/clients/git/connect.ts';
+import { connectGit } from '../../../src/clients/git/connect.ts';
+import type { Call } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 import { BranchName, RepoPath, RepositoryName } from '../../../src/core/names.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };

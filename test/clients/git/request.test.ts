@@ -1,12 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import {
-  type HttpStandIn,
-  type Received,
-  type Reply,
-  startHttpStandIn,
-} from '../../../playground/http-stand-in.ts';
-import { connectGit, type GitAdapter, type GitOptions } from '../../../src/clients/git/connect.ts';
-import { type Call, systemClock } from '../../../src/core/call.ts';
+import type { HttpStandIn, Received, Reply } from '../../../playground/http-stand-in.ts';
+import { startHttpStandIn } from '../../../playground/http-stand-in.ts';
+import type { GitAdapter, GitOptions } from '../../../src/clients/git/connect.ts';
+import { connectGit } from '../../../src/clients/git/connect.ts';
+import type { Call } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 import { BranchName, CommitId, RepositoryName } from '../../../src/core/names.ts';
 import { fault } from '../../support/fake-vault.ts';
 

@@ -9,7 +9,7 @@ import type * as githubToken from '../../../src/clients/git/github-token.ts';
 import * as schemas from '../../../src/clients/git/schemas.ts';
 import type { Hook } from '../../../src/clients/git/webhook-doctor.ts';
 import { createWebhookReceiver } from '../../../src/clients/git/webhooks.ts';
-import { systemClock } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 import { silentLog } from '../../../src/core/log.ts';
 import { RepositoryName } from '../../../src/core/names.ts';
 

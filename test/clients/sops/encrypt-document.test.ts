@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { encryptDocument } from '../../../src/clients/sops/encrypt-document.ts';
-import { systemClock } from '../../../src/core/call.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 import { isKnownError } from '../../../src/core/errors.ts';
 import type { EncryptionRule } from '../../../src/ports/encrypter.ts';
 import { cases } from './arbitrary-document.ts';

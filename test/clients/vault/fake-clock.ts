@@ -1,4 +1,5 @@
-import { type Clock, systemClock } from '../../../src/core/call.ts';
+import type { Clock } from '../../../src/core/clock.ts';
+import { systemClock } from '../../../src/core/clock.ts';
 
 interface Sleeper {
   readonly due: number;

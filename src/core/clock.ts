@@ -1,0 +1,33 @@
+/** The source of time, which is injected so that tests can control it. */
+
+export interface Clock {
+  /** Milliseconds since 1970, for display and storage. This clock can jump. */
+  now(): number;
+  /** Milliseconds on a clock that never jumps, for durations and leases. */
+  monotonic(): number;
+  /** Resolves after this many milliseconds, or rejects with the signal's reason. */
+  sleep(milliseconds: number, signal?: AbortSignal): Promise<void>;
+}
+
+/** The machine's clock. */
+export const systemClock: Clock = {
+  now: () => Date.now(),
+  monotonic: () => performance.now(),
+  sleep(milliseconds, signal) {
+    return new Promise((resolve, reject) => {
+      if (signal?.aborted === true) {
+        reject(signal.reason as Error);
+        return;
+      }
+      const stop = (): void => {
+        clearTimeout(timer);
+        reject(signal?.reason as Error);
+      };
+      const timer = setTimeout(() => {
+        signal?.removeEventListener('abort', stop);
+        resolve();
+      }, milliseconds);
+      signal?.addEventListener('abort', stop, { once: true });
+    });
+  },
+};

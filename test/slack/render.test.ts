@@ -9,6 +9,7 @@ import {
   type Text,
 } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
+import { mention, say } from '../../src/core/message.ts';
 import { formatDuration, renderCard, renderFallback } from '../../src/slack/render.ts';
 import { anyCharacter } from '../support/any-character.ts';
 import { brokenLimits } from './block-kit-limits.ts';
@@ -103,7 +104,7 @@ describe('renderCard', () => {
       doing: 'planning',
       wrong: 'it is there',
       state: 'Nothing changed.',
-      next: 'Ask U0ADA00001, or type `bao kv metadata delete -mount=kv media/plex`.',
+      next: say`Ask ${mention('U0ADA00001')}, or type \`bao kv metadata delete -mount=kv media/plex\`.`,
     });
     expect(JSON.stringify(renderCard(errorCard(error, '1a2b3c4d')))).toContain(
       'Ask <@U0ADA00001>, or type `bao kv metadata delete -mount=kv media/plex`.',

@@ -1,6 +1,10 @@
+/**
+ * Runs the checks that every commit must pass, in parallel. Prints the output of failed checks only, and exits with 1
+ * if any fails.
+ */
+
 import { spawn } from 'node:child_process';
 
-/** The checks that every commit passes, run side by side; prints only what fails. Exits 1 if one does. */
 const checks: Record<string, readonly string[]> = {
   // Only the source is type-checked. tsconfig.json also includes the tests, because the type-aware lint rules need it.
   types: ['tsc', '--project', 'tsconfig.source.json'],

@@ -2,13 +2,13 @@
 
 import { RE2JS } from 're2js';
 
-/** Longer than any pattern that people write. */
+/** The limit is far longer than any hand-written pattern. */
 const maxPatternLength = 1_000;
 
 /**
- * Replaces matches in an ASCII text as Go's `regexp.ReplaceAllString` does; undefined if the pattern doesn't
- * compile. JavaScript differs: it also replaces an empty match right after another match, and knows neither
- * `${1}` nor that `$1x` is a group called `1x`. RE2 takes linear time, whatever the pattern.
+ * Replaces matches in ASCII text the way Go's `regexp.ReplaceAllString` does. Returns undefined if the pattern
+ * doesn't compile. JavaScript's own `replace` differs: it also replaces an empty match right after another match,
+ * doesn't support `${1}`, and doesn't read `$1x` as a group named `1x`. RE2 runs in linear time for any pattern.
  */
 export function replaceAllAsGo(text: string, source: string, replacement: string): string | undefined {
   const pattern = compile(source);
@@ -39,7 +39,7 @@ function compile(source: string): RE2JS | undefined {
   }
 }
 
-/** `$1`, `${1}`, `$name`, `${name}` and `$$`; any other `$` stays. A group that isn't there is empty. */
+/** Expands `$1`, `${1}`, `$name`, `${name}` and `$$`. Any other `$` is kept, and a missing group expands to nothing. */
 function expand(replacement: string, groupNamed: (name: string) => string): string {
   return replacement.replace(
     /\$(?:(\$)|\{([\p{L}\p{Nd}_]+)\}|([\p{L}\p{Nd}_]+))/gu,

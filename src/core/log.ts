@@ -1,3 +1,5 @@
+/** Writes structured logs whose fields are limited to an allowlist. */
+
 import { type DestinationStream, pino } from 'pino';
 
 export interface Log {
@@ -9,8 +11,8 @@ export interface Log {
 }
 
 /**
- * What a log line may hold. An allow-list by type: a value, a body, a header or a raw error has no
- * field to go into. Messages are static; what varies is in fields.
+ * The fields that a log line may have. The type is an allowlist: there is no field for a secret value, a body, a
+ * header or a raw error. Log messages are constant, and all variable data goes into fields.
  */
 export interface LogFields {
   readonly requestId?: string | undefined;
@@ -38,8 +40,8 @@ export interface LogFields {
 }
 
 /**
- * Logs through pino, one JSON object per line. Fields come from an allow-list, so there is nothing to redact:
- * no error, request or body has a field to go into.
+ * Creates a pino logger that writes one JSON object per line. Nothing needs to be redacted, because the allowlist has
+ * no field for an error, a request or a body.
  */
 export function createLog(level: string, version: string, destination?: DestinationStream): Log {
   const options = { level, base: { version }, timestamp: pino.stdTimeFunctions.isoTime, serializers: {} };
@@ -53,7 +55,7 @@ export function createLog(level: string, version: string, destination?: Destinat
   };
 }
 
-/** Enforces `LogFields` at run time too, for what types can't catch: objects that were spread or cast. */
+/** Enforces `LogFields` at run time, because the type checker misses objects that were spread or cast. */
 const allowedFields: Readonly<Record<keyof LogFields, true>> = {
   requestId: true,
   operation: true,
@@ -87,7 +89,7 @@ function allowed(fields: LogFields): LogFields {
   return Object.fromEntries(entries);
 }
 
-/** For tests, and for the command line's plain output. */
+/** Discards everything. Used in tests, and for plain output on the command line. */
 export const silentLog: Log = {
   trace: () => undefined,
   debug: () => undefined,

@@ -1,8 +1,8 @@
 /** A map from a key to a set of strings. */
 
 /**
- * Several values per key. Most keys have one value, which is stored without a Set: ten thousand Sets would
- * weigh more than what they index.
+ * Most keys have a single value, which is stored without a Set. Ten thousand Sets would use more memory than the data
+ * that they index.
  */
 export class MultiMap {
   readonly #entries = new Map<string, string | Set<string>>();

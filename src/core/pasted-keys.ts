@@ -1,8 +1,10 @@
+/** Detects unseal keys or age private keys that a user pasted by mistake, so that the input can be refused. */
+
 import type { Card } from './card.ts';
 
 /**
- * Refuses a text that contains an unseal share or the private half of an age key; undefined for any other
- * text. Nothing of the text is in the card.
+ * Returns a refusal if the text contains an unseal key or an age private key, and undefined otherwise. The card never
+ * repeats any of the text.
  */
 export function pastedKeyRefusal(text: string): Card | undefined {
   if (containsAgeIdentity(text)) return ageKeyRefusal();
@@ -12,7 +14,7 @@ export function pastedKeyRefusal(text: string): Card | undefined {
 /** The prefix of an age identity, and the first characters of its bytes in bech32. */
 const ageIdentity = /AGESECRETKEY(?:PQ)?1[02-9ac-hj-np-z]{10}/i;
 
-/** Threat: whoever finds the private half of an age key can decrypt what is in Git. */
+/** Whether the text contains an age private key. Threat: anyone who finds that key can decrypt the files in Git. */
 export function containsAgeIdentity(text: string): boolean {
   return ageIdentity.test(text.replace(/[\s\p{Cf}\p{Pd}]/gu, ''));
 }
@@ -37,13 +39,19 @@ export function ageKeyRefusal(): Card {
   };
 }
 
-/** Whether a text has something like an unseal share: base64, base64url or hex, whole or in groups. */
+/**
+ * Whether the text contains something that looks like an unseal key: base64, base64url or hex, whole or split into
+ * groups.
+ */
 export function containsUnsealShare(text: string): boolean {
   const plain = normalise(text);
   return [plain, ...joinedGroups(plain)].some((each) => containsHexKey(each) || containsBase64Key(each));
 }
 
-/** Undoes what a clipboard, a phone or a URL did to the text, and drops links, whose ids look like shares. */
+/**
+ * Undoes the changes that a clipboard, a phone or URL encoding makes to text. It also drops links, because their IDs
+ * look like unseal keys.
+ */
 function normalise(text: string): string {
   return text
     .replace(/\p{Cf}/gu, '')
@@ -54,8 +62,8 @@ function normalise(text: string): string {
 }
 
 /**
- * Joins consecutive words of equal length: a share may be written in groups. Commits have 7 or 40 characters,
- * UUIDs 36.
+ * Joins consecutive words of equal length, because an unseal key may be written in groups. Commit hashes (7 or 40
+ * characters) and UUIDs (36) don't count as groups.
  */
 function joinedGroups(text: string): readonly string[] {
   const words = text.split(/\s+/);
@@ -76,7 +84,7 @@ function isGroup(length: number): boolean {
 
 const minHexDigits = 64;
 
-/** An image's digest (`sha256:…`) is not a key. */
+/** Whether the text contains a long hex key. An image digest (`sha256:…`) doesn't count. */
 function containsHexKey(text: string): boolean {
   const found = text.matchAll(/(sha\d{3}:)?([\da-f]+(?:[-:][\da-f]+)*)/gi);
   return [...found].some(([, digest, run = '']) => {
@@ -90,19 +98,18 @@ function containsBase64Key(text: string): boolean {
 }
 
 /*
- * The bot never accepts an unseal share. The threat is a person at 3 a.m. who pastes one into the wrong
- * window: whatever looks like a share is refused before it is parsed, so that it reaches no message, no log
- * and no form.
+ * The bot never accepts an unseal key. The threat is a tired person who pastes a key into the wrong window. Anything
+ * that looks like an unseal key is refused before it is parsed, so that it never reaches a message, a log or a form.
  *
- * A share of a 32-byte key has 33 bytes, which Vault and OpenBao print as 44 characters of base64 or 66 of
- * hex; an unsplit key has 32. Random bytes differ from names: they switch between capitals, small letters and
- * digits at about every other character. About one in a million random shares is missed.
+ * A share of a 32-byte key has 33 bytes, which Vault and OpenBao print as 44 base64 characters or 66 hex digits. An
+ * unsplit key has 32 bytes. Unlike names, random bytes switch between uppercase letters, lowercase letters and digits
+ * at about every other character. The check misses about one in a million random shares.
  */
 
-/** 32 bytes, without the `=`. */
+/** The length of 32 bytes in base64, without padding. */
 const minBase64Length = 43;
 
-/** Checks every offset: a flag or a path may be glued to the share. */
+/** Checks every offset, because a flag or a path may be attached to the unseal key. */
 function containsRandomRun(run: string): boolean {
   for (let at = 0; at + minBase64Length <= run.length; at += 1) {
     if (isRandom(run.slice(at, at + minBase64Length))) return true;
@@ -113,7 +120,7 @@ function containsRandomRun(run: string): boolean {
 function isRandom(part: string): boolean {
   const all = (form: RegExp): readonly string[] => part.match(form) ?? [];
   if (all(/[A-Z]/g).length < 3 || all(/[a-z]/g).length < 3) return false;
-  // `ApiKeyForTheDatabase` has few pieces for its length, and nearly all of it is in words.
+  // A name such as `ApiKeyForTheDatabase` has few pieces for its length, and consists almost entirely of words.
   const pieces = all(/[A-Z]?[a-z]+|[A-Z]+|\d+/g).length;
   const inWords = all(/[A-Z]?[a-z]{2,}/g).join('').length / part.length;
   return pieces > 12 || (pieces > 9 && inWords < 0.9);
@@ -143,8 +150,8 @@ export function shareRefusal(): Card {
 }
 
 /**
- * Whether a value consists of unseal shares. Values are random by nature, so only the exact form of a share
- * counts, and an unsplit key can't be told from a password in base64.
+ * Whether a secret value consists of unseal keys. Values are random by nature, so only the exact format of a key
+ * share counts. An unsplit key can't be distinguished from a base64 password.
  */
 export function isUnsealShare(value: string): boolean {
   const lines = value.split('\n').map((line) => line.trim());
@@ -152,7 +159,7 @@ export function isUnsealShare(value: string): boolean {
   return given.length > 0 && given.every((line) => isShareLine(line.replace(/(key \d+:)\s+/i, '$1')));
 }
 
-/** 33 bytes in base64 or in hex, as `operator init` prints a share, with or without the words before it. */
+/** Matches a share as `operator init` prints it: 33 bytes in base64 or hex, with or without its label. */
 const share = /^(?:(?:unseal|recovery) key \d+:)?([A-Za-z0-9+/_-]{44}|[\da-f]{66})$/i;
 
 function isShareLine(line: string): boolean {

@@ -14,7 +14,10 @@ export function hasRepositoryName(address: string, name: RepositoryName): boolea
   return repositoryKey(address)?.endsWith(`/${name.toLowerCase()}`) === true;
 }
 
-/** `github.com/owner/name`, for `ssh://git@github.com/owner/name.git`, `git@github.com:owner/name` … */
+/**
+ * Reduces a URL such as `ssh://git@github.com/owner/name.git` or `git@github.com:owner/name` to
+ * `github.com/owner/name`.
+ */
 function repositoryKey(address: string): string | undefined {
   const short = /^(?:[^@/\s]+@)?([^:/\s]+):(?!\/\/)(.+)$/.exec(address);
   if (short !== null) return normalised(short[1] ?? '', short[2] ?? '');

@@ -1,9 +1,12 @@
+/**
+ * Defines the `result` object of `--output json` and of MCP tools. docs/json-output.md is generated from this schema.
+ */
+
 import { z } from 'zod';
 import type { ChatelaineError } from './errors.ts';
 
 /*
- * The `result` object of `--output json` and of MCP tools. docs/json-output.md is generated from this schema.
- * Scripts depend on it: add fields and enum values freely, but raise `resultVersion` to remove or redefine one.
+ * Scripts depend on the format. Add fields and enum values freely, but raise this version to remove or redefine any.
  */
 
 export const resultVersion = 1;

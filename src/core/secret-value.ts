@@ -1,15 +1,16 @@
+/** Keeps secret values from leaking into output. */
+
 import { inspect } from 'node:util';
 
-/** Shorter lines of a value (`-----END`) appear in other texts, too. */
+/** Shorter lines of a value, such as `-----END`, are not searched for, because they also appear in other texts. */
 const minLineLength = 24;
 
 const placeholder = '[secret]';
 
 /**
- * Holds a value so that it can't be printed, logged or serialised by accident: the bytes are in a
- * private field, and every conversion to a string (`String`, templates, JSON, `inspect`, spreading,
- * structured clone) gives `[secret]` or nothing. Opened in two places only: the Vault writer
- * and the SOPS writer. A test checks this in the source.
+ * Holds a value so that it can't be printed, logged or serialised by accident. The bytes are in a private field, and
+ * every conversion (`String`, templates, JSON, `inspect`, spreading, structured clone) yields `[secret]` or nothing.
+ * Only the Vault writer and the SOPS writer may open it, which a test checks in the source.
  */
 export class SecretValue {
   readonly #value: string;
@@ -19,7 +20,7 @@ export class SecretValue {
     Object.freeze(this);
   }
 
-  /** The value itself. Threat: every caller is a place that can leak it. */
+  /** Returns the plaintext. Threat: every caller is a place where the value can leak. */
   open(): string {
     return this.#value;
   }
@@ -41,14 +42,17 @@ export class SecretValue {
     return SecretValue.finder([this])(text);
   }
 
-  /** Threat: tells something of the value, so only for characters that something can't take. */
+  /**
+   * Threat: the answer reveals something about the value, so use it only for characters that a destination can't
+   * accept.
+   */
   includes(character: "'"): boolean {
     return this.#value.includes(character);
   }
 
   /**
-   * What Go's padded decoder makes of the value; undefined if it rejects it. Threat: this reveals the value's format,
-   * so use it only to refuse a value that would be corrupted.
+   * Says whether Go's padded decoder turns the value into text or bytes. Returns undefined if the decoder rejects it.
+   * Threat: this reveals the value's format, so use it only to refuse a value that would be corrupted.
    */
   decodesAs(encoding: 'base64' | 'base64url'): 'text' | 'bytes' | undefined {
     const text = this.#value.replace(/[\r\n]/g, '');
@@ -78,10 +82,10 @@ export class SecretValue {
   }
 }
 
-/** Long enough not to match by accident, and short enough to find a value that was cut. */
+/** Long enough not to match by accident, and short enough to find a truncated value. */
 const searchedLength = 16;
 
-/** The cut may split a surrogate pair, and half of one can't be encoded for a URL. */
+/** Returns the prefix to search for. A split surrogate pair is dropped, because half a pair can't be URL-encoded. */
 function searchedPart(value: string): string {
   const part = value.slice(0, searchedLength);
   return part.isWellFormed() ? part : part.slice(0, -1).toWellFormed();
@@ -92,7 +96,8 @@ function searchedPart(value: string): string {
  * Threat: a value of thousands of lines; searching for each in turn would block the bot for half a minute.
  */
 function finderOf(forms: readonly string[]): (text: string) => boolean {
-  // No form here begins with another. So only the last one that sorts up to a text can be its beginning.
+  // Drop every form that starts with another form. Then only the last form that sorts at or before a text can be its
+  // prefix.
   const sorted: string[] = [];
   for (const form of [...new Set(forms)].toSorted()) {
     const last = sorted.at(-1);
@@ -123,8 +128,8 @@ function lastUpTo(sorted: readonly string[], text: string): string | undefined {
 }
 
 /**
- * The first sixteen characters of a value in every common encoding: text, JSON, URL, HTML, hex, and base64 at
- * any offset of a longer text. For searching only: each of these forms gives the value away.
+ * Returns the first sixteen characters of a value in every common encoding: text, JSON, URL, HTML, hex, and base64 at
+ * any offset of a longer text. Use the result only for searching, because each form reveals the value.
  */
 export function encodingsOf(value: string): readonly string[] {
   const text = searchedPart(value);

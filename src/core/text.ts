@@ -1,20 +1,22 @@
-/** The form that agrees with an amount: `plural(2, 'is', 'are')` is `are`. */
+/** Small string helpers for messages. */
+
+/** Picks the word form that agrees with an amount: `plural(2, 'is', 'are')` is `are`. */
 export function plural(amount: number, one: string, several: string): string {
   return amount > 1 ? several : one;
 }
 
-/** `1 ExternalSecret`, `2 ExternalSecrets`. */
+/** Formats an amount with its noun: `1 ExternalSecret`, `2 ExternalSecrets`. */
 export function count(amount: number, noun: string): string {
   return `${amount} ${noun}${amount === 1 ? '' : 's'}`;
 }
 
-/** `a`, `a and b`, `5 workloads`. */
+/** Lists up to two names (`a and b`), and counts them if there are more (`5 workloads`). */
 export function nameOrCount(names: readonly string[], noun: string): string {
   const different = [...new Set(names)];
   return different.length > 2 ? count(different.length, noun) : different.join(' and ');
 }
 
-/** Longer texts aren't typos, and are not compared. */
+/** Longer input can't be a typo, so it is not compared. */
 const maxTypedLength = 200;
 
 /** The name most similar to what was typed, if it is at most a typo or two away. */
@@ -42,17 +44,26 @@ function editDistance(a: string, b: string): number {
   return row[b.length] ?? 0;
 }
 
-/** Phones and other people's keyboards write these, and a command line is read with them, too. */
+/**
+ * The quotation marks that the command-line tokenizer accepts. Phones and non-English keyboards produce the curly and
+ * angled ones.
+ */
 export const doubleQuotes = '"“”„‟«»';
 
-/** One argument as it is read back from a command line, whatever it holds. Threat: a reason that adds arguments. */
+/**
+ * Quotes a word so that the tokenizer reads it back as one argument, whatever it contains.
+ * Threat: a reason that injects additional arguments.
+ */
 export function quoteWord(word: string): string {
   if (/^[\p{L}\p{N}][^\s\u200b\\]*$/u.test(word)) return word;
   if (/^--?[\p{L}\p{N}-]*$/u.test(word)) return word;
   return `"${word.replace(new RegExp(`[\\\\${doubleQuotes}]`, 'gu'), '\\$&')}"`;
 }
 
-/** Removes leading and trailing slashes, in linear time. `/\/+$/` restarts at each slash of a long run. */
+/**
+ * Removes leading and trailing slashes in linear time. The pattern `/\/+$/` would restart at each slash of a long
+ * run.
+ */
 export function trimSlashes(text: string): string {
   let start = 0;
   while (text[start] === '/') start += 1;
@@ -97,8 +108,9 @@ export function headerSafe(text: string): string {
 }
 
 /**
- * Makes text that a person sent safe to show back: control and invisible characters become escapes, and it is
- * cut to 40 characters. Threat: hostile arguments that forge lines or hide what they are.
+ * Makes user input safe to echo: control and invisible characters become escapes, and the text is cut to 40
+ * characters.
+ * Threat: hostile arguments that forge lines or disguise their content.
  */
 export function quote(text: string): string {
   const visible = text.replace(/[^\x20-\x7e\u00a1-\u00ac\u00ae-\u017f]/gu, (character) => {

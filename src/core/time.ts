@@ -6,9 +6,9 @@ export const dayMs = 24 * 60 * 60_000;
 
 const usualSkewMs = 5_000;
 
-/** A duration for people: `94 ms`, `1.9 s`, `3 min 12 s`. */
+/** Formats a duration for display: `94 ms`, `1.9 s`, `3 min 12 s`. */
 export function describeDuration(milliseconds: number): string {
-  // Timestamps of other programs may be invalid, or by a clock that is ahead of ours.
+  // Timestamps from other programs may be invalid, or come from a clock that is ahead of ours.
   if (!Number.isFinite(milliseconds) || milliseconds < -usualSkewMs) return 'an unknown time';
   // Each limit is where rounding would reach the next unit: never `1000 ms` or `100.0 s`.
   if (milliseconds < 999.5) return `${Math.max(0, Math.round(milliseconds))} ms`;
@@ -32,9 +32,9 @@ const unitMs: Readonly<Record<string, number>> = {
 };
 
 /**
- * Parses a Go duration (`1h30m`, `-1.5s`, `0`) into milliseconds; NaN if it isn't one. Threat: whoever may
- * write an ExternalSecret chooses this text. Parsing takes linear time, because a number can only end where a
- * unit begins.
+ * Parses a Go duration (`1h30m`, `-1.5s`, `0`) into milliseconds, or returns NaN if it is invalid.
+ * Threat: anyone who can write an ExternalSecret chooses this text. Parsing takes linear time, because a number can
+ * only end where a unit begins.
  */
 export function parseDuration(text: string): number {
   const [, sign, amount = ''] = /^([+-]?)(.*)$/.exec(text.trim()) ?? [];
@@ -47,12 +47,12 @@ export function parseDuration(text: string): number {
   return sign === '-' ? -sum : sum;
 }
 
-/** `1h0m0s`, as Go writes it, as `1h`. */
+/** Shortens a Go duration: `1h0m0s` becomes `1h`. */
 export function shortDuration(text: string): string {
   return text.replace(/(?<=[hm])0s$/, '').replace(/(?<=h)0m$/, '');
 }
 
-/** The longer the age, the coarser the text, because a message is edited whenever its text changes. */
+/** Formats an age. Older ages are less precise, because a message has to be edited whenever its text changes. */
 export function describeAge(milliseconds: number): string {
   const minutes = Math.max(0, Math.floor(milliseconds / 60_000));
   if (minutes < 1) return 'less than a minute';
@@ -61,11 +61,11 @@ export function describeAge(milliseconds: number): string {
   return count(Math.floor(minutes / (24 * 60)), 'day');
 }
 
-/** Hours of each day, in local time; over midnight if they begin later than they end. */
+/** A daily window in local time. It spans midnight if `from` is later than `to`. */
 export interface DailyHours {
-  /** From 0 to 23. */
+  /** The first hour of the window, from 0 to 23. */
   readonly from: number;
-  /** No longer one of them; up to 24. */
+  /** The hour at which the window ends (exclusive), up to 24. */
   readonly to: number;
   /** An IANA time zone: `Europe/Berlin`. */
   readonly zone: string;
@@ -76,7 +76,7 @@ export function isWithin(now: number, { from, to, zone }: DailyHours): boolean {
   return from < to ? hour >= from && hour < to : hour >= from || hour < to;
 }
 
-/** `2026-11-23`, and the hour from 0 to 23. */
+/** Returns the date (`2026-11-23`) and the hour (0 to 23) in a time zone. */
 export function localTime(now: number, zone: string): { readonly date: string; readonly hour: number } {
   const parts = new Intl.DateTimeFormat('en-GB', {
     timeZone: zone,

@@ -1,3 +1,5 @@
+/** Registers every command. */
+
 import type { Command } from '../src/dispatcher/command.ts';
 import { activity } from './secret/activity.ts';
 import { adopt } from './secret/adopt.ts';
@@ -24,7 +26,7 @@ import { snapshot } from './vault/snapshot.ts';
 import { status as vaultStatus } from './vault/status.ts';
 import { unseal } from './vault/unseal.ts';
 
-/** In the order of the overview. To add a command, add its file and a line here. */
+/** The help lists the commands in this order. To add a command, add its file and a line here. */
 export const commands: readonly Command[] = [
   rotate,
   leaked,

@@ -1,3 +1,5 @@
+/** `secret activity`: lists recent changes with their authors. */
+
 import { z } from 'zod';
 import { count } from '../../src/core/text.ts';
 import { dayMs, parseDuration } from '../../src/core/time.ts';
@@ -72,7 +74,7 @@ export const activity = defineCommand({
   },
 });
 
-/** The user id in a mention, or else the text as typed. */
+/** Extracts the user ID from a mention. Any other text is returned unchanged. */
 function personIn(text: string | undefined): string | undefined {
   return text === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(text)?.[0] ?? text);
 }
@@ -82,7 +84,7 @@ function titleOf(changes: number, since: string, isComplete: boolean): string {
   return `${isComplete ? 'Nothing changed' : 'No new versions'} in the last ${since}`;
 }
 
-/** `12h`, `30m`, `7d`, `2w` in milliseconds; NaN for anything else. */
+/** Parses `12h`, `30m`, `7d` or `2w` into milliseconds. Returns NaN for anything else. */
 function durationOf(text: string): number {
   const days = parseDays(text);
   return days === undefined ? parseDuration(text) : days * dayMs;

@@ -1,3 +1,5 @@
+/** `secret freeze`: blocks the bot's writes in a scope. */
+
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
@@ -22,7 +24,7 @@ import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 
-/** Needs nothing but Kubernetes: it works while Vault is sealed. */
+/** A freeze needs only Kubernetes, so it works while Vault is sealed. */
 export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
@@ -70,8 +72,8 @@ export const freeze = defineCommand({
 });
 
 /**
- * Describes what a freeze of this scope stops; empty if nothing, undefined if that can't be seen now: a
- * freeze must work while nothing else does.
+ * Describes what a freeze of this scope would cover, such as `3 secrets`. Returns an empty string if it covers
+ * nothing. Returns undefined if that can't be checked now, because a freeze must work even during an outage.
  */
 async function coveredBy(
   scope: FreezeScope,
@@ -91,7 +93,7 @@ async function coveredBy(
     );
   if (secrets.length > 0) return count(secrets.length, 'secret');
   try {
-    // A proposal is for what isn't there yet.
+    // An open pull request may concern a secret that doesn't exist yet.
     const { readable, rejected } = await scanProposals(gitops, call);
     const proposals = readable.filter(({ record }) => blocks(scope, touchedByProposal(record)));
     if (proposals.length > 0) return count(proposals.length, 'proposal');
@@ -119,7 +121,7 @@ function uncheckedCard(done: Card, scope: FreezeScope): Card {
   };
 }
 
-/** Threat: a slip in the scope that is answered with “frozen”, while every write goes on. */
+/** Threat: a mistyped scope is reported as frozen, while all writes continue. */
 function nothingCoveredCard(scope: FreezeScope): Card {
   return {
     state: 'failure',

@@ -1,8 +1,10 @@
+/** `secret get`: tells users how to read a value with their own Vault login. */
+
 import { z } from 'zod';
 import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
 import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 
-/** What people try first. The bot has no right to read a value, so it says how they read it themselves. */
+/** New users try this command first. The bot has no permission to read values, so it can only give instructions. */
 export const get = defineCommand({
   name: 'secret get',
   aliases: ['read', 'reveal'],

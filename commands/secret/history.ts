@@ -1,3 +1,5 @@
+/** `secret history`: lists the versions of a secret, using only Vault metadata. */
+
 import { z } from 'zod';
 import type { Inline, Text } from '../../src/core/card.ts';
 import { mentionActor } from '../../src/core/card.ts';
@@ -7,7 +9,6 @@ import type { SecretMetadata } from '../../src/ports/vault.ts';
 import type { VersionRecord } from '../../src/secrets/version-metadata.ts';
 import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
-/** Reads metadata only. */
 export const history = defineCommand({
   name: 'secret history',
   notDone: (target) => `The history of ${target} can’t be shown`,
@@ -65,7 +66,7 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
   };
 }
 
-/** Newest first. No table, because cells can't have mentions and local times. */
+/** Lists the versions, newest first. They are lines because table cells can't contain mentions or local times. */
 function linesOf({ versions, custom }: SecretMetadata): readonly Text[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   const proven = readProvenVersion(custom);

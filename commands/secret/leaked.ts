@@ -1,11 +1,11 @@
-/** `/secret leaked`: replaces every value in a scope after a leak. */
+/** `secret leaked`: replaces every value in a scope after a leak. */
 
 import { z } from 'zod';
 import { defineCommand, reasonArgument } from '../../src/dispatcher/command.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
 
-/** What others may know is replaced, and the old values are deleted as soon as nothing needs them. */
+/** The old values are deleted as soon as nothing needs them. */
 export const leaked = defineCommand({
   name: 'secret leaked',
   notDone: () => 'No leaked value was replaced',
@@ -16,7 +16,7 @@ export const leaked = defineCommand({
   examples: ['secret leaked media', 'secret leaked home/paperless --reason "key in a public repository"'],
   permission: 'rotate',
   writes: true,
-  // Each secret is checked when its turn comes.
+  // The batch checks for a freeze before it rotates each secret.
   allowedWhileFrozen: true,
   needsPerson: ({ location, confirm }) => location !== undefined || confirm !== undefined,
   args: z.object({

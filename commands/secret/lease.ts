@@ -1,3 +1,5 @@
+/** `secret lease`: requests temporary credentials for the user. */
+
 import { z } from 'zod';
 import { access } from '../../src/access/access.ts';
 import { describeLength } from '../../src/access/cards.ts';
@@ -14,12 +16,15 @@ import type { AccessRole } from '../../src/ports/vault.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
 
-/** An hour is enough for who reads it, and too short for somebody to approve what nobody needs any more. */
+/** An hour gives approvers time to respond, but keeps them from approving a request that is no longer needed. */
 const approvalMs = 3_600_000;
 
 const maxNamed = 3;
 
-/** Somebody else lets the person in, and Vault ends it: see decision 14. The bot has no right to either. */
+/**
+ * A teammate approves the request in Vault, and Vault revokes the credential when it expires. The bot has no
+ * permission to do either. See decision 14.
+ */
 export const lease = defineCommand({
   name: 'secret lease',
   notDone: (target) => `Nobody was asked for access to ${target}`,
@@ -77,7 +82,8 @@ export const lease = defineCommand({
       ticket: requestId,
       askedUntil: new Date(clock.now() + approvalMs).toISOString(),
     };
-    // Threat: somebody who asks a thousand times, for each of which the bot looks at Vault every few seconds.
+    // Threat: a user sends a thousand requests, and the bot polls Vault every few seconds for each. The lock allows
+    // one request per user and role.
     const lock = {
       key: `access ${formatRole(role)} ${person}`,
       what: `asking for access to ${formatRole(role)}`,
@@ -90,13 +96,13 @@ function isWithinBounds(milliseconds: number): boolean {
   return milliseconds >= minLengthMs && milliseconds <= maxLengthMs;
 }
 
-/** Threat: the names become part of commands that people run. */
+/** Parses `mount/name`. Threat: both names become part of commands that people run. */
 function roleOf(target: string): AccessRole | undefined {
   const [mount, name, ...more] = target.split('/').map((part) => RoleName.safeParse(part).data);
   return mount === undefined || name === undefined || more.length > 0 ? undefined : { mount, name };
 }
 
-/** Nobody is asked to approve what can't work. */
+/** Checks the role's settings in Vault first, so that nobody is asked to approve a request that can't work. */
 async function assertPossible(
   { vault, call }: CommandContext,
   role: AccessRole,

@@ -1,3 +1,5 @@
+/** `secret list`: lists the secrets that the user may see. */
+
 import { z } from 'zod';
 import type { Card, Table, Text } from '../../src/core/card.ts';
 import { lazyRows, mentionActor } from '../../src/core/card.ts';
@@ -17,7 +19,7 @@ import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
 import { overdueName } from '../../src/rotation/inventory.ts';
 
-/** Answered from the cache; only Vault's replicas are asked. */
+/** The list comes from the cache. Vault is only asked for the status of its nodes, unless `--overdue` is given. */
 export const list = defineCommand({
   name: 'secret list',
   aliases: ['ls'],
@@ -46,7 +48,7 @@ export const list = defineCommand({
     const awaiting = notReady.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
     const waiting = notReady.filter((each) => awaiting.has(formatObjectName(each)));
     const shown = failing === true ? notReady : failingFirst(all, notReady);
-    // External Secrets sees a seal only when a secret next comes due, up to an hour later.
+    // External Secrets notices a sealed Vault only at a secret's next refresh, up to an hour later.
     const outage = describeOutage(await vault.replicas(call));
     const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
     const summary = summaryOf(all, { notReady: failures.length, waiting: waiting.length }, namespace);
@@ -83,7 +85,7 @@ export const list = defineCommand({
   },
 });
 
-/** Vault's trouble is the news. */
+/** Makes a Vault outage the card's title, because it matters more than the list. */
 function withOutage(card: Card, outage: string, summary: string): Card {
   return {
     ...card,

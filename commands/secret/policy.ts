@@ -1,3 +1,5 @@
+/** `secret policy`: sets the rotation policy of a secret. */
+
 import { z } from 'zod';
 import type { Card, Text } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
@@ -61,7 +63,7 @@ const args = z
       context.addIssue({ code: 'custom', path: ['properties'], message: 'are missing' });
   });
 
-/** Stores where else properties of a secret live, and how often they are to be rotated. */
+/** A policy says how often keys are rotated, and where else their values are stored. */
 export const policy = defineCommand({
   name: 'secret policy',
   notDone: (target) => `The policy of ${target} was not changed`,
@@ -151,7 +153,7 @@ async function saveLocation(
   return undefined;
 }
 
-/** Those whose passwords Vault itself sets, if that is what the person means. */
+/** Returns the static roles that the user is referring to, or none if the policy is for KV keys. */
 function rolesMeant({ paths, staticRoles }: Secret, properties: readonly string[]): readonly StaticRole[] {
   if (properties.length === 0) return paths.length === 0 ? staticRoles : [];
   const named = staticRoles.filter(({ name }) => properties.some((each) => each === name));
@@ -201,7 +203,8 @@ async function rememberDays(
     return rotations.forget(path);
   }
   permissions.require(actor, 'rotate', { namespace: target.namespace, path });
-  // Named one by one: what others say of the path later isn't rotated with this person's rights.
+  // Store the policy for each key by name. Otherwise a key that someone else marks as rotatable later would be
+  // rotated with this user's permissions.
   const tree = await readKeyTree(vault, path, call);
   const candidates = properties.length === 0 ? findLeaves(tree).names : properties;
   const {
@@ -251,7 +254,7 @@ function notByItself(
   });
 }
 
-/** Reminders for a mistyped name would never end. */
+/** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
 function undoLines(
   target: string,
   unknown: readonly PropertyName[],

@@ -44,7 +44,8 @@ export const remove = defineCommand({
       description: 'propose it; without this it is only shown what would change',
       isAskedLater: true,
     }),
-    // Threat: keys typed after the reason become part of it, and a command without keys removes the whole secret.
+    // The reason is not free text here. Threat: keys typed after the reason would become part of it, and a command
+    // without keys removes the whole secret.
     reason: reasonArgument('why, for who reviews it', false),
   }),
   positional: ['target', 'properties'],

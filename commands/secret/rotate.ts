@@ -1,4 +1,4 @@
-/** `/secret rotate`: replaces values, database credentials or a certificate. */
+/** `secret rotate`: replaces values, database credentials or a certificate. */
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/card.ts';
@@ -58,7 +58,7 @@ const args = z.object({
   }),
 });
 
-/** Writes new values without reading the old ones, and proves that the cluster uses them. */
+/** Writes new values without reading the old ones, and verifies that the cluster uses them. */
 export const rotate = defineCommand({
   name: 'secret rotate',
   aliases: ['renew'],

@@ -1,4 +1,4 @@
-/** `/secret set`: has a person enter a value. */
+/** `secret set`: lets a user enter a value. */
 
 import { z } from 'zod';
 import type { Call } from '../../src/core/call.ts';
@@ -28,10 +28,10 @@ import { valueLinkCard } from '../../src/secrets/value-request.ts';
 import { vaultLockKey } from '../../src/secrets/vault-lock.ts';
 import { describeSubject } from '../../src/secrets/version-state.ts';
 
-/** How long a person has to write the value with Vault's own CLI. */
+/** How long the bot waits for the user to write the value with the Vault CLI. */
 const byHandTimeoutMs = 60 * 60_000;
 
-/** A person enters the value on our one-time page or with Vault's own CLI, never in Slack. */
+/** The user enters the value on the bot's one-time page or with the Vault CLI, never in Slack. */
 export const set = defineCommand({
   name: 'secret set',
   notDone: (target) => `${target} was not changed`,
@@ -105,7 +105,7 @@ async function byPage(
     ],
     warnings: state.warnings,
   };
-  // With its namespace: a short name may be ambiguous by then.
+  // The target includes its namespace, because a short name may be ambiguous by the time the value is submitted.
   const again: SetRequest = {
     target: state.target,
     properties: fields,
@@ -122,7 +122,7 @@ async function byPage(
   return { card: valueLinkCard(subject, link), planned: { kind: setType.kind, state } };
 }
 
-/** Shows the command that writes the value, and follows what comes of it. */
+/** Shows the Vault CLI command that writes the value, then waits for the new version and delivers it. */
 export async function byHand(
   context: CommandContext,
   state: SetState,

@@ -1,3 +1,5 @@
+/** `secret status`: reports whether every workload has the latest version of a secret. */
+
 import { z } from 'zod';
 import { showCertificate } from '../../src/certificates/status-cards.ts';
 import type { Action, Card, Field, Text } from '../../src/core/card.ts';
@@ -38,7 +40,7 @@ import { propertiesNamedByReaders } from '../../src/secrets/select-properties.ts
 import { expiryLines } from '../../src/secrets/version-expiry.ts';
 import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
-/** Reads no value, only Vault's metadata, the cache and the Certificate. */
+/** Reads only Vault metadata, the cluster cache and the Certificate. It never reads a value. */
 export const status = defineCommand({
   name: 'secret status',
   aliases: ['show'],
@@ -62,7 +64,7 @@ export const status = defineCommand({
       };
     }
     const { secret } = found;
-    // Without an answer, each role says why.
+    // If the active login can't be read, each role reports its own error below.
     const turn = await readActiveLogin(context, secret.target).catch((error: unknown) => {
       if (isKnownError(error)) return undefined;
       throw error;
@@ -84,7 +86,7 @@ export const status = defineCommand({
   },
 });
 
-/** The records that would matter for this secret, if they can't be verified. */
+/** Lists the signed records that matter for this secret, but can't be verified without a signing key. */
 function unsignedSources({ noSigningKey, gitops }: CommandContext, secret: Secret): readonly SignedSource[] {
   if (noSigningKey === undefined) return [];
   return [
@@ -169,35 +171,41 @@ function jsonPartsOf(
   };
 }
 
-/** External Secrets reports an error, but it is none: nobody has entered or written the first value yet. */
+/**
+ * The card for a secret that has no first value yet. External Secrets reports an error in this state, but nothing is
+ * broken.
+ */
 function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]): Card {
   return {
     state: 'waiting',
     title: `${name} waits for its first value`,
     lines: paths.flatMap((each) => missingLines(name, each)),
     fields: paths.flatMap(({ fields }) => fields),
-    // A value that can be generated was written at once.
+    // "Enter a value" comes first, because a value that can be generated would have been written already.
     actions: missingActions(name, paths).toReversed(),
   };
 }
 
 interface PathStatus {
-  /** `kv/media/jellyfin` */
+  /** The full path, such as `kv/media/jellyfin`. */
   readonly where: string;
-  /** Who wrote the newest version, and when; or why that is not known. */
+  /** Says who wrote the newest version and when, or why that is unknown. */
   readonly line: Text;
   /** Set if `delete_version_after` may apply. */
   readonly expiry?: { readonly lines: readonly Text[]; readonly isSoon: boolean };
   readonly fields: readonly Field[];
   readonly details: readonly Text[];
   readonly newest?: Newest | NewestVersion;
-  /** What the ExternalSecret reads there, and Vault doesn't have. */
+  /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly PropertyName[];
   readonly known: boolean;
   readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
 }
 
-/** If Vault can't be reached, the card says so, and still shows the cluster's side. */
+/**
+ * Reads the status of a KV path. A Vault error becomes part of the status, so that the card can still show the
+ * cluster's state.
+ */
 async function readPath(context: CommandContext, secret: Secret, path: VaultPath): Promise<PathStatus> {
   const { vault, call, clock } = context;
   const where = `${vault.mount}/${path}`;
@@ -260,7 +268,7 @@ async function readPath(context: CommandContext, secret: Secret, path: VaultPath
   }
 }
 
-/** A password that Vault itself sets has no versions. */
+/** Reads the status of a static role. Vault sets its password, which has no versions. */
 async function readRole(
   { vault, call, clock, rotations, noSigningKey }: CommandContext,
   role: StaticRole,
@@ -296,7 +304,10 @@ async function readRole(
   }
 }
 
-/** Vault lists nobody's users to the bot. External Secrets says when it last got one. */
+/**
+ * Reads the status of a dynamic role. The bot can't list the users that Vault created, so it relies on the
+ * ExternalSecret's last sync time.
+ */
 async function readUser(context: CommandContext, { target }: Secret, role: DynamicRole): Promise<PathStatus> {
   const { clock } = context;
   const age = clock.now() - Date.parse(target.refreshTime ?? '');
@@ -314,7 +325,7 @@ async function readUser(context: CommandContext, { target }: Secret, role: Dynam
   };
 }
 
-/** `v8 was written 3 min ago, asked for by @ada.` */
+/** Describes the current version, such as `v8 of kv/media/jellyfin was written 3 min ago, asked for by @ada.` */
 function versionLine(where: string, { currentVersion, versions, custom }: SecretMetadata, now: number): Text {
   const current = versions.find(({ version }) => version === currentVersion);
   const record = readVersionRecords(custom).find(({ version }) => version === currentVersion);
@@ -332,7 +343,7 @@ function describeLocation(location: StoredLocation | undefined): string {
   return location === undefined ? 'not confirmed who else has it' : locationWords[location];
 }
 
-/** Shown because whatever manages the path would revert a value that is changed here. */
+/** Names the tool that manages the path, because that tool would revert a value that the bot changes. */
 function managerFields({ custom }: SecretMetadata): readonly Field[] {
   const manager = custom['managed-by']?.slice(0, 60);
   if (manager === undefined) return [];
@@ -348,7 +359,7 @@ function missingProperties(
   return [...new Set(named.filter((each) => !properties.includes(each)))];
 }
 
-/** External Secrets only reports that it could not read everything; this names what is missing. */
+/** Names the missing keys, because External Secrets only reports that it couldn't read everything. */
 function missingLines(name: string, { where, missing }: PathStatus): readonly Text[] {
   if (missing.length === 0) return [];
   const them = plural(missing.length, 'it', 'them');
@@ -384,7 +395,7 @@ function dueField({ property, days, last, by, due }: RotationPolicy, now: number
   };
 }
 
-/** Who is known not to have the newest version, and who may not have it. */
+/** The ExternalSecrets and workloads that don't have the newest version, or may not have it. */
 interface Coverage {
   readonly notReady: readonly SyncedSecret[];
   readonly outdated: readonly string[];
@@ -418,7 +429,7 @@ function outdatedLines(outdated: readonly string[]): readonly string[] {
   return [`Still with an older value: ${outdated.join(', ')}. A sync finishes it, restarts included.`];
 }
 
-/** Answers the question that matters: whether the newest version runs everywhere. */
+/** The title says whether every workload has the newest version. */
 function titleOf(
   { name, target, paths: inKv }: Secret,
   { notReady, outdated, unknown }: Coverage,
@@ -462,7 +473,7 @@ function cardOf(context: CommandContext, secret: Secret, paths: readonly PathSta
         : 'warning',
     title: titleOf(secret, coverage, paths),
     lines: [
-      // What Vault lacks explains the rest.
+      // Missing keys explain the other failures, so they are shown instead.
       ...(missing.length > 0 ? missing : [...notReady.map(failureLine), ...outdatedLines(outdated)]),
       ...(unknown.length === 0 ? [] : [`Not seen to restart since it was written: ${unknown.join(', ')}.`]),
       ...lastSeen,

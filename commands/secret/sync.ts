@@ -1,4 +1,4 @@
-/** `/secret sync`: delivers what Vault holds now. */
+/** `secret sync`: delivers the current version in Vault to the cluster. */
 
 import { z } from 'zod';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
@@ -7,7 +7,7 @@ import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
 import { planSync, sync as syncOperation } from '../../src/secrets/sync.ts';
 
-/** Makes the newest version run everywhere, and waits for the proof. Safe to repeat. */
+/** Waits until every workload is verified to have the newest version. Safe to repeat. */
 export const sync = defineCommand({
   name: 'secret sync',
   notDone: (target) => `${target} was not synced`,

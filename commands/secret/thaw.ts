@@ -1,3 +1,5 @@
+/** `secret thaw`: ends a freeze. */
+
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
@@ -17,7 +19,7 @@ import {
   parseScope,
 } from '../../src/permissions/freeze-scope.ts';
 
-/** Ends one freeze. What it stopped does not continue: each card says how to request it again. */
+/** Operations that the freeze stopped don't resume. Their cards say how to run them again. */
 export const thaw = defineCommand({
   name: 'secret thaw',
   notDone: () => 'Nothing was thawed',
@@ -72,7 +74,7 @@ async function doneCard({ freezes, clock }: CommandContext, { freeze, at }: Thaw
   };
 }
 
-/** Whether two freezes may cover the same secret. Scopes begin with a namespace or a pattern of them. */
+/** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
 function overlaps(one: FreezeScope, other: FreezeScope): boolean {
   const [first = '', second = ''] = [one, other].map((scope) => scope.split('/')[0]);
   return [one, other].includes(everything) || first === second || `${first}${second}`.includes('*');

@@ -1,4 +1,4 @@
-/** `/secret undo`: goes back to an earlier version or database login. */
+/** `secret undo`: rolls back to an earlier version or database login. */
 
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
@@ -15,7 +15,7 @@ import { planSet } from '../../src/secrets/plan-set.ts';
 import { readProvenBefore, readProvenVersion } from '../../src/secrets/version-metadata.ts';
 import { byHand } from './set.ts';
 
-/** The bot may not read the old value, so a person brings it back, and the bot delivers and proves it. */
+/** The bot can't read the old value, so the user restores it. The bot then delivers and verifies it. */
 export const undo = defineCommand({
   name: 'secret undo',
   notDone: (target) => `${target} was not rolled back`,
@@ -99,7 +99,7 @@ function whichOfBoth(target: string): ChatelaineError {
   });
 }
 
-/** The version to go back to. Throws no-such-version with what to do if Vault can't give it back. */
+/** Returns the version to restore. Throws bad-argument, with advice, if Vault can't restore it. */
 function findVersion(
   target: string,
   where: string,

@@ -1,4 +1,4 @@
-/** `/secret uses`: shows what uses a secret, as a preview of its rotation. */
+/** `secret uses`: shows what uses a secret, as a preview of its rotation. */
 
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
@@ -22,7 +22,6 @@ import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { newUserPath } from '../../src/ports/vault.ts';
 import { reconcilerOf } from '../../src/ports/workloads.ts';
 
-/** Previews a rotation. */
 export const uses = defineCommand({
   name: 'secret uses',
   notDone: (target) => `What uses ${target} can’t be shown`,
@@ -80,10 +79,10 @@ interface Usage {
   readonly properties: readonly PropertyName[];
   readonly planned: readonly ReaderProgress[];
   readonly databaseUsers: readonly DatabaseUserProgress[];
-  /** What a database does with them when it or an app starts. */
+  /** Lines that say how a database picks up new values when the database or an app starts. */
   readonly atStart: readonly string[];
   readonly consumers: readonly ConsumerProgress[];
-  /** A note for when the cluster can't be watched. */
+  /** A warning, if the cluster cache may be out of date. */
   readonly lastSeen: readonly string[];
 }
 

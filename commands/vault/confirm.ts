@@ -1,3 +1,5 @@
+/** `vault confirm`: records that a person checked a recovery prerequisite that the bot can't check. */
+
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -5,7 +7,7 @@ import { noteProblem } from '../../src/recovery/confirmation-note.ts';
 import { confirmable } from '../../src/recovery/confirmations.ts';
 import { confirmationTexts } from '../../src/recovery/readiness.ts';
 
-/** A person confirms what the bot can't check. Stored with their name and the time, and valid for a while. */
+/** A confirmation is stored with its author and time, and expires after a fixed period. */
 export const confirm = defineCommand({
   name: 'vault confirm',
   notDone: () => 'Nothing was confirmed',
@@ -16,7 +18,7 @@ export const confirm = defineCommand({
   writes: true,
   runsOnce: true,
   needsPerson: () => true,
-  // It writes only the bot's own record, and a restore after a disaster happens under a freeze.
+  // The command writes only the bot's own record, and disaster recovery happens during a freeze.
   allowedWhileFrozen: true,
   args: z.object({
     item: z.enum(confirmable).meta({ title: 'What', description: confirmable.join(', ') }),

@@ -1,3 +1,5 @@
+/** `vault doctor`: checks the installation. */
+
 import { z } from 'zod';
 import type { Answer, Card, Text } from '../../src/core/card.ts';
 import { count, plural } from '../../src/core/text.ts';
@@ -6,7 +8,7 @@ import type { Finding } from '../../src/ports/doctor.ts';
 import { areas } from '../../src/ports/doctor.ts';
 import { runChecks } from '../../src/ports/run-checks.ts';
 
-/** Checks the whole installation with the bot's own credentials. Changes nothing. */
+/** The checks use the bot's own credentials, and change nothing. */
 export const doctor = defineCommand({
   name: 'vault doctor',
   notDone: () => 'The installation was not checked',
@@ -34,7 +36,7 @@ export function doctorAnswer(found: readonly Finding[], all: boolean): Answer {
 
 const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const;
 
-/** Worst first. `all` includes every finding that is ok. */
+/** Lists the findings, worst first. With `all`, it also lists every check that passed. */
 export function doctorCard(found: readonly Finding[], all: boolean): Card {
   const of = (state: Finding['state']): readonly Finding[] => found.filter((each) => each.state === state);
   const [errors, warnings, unknown, good] = [of('error'), of('warning'), of('unknown'), of('ok')];
@@ -57,7 +59,9 @@ function titleOf(errors: number, warnings: number): string {
   return `This installation has ${parts.join(' and ')}`;
 }
 
-/** A window of Slack may not have room for all of them. */
+/**
+ * Gives only the number of checks that the bot couldn't run, because a Slack modal may not have room for all of them.
+ */
 function unseenLine(many: number): readonly Text[] {
   if (many === 0) return [];
   const unseen = `${count(many, 'more check')} ${plural(many, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
@@ -73,7 +77,7 @@ function withArrow(fix: Text): Text {
   return typeof fix === 'string' ? `   → ${fix}` : ['   → ', ...fix];
 }
 
-/** One line for everything that is ok, so that it is clear what was checked. */
+/** Summarises the passed checks in one line, so that the reader can see what was checked. */
 function wellLines(good: readonly Finding[]): readonly Text[] {
   const parts = areas
     .map((area) => ({ area, many: good.filter((each) => each.area === area).length }))

@@ -1,3 +1,5 @@
+/** `vault readiness`: shows whether Vault could be restored after a disaster. */
+
 import { z } from 'zod';
 import type { Card, Step, Text } from '../../src/core/card.ts';
 import { stepMark } from '../../src/core/card.ts';
@@ -7,7 +9,7 @@ import { count, trimEndSlashes } from '../../src/core/text.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
 
-/** What a restore needs: checked by the bot, or confirmed by a person. */
+/** Each prerequisite is either checked by the bot or confirmed by a person. */
 export const readiness = defineCommand({
   name: 'vault readiness',
   notDone: () => 'Whether Vault could be recovered can’t be shown',
@@ -40,7 +42,7 @@ export const readiness = defineCommand({
   },
 });
 
-/** Returns the reason instead of a result that can't be read. */
+/** Returns the result, or the reason why it can't be read. */
 async function orReason<Result>(result: Promise<Result> | string): Promise<Result | string> {
   try {
     return await result;
@@ -52,7 +54,7 @@ async function orReason<Result>(result: Promise<Result> | string): Promise<Resul
 
 const guide = 'runbooks/restore.md';
 
-/** What is missing comes first, the worst of it on top; what is in place is among the details. */
+/** Lists failed checks first, then doubtful ones. Passed checks go into the details. */
 function cardOf(steps: readonly Step[], docsUrl: string | undefined): Card {
   const ready = steps.filter(({ state }) => state === 'done');
   const missing = steps.filter(({ state }) => state === 'failed');

@@ -1,3 +1,5 @@
+/** `vault snapshot`: takes a Raft snapshot now. */
+
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { formatObjectName } from '../../src/core/names.ts';
@@ -5,7 +7,7 @@ import { defineCommand } from '../../src/dispatcher/command.ts';
 import { start } from '../../src/engine/start.ts';
 import { takeSnapshot } from '../../src/recovery/snapshot.ts';
 
-/** Longer than the Job itself may run (activeDeadlineSeconds), so that its end is seen. */
+/** Longer than the Job may run (activeDeadlineSeconds), so that the bot sees the Job end. */
 const waitMs = 16 * 60_000;
 
 /** Starts the Job that the CronJob would create. The bot never has access to the snapshot. */
@@ -19,7 +21,7 @@ export const snapshot = defineCommand({
   examples: ['vault snapshot'],
   permission: 'snapshot',
   writes: true,
-  // It changes no secret, and is needed most while everything is frozen.
+  // A snapshot changes no secret, and is needed most while everything is frozen.
   allowedWhileFrozen: true,
   args: z.object({}),
   positional: [],

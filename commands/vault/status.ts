@@ -1,3 +1,5 @@
+/** `vault status`: shows the health of Vault. */
+
 import { z } from 'zod';
 import type { Card, Inline, Text } from '../../src/core/card.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
@@ -18,7 +20,7 @@ import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store, SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { RaftPeer, RaftView, Replica, VaultSession } from '../../src/ports/vault.ts';
 
-/** Asks every replica itself, because the service in front of them hides the sealed ones. */
+/** Queries each Vault node directly, because the Service in front of the nodes hides the sealed ones. */
 export const status = defineCommand({
   name: 'vault status',
   notDone: () => 'The status of Vault can’t be shown',
@@ -152,7 +154,7 @@ function vaultFacts(seen: Status, visibleStores: readonly Store[]): ResultFacts[
   };
 }
 
-/** The worst first. */
+/** The title names the most serious problem. */
 function titleOf({ replicas, raft, session, stores, lastSeen }: Status): string {
   const outage = describeOutage(replicas);
   if (outage !== undefined) return outage;
@@ -172,7 +174,7 @@ function isUp({ state }: Replica): boolean {
   return state === 'active' || state === 'standby';
 }
 
-/** Unknown Raft peers are no warning: not every Vault uses Raft. */
+/** Unknown Raft peers don't make Vault unhealthy, because not every Vault uses Raft. */
 function isHealthy({ replicas, raft, session, stores, lastSeen }: Status): boolean {
   return (
     replicas.every(isUp) &&
@@ -183,7 +185,7 @@ function isHealthy({ replicas, raft, session, stores, lastSeen }: Status): boole
   );
 }
 
-/** Narrow enough for a phone. */
+/** Returns a table row that is narrow enough for a phone. */
 function rowOf({ name, state, unseal }: Replica, raft: RaftView): readonly string[] {
   const shares = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed}`;
   return [name, `${state}${shares}`, describePeer(peerOf(name, raft))];
@@ -211,7 +213,7 @@ function describeRaft(raft: RaftView): string {
   return `${count(peers.length, 'peer')}, ${votes} with a vote; survives ${mayLose === 0 ? 'no loss' : `the loss of ${mayLose} more`}`;
 }
 
-/** Peers that could not replace a lost leader, and replicas that aren't peers. */
+/** Warns about peers that couldn't replace a lost leader, and about nodes that aren't Raft peers. */
 function raftLines(raft: RaftView, replicas: readonly Replica[]): readonly string[] {
   if (raft.state === 'unknown') return [];
   const { peers } = raft;
@@ -219,7 +221,7 @@ function raftLines(raft: RaftView, replicas: readonly Replica[]): readonly strin
   return [
     ...peers.filter(({ role }) => role === 'non-voter').map(({ name }) => `${name} has no vote in Raft.`),
     ...peers.filter(({ healthy }) => !healthy).map(laggingLine),
-    // Only if node ids match the names in the configuration: otherwise a missing one means nothing.
+    // A missing peer means something only if the Raft node IDs match the names in the configuration.
     ...replicas
       .filter((replica) => known && isUp(replica) && peerOf(replica.name, raft) === undefined)
       .map(({ name }) => `${name} is unsealed, and no peer of Raft: it has to join again.`),

@@ -1,3 +1,5 @@
+/** `vault unseal`: shows key holders how to unseal Vault. */
+
 import { z } from 'zod';
 import type { Action, Card, Text } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
@@ -14,7 +16,7 @@ import {
 import type { Replica } from '../../src/ports/vault.ts';
 import { unsealCommand } from '../../src/ports/vault.ts';
 
-/** A guide for a person with a share. It accepts none: what looks like one is refused before it is parsed. */
+/** The command never accepts an unseal key. Input that looks like a key is refused before it is parsed. */
 export const unseal = defineCommand({
   name: 'vault unseal',
   notDone: () => 'How to unseal Vault can’t be shown',
@@ -55,7 +57,10 @@ function autoUnsealCard(replicas: readonly Replica[]): Card {
 
 const lookAgain: Action = { label: 'Look again', command: 'vault unseal' };
 
-/** None of the requested replicas is sealed, but unreachable ones may be, and so may others. */
+/**
+ * The card for when none of the requested nodes is known to be sealed. Unreachable nodes and other nodes may still be
+ * sealed.
+ */
 function nothingToUnseal(requested: readonly Replica[], all: readonly Replica[]): Card {
   const problem = describeProblem({ replicas: requested });
   const others = describeProblem({ replicas: all.filter((each) => !requested.includes(each)) });

@@ -1,16 +1,21 @@
+/** Defines the validated identifiers that the bot accepts from outside. */
+
 import { z } from 'zod';
 import { trimEndSlashes } from './text.ts';
 
-/** Who asked. The surface has verified them: a full member of the workspace, or the shell's user. */
+/**
+ * The requester. The surface has already verified them as a full member of the Slack workspace, or as the shell's
+ * user.
+ */
 export interface Actor {
   /** Stable and unique: a Slack user id (`U024BE7LH`), `terminal` for the command line, or `agent` for a coding agent. */
   readonly id: string;
-  /** As people call them; for display only, never for a decision. */
+  /** The display name. Never base a decision on it. */
   readonly name: string;
   readonly surface: 'slack' | 'terminal';
 }
 
-/** An actor as read from a stored record. Threat: whoever has a signing key can forge one. */
+/** An actor as read from a stored record. Threat: anyone who has a signing key can forge an actor. */
 export const StoredActor = z.strictObject({
   id: z.string().max(64),
   name: z.string().max(200),
@@ -20,14 +25,14 @@ export const StoredActor = z.strictObject({
 /*
  * Validated identifiers are branded types, so a raw string can't reach a URL, a label or a command.
  *
- * The threats, all seen in the field:
- * - `..` and empty segments climb out of a mount: node-vault sends `kv/data/a/../../sys/policies` as it is
- *   (Vault's storage refuses `..` anywhere in a path, within a segment too);
- * - `?` and `#` end the path of a URL and start a query that the attacker chooses;
- * - `%` is decoded once more by the server; control characters and line breaks forge log lines;
- * - look-alikes (Cyrillic "а", full-width "／", zero-width joiners) make two names that read the same. Names
- *   here are ASCII, as Kubernetes' are, so that what a person approves is what is written.
- * - over-long names are refused before they reach a label (63), a Lease's name (253) or a card.
+ * The threats, all seen in practice:
+ * - `..` and empty segments escape from a mount, because node-vault sends `kv/data/a/../../sys/policies` unchanged.
+ * Vault storage rejects `..` anywhere in a path, even inside a segment.
+ * - `?` and `#` end the path of a URL and start a query that the attacker chooses.
+ * - The server decodes `%` a second time. Control characters and line breaks forge log lines.
+ * - Look-alike characters (Cyrillic "а", full-width "／", zero-width joiners) make two names look the same. Names are
+ * limited to ASCII, as in Kubernetes, so the bot writes exactly the name that a person approved.
+ * - Names that are too long are rejected before they reach a label (63), a Lease name (253) or a card.
  */
 
 const vaultPathSegment = /^[A-Za-z0-9_][A-Za-z0-9._@+=~-]*$/;
@@ -80,7 +85,7 @@ export const ResourceName = pattern(
 ).brand<'ResourceName'>();
 export type ResourceName = z.infer<typeof ResourceName>;
 
-/** A path below a KV mount, without the mount and without `data/`: `media/jellyfin`. */
+/** A path under a KV mount, without the mount and without `data/`: `media/jellyfin`. */
 export const VaultPath = checked(pathProblem).brand<'VaultPath'>();
 export type VaultPath = z.infer<typeof VaultPath>;
 
@@ -88,7 +93,7 @@ export type VaultPath = z.infer<typeof VaultPath>;
 export const VaultMount = checked(pathProblem).brand<'VaultMount'>();
 export type VaultMount = z.infer<typeof VaultMount>;
 
-/** A role of Vault's database engine, in the form that Vault takes. */
+/** The name of a role in the Vault database engine, limited to the characters that Vault accepts. */
 export const RoleName = pattern(
   /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?$/,
   128,
@@ -96,7 +101,9 @@ export const RoleName = pattern(
 ).brand<'RoleName'>();
 export type RoleName = z.infer<typeof RoleName>;
 
-/** A property of a KV secret. It has the form of a key in a Kubernetes Secret, which it usually becomes. */
+/**
+ * A key of a KV secret. It follows the rules for keys in a Kubernetes Secret, because it usually becomes such a key.
+ */
 export const PropertyName = pattern(
   // A leading dot is common (`.dockerconfigjson`); dots alone are not a name.
   /^(?:\.?[A-Za-z0-9_])[A-Za-z0-9._-]*$/,
@@ -117,7 +124,7 @@ export interface ObjectName {
   readonly name: ResourceName;
 }
 
-/** `media/jellyfin`, as people type it. */
+/** Formats a name the way users type it: `media/jellyfin`. */
 export function formatObjectName(object: ObjectName): string {
   return `${object.namespace}/${object.name}`;
 }
@@ -128,8 +135,8 @@ export function namespaceOf(name: string): Namespace {
 }
 
 /**
- * Takes `Jellyfin`, `media/jellyfin/` and a name between backticks as they are meant.
- * Threat: letters of other alphabets that fold into ours: only ASCII is changed.
+ * Normalises a typed name, so that `Jellyfin`, `media/jellyfin/` and a name in backticks are accepted.
+ * Threat: some letters of other alphabets become ASCII when lowercased, so only ASCII letters are changed.
  */
 export function tidyName(typed: string): string {
   const text = typed.trim();
@@ -137,18 +144,20 @@ export function tidyName(typed: string): string {
   return lowerCase(trimEndSlashes(isCode ? text.slice(1, -1) : text));
 }
 
-/** Of ASCII letters only. */
+/** Lowercases ASCII letters only. */
 export function lowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
 /*
- * Names in a Git repository. They are branded too, so that a raw string can't reach a URL of the Git host.
+ * Names in a Git repository. They are branded too, so that a raw string can't reach a Git host URL.
  *
- * Threats: `..` climbs out of a repository or of a route of the host's API; `?`, `#` and `%` end or change a
- * URL; control characters and look-alikes make two paths that read the same in a review; a path in `.git`
- * belongs to Git itself (once checked out, it can be a hook that runs); a branch named like a commit is taken
- * for that commit.
+ * Threats:
+ * - `..` escapes from a repository or from an API route.
+ * - `?`, `#` and `%` end or change a URL.
+ * - Control characters and look-alikes make two paths look the same in a review.
+ * - A path in `.git` belongs to Git itself. Once checked out, the file could run as a hook.
+ * - A branch that is named like a commit is mistaken for that commit.
  */
 
 const gitNameSegment = /^[A-Za-z0-9._@+=~-]+$/;
@@ -179,7 +188,7 @@ function branchProblem(name: string): string | undefined {
   return /^[0-9a-f]{40,64}$/.test(name) ? 'reads like the id of a commit' : undefined;
 }
 
-/** A file or folder, from the repository's root: `kubernetes/apps/media/kustomization.yaml`, `.sops.yaml`. */
+/** A file or directory, relative to the repository root: `kubernetes/apps/media/kustomization.yaml`, `.sops.yaml`. */
 export const RepoPath = checked(filePathProblem).brand<'RepoPath'>();
 export type RepoPath = z.infer<typeof RepoPath>;
 
@@ -213,9 +222,9 @@ export function isSameLogin(one: string, other: string): boolean {
 }
 
 /*
- * Where new files go in the repository, as configured:
+ * The configured template for the location of new files in the repository:
  * `kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml`.
- * Threat: a template that climbs out of the repository, or creates a file that Git or a CI system runs.
+ * Threat: a template that escapes from the repository, or creates a file that Git or a CI system runs.
  */
 
 const templateSegment = /^(?:[A-Za-z0-9._@+=~-]|\{namespace\}|\{app\})+$/;
@@ -234,7 +243,7 @@ function templateProblem(template: string): string | undefined {
   return /\.ya?ml$/.test(template) ? undefined : 'must end with .yaml or .yml';
 }
 
-/** A file's path from the repository's root, with `{namespace}` and `{app}` in it. */
+/** A file path relative to the repository root, with the placeholders `{namespace}` and `{app}`. */
 export const PathTemplate = z
   .string()
   .superRefine((text, context) => {
@@ -244,7 +253,7 @@ export const PathTemplate = z
   .brand<'PathTemplate'>();
 export type PathTemplate = z.infer<typeof PathTemplate>;
 
-/** Where the values of a new secret go, below the mount: `{namespace}/{app}`. */
+/** The template for a new secret's Vault path, relative to the mount: `{namespace}/{app}`. */
 export const SecretPathTemplate = z
   .string()
   .refine(
@@ -254,7 +263,7 @@ export const SecretPathTemplate = z
   .brand<'SecretPathTemplate'>();
 export type SecretPathTemplate = z.infer<typeof SecretPathTemplate>;
 
-/** The path in Vault of one object's values. */
+/** Returns the Vault path for an object's values. */
 export function fillSecretPath(template: SecretPathTemplate, { namespace, name }: ObjectName): VaultPath {
   return VaultPath.parse(fillTemplate(template, namespace, name));
 }
@@ -263,7 +272,7 @@ function fillTemplate(template: string, namespace: string, name: string): string
   return template.replaceAll('{namespace}', namespace).replaceAll('{app}', name);
 }
 
-/** The path of one object. `{app}` is the object's name. */
+/** Returns the file path for an object. `{app}` is the object's name. */
 export function fillPath(template: PathTemplate, { namespace, name }: ObjectName): string {
   return fillTemplate(template, namespace, name);
 }

@@ -1,3 +1,5 @@
+/** Defines what a command is. */
+
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import type { Answer, Card, Text } from '../core/card.ts';
@@ -23,9 +25,9 @@ export interface CommandContext extends RequestContext {
   readonly gitops?: ProposalServices;
   readonly rotations: MetadataInventory;
   readonly freezes: Freezes;
-  /** Asks a person for values on a one-time page; absent if none is configured. */
+  /** Asks a user for values on a one-time web page. Absent if that page is not configured. */
   readonly valueRequests?: ValueRequests;
-  /** Who people are in Vault, by Slack user id. */
+  /** The Vault role name of each person, by Slack user ID. */
   readonly peopleInVault: Readonly<Record<string, RoleName>>;
   readonly inspectors: readonly DoctorCheck[];
   readonly recovery: Recovery;
@@ -42,33 +44,36 @@ interface CommandDefinition<Args extends z.ZodObject>
 }
 
 /**
- * A subcommand. Its file has only what is particular to it: the dispatcher checks permissions, sets the
- * deadline, logs, ignores repeated deliveries and turns errors into cards.
+ * A subcommand. Its file contains only its own logic. The dispatcher checks permissions, sets the deadline, logs,
+ * ignores duplicate deliveries and turns errors into cards.
  */
 export interface Command {
-  /** As people type it: `secret rotate`. */
+  /** The name that users type: `secret rotate`. */
   readonly name: string;
-  /** Other words for the last one of its name, as people know them from other tools: `ls`. */
+  /** Alternatives for the last word of the name, familiar from other tools: `ls`. */
   readonly aliases?: readonly string[];
-  /** What did not happen if it fails, as a title: `media/jellyfin was not rotated`. */
+  /** Returns the card title for a failure: `media/jellyfin was not rotated`. */
   readonly notDone: (target: string) => string;
   /** One line for the overview, without a full stop. */
   readonly summary: string;
-  /** More lines for its own help. */
+  /** Additional text for the command's help. */
   readonly details?: string;
-  /** Complete commands for the help. All of them work. */
+  /** Complete commands for the help. Every example must work. */
   readonly examples: readonly string[];
-  /** The required right. Checked before anything is read, and again for the target. */
+  /** The required permission. It is checked before anything is read, and again for the target. */
   readonly permission: Permission;
-  /** Whether it changes something: then its card is shown in the channel, otherwise to the person alone. */
+  /**
+   * Whether the command changes something. If so, its card is posted in the channel. Otherwise only the requester
+   * sees it.
+   */
   readonly writes: boolean;
-  /** It must not run again in another replica, and it has no operation that ensures this. */
+  /** Set if the command must not run again in another bot pod, and has no operation that guarantees this. */
   readonly runsOnce?: true;
   /** By default a freeze stops only commands that write. */
   readonly allowedWhileFrozen?: boolean;
   /**
-   * Whether these arguments take a person: one who enters a value, or who vouches for what can't be seen from here.
-   * An agent is told what its person has to type.
+   * Whether these arguments require a human, either to enter a value or to confirm something that the bot can't
+   * check. A coding agent is refused, and is told which command its user has to type.
    */
   readonly needsPerson?: (given: RawArguments) => boolean;
   /** Defines the parser, the help, the modal, and the terminal's flags and completion. */
@@ -80,23 +85,26 @@ export interface Command {
   run(context: CommandContext, args: unknown): Promise<Answer>;
 }
 
-/** Types the handler's arguments by the schema. */
+/** Defines a command whose handler's argument types are inferred from the schema. */
 export function defineCommand<Args extends z.ZodObject>(definition: CommandDefinition<Args>): Command {
   const { handler, ...rest } = definition;
   return { ...rest, run: (context, args) => handler(context, args as z.infer<Args>) };
 }
 
-/** Whether it only answers a question. */
+/** Whether the command is only a query. */
 export function isReadOnly({ permission }: Command): boolean {
   return permission === 'read' || permission === 'inspect';
 }
 
-/** Whether a request for it gets a journal when it is received. From then on no other replica runs a copy of it. */
+/**
+ * Whether a request for the command is journaled on receipt. From then on, no other bot pod runs a duplicate of the
+ * request.
+ */
 export function isJournaled({ writes, runsOnce }: Command): boolean {
   return writes && runsOnce !== true;
 }
 
-/** Validated when the secret is looked up. */
+/** The schema of an argument that names a secret. The name is validated when the secret is looked up. */
 export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
@@ -105,7 +113,7 @@ export function secretTarget() {
   });
 }
 
-/** A name as people have it at hand. */
+/** The schema of a typed name. It tolerates capitals, backticks and trailing slashes. */
 export function typedName(minLength: number) {
   return z.string().max(320).overwrite(tidyName).min(minLength);
 }
@@ -133,16 +141,16 @@ export interface ParsedWords {
   readonly faults: readonly string[];
 }
 
-/** Slack itself cuts commands at 4,000 characters. */
+/** Slack itself limits commands to 4,000 characters. */
 const maxWords = 200;
 
 /** Whether the word at an index was in quotes. */
 export type IsQuoted = (index: number) => boolean;
 
 /**
- * Parses `--flag value`, `--flag=value`, `--flag` and `--no-flag` for yes and no, `--` before words that
- * begin with a dash, and positional arguments. Free text (`--reason`) takes every word up to the next flag,
- * unless it is in quotes. Never throws; the schema checks types later.
+ * Parses positional arguments and flags: `--flag value`, `--flag=value`, and `--flag` or `--no-flag` for booleans.
+ * After `--`, words that start with a dash are positional. A free-text flag (`--reason`) takes every word up to the
+ * next flag, unless its value is quoted. Never throws. The schema checks the types later.
  */
 export function parseWords(
   command: Command,
@@ -162,7 +170,7 @@ class WordReader {
   readonly #words: readonly string[];
   readonly #keywordFlags: readonly string[];
   readonly #values = new Map<string, RawValue>();
-  /** Whether the word before these was in quotes. */
+  /** Whether the word just before the remaining words was quoted. */
   readonly #wasQuoted: (left: readonly string[]) => boolean;
   #position = 0;
 
@@ -224,18 +232,20 @@ class WordReader {
   }
 
   /**
-   * Threat: in `freeze --reason moving vault`, a second word that became the scope would leave everything
-   * else unfrozen.
+   * Joins the words up to the next flag.
+   * Threat: if the second word of `freeze --reason moving vault` became the scope, everything else would stay
+   * unfrozen.
    */
   #freeText(first: string, left: string[]): string {
     const words = [first];
     if (this.#wasQuoted(left)) return first;
-    // Two dashes alone are text: reading a line turns a long dash into two, since phones turn two into one.
+    // A bare `--` is part of the text. Phones turn two dashes into a long dash, so the tokenizer turns every long
+    // dash into two.
     while (left[0] !== undefined && !/^--\p{L}/u.test(left[0])) words.push(left.shift() ?? '');
     return words.join(' ');
   }
 
-  /** Only if a value follows, and never as the first argument. */
+  /** A keyword counts as a flag only if a value follows it, and never as the first argument. */
   #isKeywordFlag(word: string, left: readonly string[]): boolean {
     const field = this.#fields.find((each) => each.flag === word && this.#keywordFlags.includes(each.key));
     return field !== undefined && this.#values.size > 0 && left.length > 0;
@@ -265,7 +275,10 @@ class WordReader {
   }
 }
 
-/** One argument, derived from the command's schema, for parser, help, modal and terminal. */
+/**
+ * Describes one argument for the parser, the help, the modal and the terminal. It is derived from the command's
+ * schema.
+ */
 export interface FormField {
   /** The schema's key: `restart`. */
   readonly key: string;
@@ -273,7 +286,7 @@ export interface FormField {
   readonly flag: string;
   readonly label: string;
   readonly hint: string;
-  /** The choices of target and property come from the cluster. */
+  /** The choices for `target` and `property` come from the cluster. */
   readonly kind: 'target' | 'property' | 'choice' | 'number' | 'flag' | 'text';
   readonly required: boolean;
   /** Optional in the schema, but required whenever the other arguments make it applicable. */
@@ -282,15 +295,15 @@ export interface FormField {
   readonly isPositional: boolean;
   /** Takes every word up to the next flag. */
   readonly isFreeText: boolean;
-  /** A card asks for it in the rare case that needs it, so no form does. */
+  /** Left out of forms. A card asks for this argument in the rare cases that need it. */
   readonly isAskedLater: boolean;
   readonly choices: readonly string[];
   /** Explanations of choices, one line each. */
   readonly meanings: Readonly<Record<string, string>>;
   readonly defaultChoice?: string;
-  /** Some fields are applicable only with some of its choices. */
+  /** Whether other fields apply only with certain values of this field. */
   readonly hasDependents: boolean;
-  /** Applicable only if each of these fields has one of these choices. */
+  /** This field applies only if each of the listed fields has one of the listed values. */
   readonly onlyWith: Readonly<Record<string, readonly string[]>>;
   readonly min?: number;
   readonly max?: number;
@@ -339,7 +352,7 @@ interface Unwrapped {
   readonly meta: FieldMeta;
 }
 
-/** What `.meta()` adds to an argument's schema. */
+/** The metadata that `.meta()` adds to an argument's schema. */
 interface FieldMeta {
   readonly title?: string | undefined;
   readonly description?: string | undefined;
@@ -351,7 +364,10 @@ interface FieldMeta {
   readonly onlyWith?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
-/** Removes defaults, lists and the like. Adds the metadata of inner layers, which `.default()` hides. */
+/**
+ * Unwraps optionals, defaults, arrays and pipes. It also collects the metadata of inner layers, which `.default()`
+ * hides.
+ */
 function unwrap(type: z.core.$ZodType): Unwrapped {
   let inner = type;
   let required = true;
@@ -406,7 +422,7 @@ function boundsOf(inner: z.core.$ZodType): Pick<FormField, 'min' | 'max'> {
   };
 }
 
-/** `--length` for a flag, the label for a positional argument. */
+/** Returns `--length` for a flag, or the label for a positional argument. */
 export function argumentName(field: FormField): string {
   return field.isPositional ? field.label : `--${field.flag}`;
 }
@@ -485,12 +501,18 @@ function checkApplicability(
   return { problems, missing };
 }
 
-/** `open`: not known yet. `because`: the field whose value excludes this one. */
+/**
+ * `open` means that it isn't known yet whether the field applies. `because` is the field whose value excludes this
+ * field.
+ */
 export type Applicability =
   | { readonly kind: 'fits' | 'open' }
   | { readonly kind: 'not-applicable'; readonly because: FormField; readonly is: RawValue };
 
-/** A field that depends on one that isn't applicable isn't applicable either. */
+/**
+ * Decides whether a field applies, given the other arguments. A field doesn't apply if a field that it depends on
+ * doesn't.
+ */
 export function applicabilityOf(
   field: FormField,
   given: RawArguments,
@@ -517,7 +539,7 @@ export function refusalForPastedKeys(given: RawArguments): Card | undefined {
   return undefined;
 }
 
-/** For Slack and the terminal, which only collect words and fields, and show cards. */
+/** The interface between the commands and the surfaces. Slack and the terminal only collect input and show cards. */
 export interface Dispatcher {
   readonly commands: readonly Command[];
   /** Parses words such as `secret rotate media/jellyfin`. Makes no request: it answers from caches. */
@@ -527,48 +549,54 @@ export interface Dispatcher {
     isQuoted?: (index: number) => boolean,
     commandNames?: CommandNames,
   ): ParseResult;
-  /** For the fields of a form. */
+  /** Like `parse`, for the fields of a submitted form. */
   parseFields(command: Command, given: RawArguments, actor: Actor): ParseResult;
   /**
-   * Saves a request that will change something, before it is acknowledged. Resolves with undefined if a
-   * replica has already received it. Throws if it can't be saved: then it isn't run.
+   * Saves a request that will change something, before the request is acknowledged. Resolves with undefined if a bot
+   * pod has already received it. Throws if it can't be saved, in which case it is not run.
    */
   receive(request: DispatchRequest): Promise<StoredRequest | undefined>;
   /**
-   * Keeps every replica from running a request that can't be handled here. False if another one has received
-   * it: that one answers. Throws what Leases throw.
+   * Prevents every bot pod from running a request that this pod can't handle. Returns false if another pod has
+   * already received the request and will answer it. Throws if the Lease can't be accessed.
    */
   refuse(request: Pick<DispatchRequest, 'actor' | 'replyTo' | 'deliveryId'>): Promise<boolean>;
-  /** Runs a request that another replica had received, as `run` does. */
+  /** Like `run`, for a request that another bot pod received. */
   resume(request: StoredRequest, signal: AbortSignal): Promise<Answer>;
   /**
-   * Never throws: errors become cards. Resolves with the card for the person who asked, or with an empty
-   * answer if this very request ran already.
+   * Runs a request. Never throws, because errors become cards. Resolves with the card for the requester, or with an
+   * empty answer if the same request has already run.
    */
   run(request: DispatchRequest): Promise<Answer>;
-  /** Suggestions for a field that match what was typed. Only what the actor may see. */
+  /** Returns the suggestions for a field that match the typed text, limited to what the actor may see. */
   choices(request: ChoicesRequest): Promise<readonly Choice[]>;
-  /** The one secret that a text names, if the actor may see it: `media/sonarr`. */
+  /** Returns the only secret that a text names, such as `media/sonarr`, if the actor may see it. */
   secretNamedIn(text: string, actor: Actor): string | undefined;
   readonly homes: Homes;
 }
 
-/** The page that each person has for themselves. */
+/** The personal home page of each user. */
 export interface Homes {
   /**
-   * What waits for them, what fails, and how Vault is. Throws not-permitted for who may see nothing; what can't be found out
-   * is a card.
+   * Builds the page: the user's tasks, failing secrets and the Vault status. Throws not-permitted if the user may not
+   * read anything. A section that can't be loaded becomes a warning card.
    */
   cards(actor: Actor, call: Call): Promise<readonly Card[]>;
-  /** Saves that somebody looks at theirs. Throws what Leases throw. */
+  /** Records that a user opened their home page. Throws if the Lease can't be accessed. */
   opened(person: string, call: Call): Promise<void>;
-  /** Who has looked at theirs lately, in any replica, and since when. Throws what Leases throw. */
+  /**
+   * Lists the users who recently opened their home page through any bot pod, and when. Throws if the Lease can't be
+   * accessed.
+   */
   seenLately(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
 }
 
 export type ParseResult =
   | { readonly kind: 'ready'; readonly command: Command; readonly given: RawArguments }
-  /** Something is missing or ambiguous: Slack shows a form with the rest filled in, a terminal the card. */
+  /**
+   * An argument is missing or ambiguous. Slack shows a form with the other arguments filled in, and a terminal shows
+   * the card.
+   */
   | {
       readonly kind: 'ask';
       readonly command: Command;
@@ -589,11 +617,14 @@ export interface DispatchRequest {
   readonly given: RawArguments;
   readonly actor: Actor;
   readonly replyTo: ReplyTarget;
-  /** Unique for each action of a person, and the same if delivered again (Slack: from the trigger id). */
+  /**
+   * Unique for each user action, and unchanged if the request is delivered again. For Slack it is derived from the
+   * trigger ID.
+   */
   readonly deliveryId: string;
   /** Ends the work when the process stops. */
   readonly signal: AbortSignal;
-  /** Asked right before an operation begins: with false, nothing is done. */
+  /** Called just before an operation starts. If it returns false, the operation doesn't start. */
   readonly beforeStart?: () => Promise<boolean>;
 }
 

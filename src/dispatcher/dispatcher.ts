@@ -1,3 +1,5 @@
+/** Runs commands for every surface, with the checks that all commands share. */
+
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
@@ -41,21 +43,21 @@ import { findChoices, findNamedSecret, parseCommand, resolveArguments } from './
 import { regenerateButton } from './regenerate.ts';
 import { visibleFacts } from './visible-facts.ts';
 
-/** The command's context, without what belongs to the request. */
+/** The parts of a command's context that don't depend on the request. */
 export interface DispatchOptions
   extends Omit<CommandContext, 'actor' | 'requestId' | 'replyTo' | 'call' | 'secrets' | 'rotations'> {
   readonly commands: readonly Command[];
   readonly records: RecordStore;
-  /** In milliseconds. */
+  /** The timeout for a command, in milliseconds. */
   readonly deadline?: number;
   readonly onEnd?: (ended: EndedCommand) => void;
 }
 
-/** What is counted of a command that was answered. */
+/** The data that metrics record about a finished command. */
 export interface EndedCommand {
   readonly command: string;
   readonly outcome: CardState;
-  /** Of the error that ended it. */
+  /** The code of the error that ended the command. */
   readonly code?: ErrorCode;
 }
 
@@ -70,8 +72,8 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
     });
   const rotations = new MetadataInventory(options);
   const reading = { commands: options.commands, secretsFor };
-  // A request can be delivered twice. Across replicas the operation's id prevents a second run.
-  // With `max` the room for all of them would be taken at once.
+  // A request can be delivered twice. This cache catches duplicates within a pod, and the operation ID catches them
+  // across pods. It uses `maxSize` because `max` would allocate memory for all entries up front.
   const deliveries = new LRUCache<string, true>({
     maxSize: 5_000,
     sizeCalculation: () => 1,
@@ -132,7 +134,9 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   };
 }
 
-/** Nobody is asked for more by a form whose button would refuse them. */
+/**
+ * Replaces a form with a refusal if the user lacks the permission, so that nobody fills in a form only to be refused.
+ */
 function onlyIfAllowed(
   { permissions }: Pick<DispatchOptions, 'permissions'>,
   actor: Actor,
@@ -148,7 +152,7 @@ function onlyIfAllowed(
   }
 }
 
-/** What is saved of a request. */
+/** The stored form of a request. */
 const Asked = z.object({
   command: z.string(),
   given: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.array(z.string())])),
@@ -186,7 +190,7 @@ async function runCommand(
         operations: {
           ...shared.operations,
           async start(operation) {
-            // The command may have gone on planning after another replica took over the request.
+            // Another bot pod may have taken over the request while the command was still planning.
             deadline.signal.throwIfAborted();
             if ((await request.beforeStart?.()) === false) throw notBegun(command);
             return shared.operations.start({
@@ -234,7 +238,7 @@ function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, 
   if (noSigningKey !== undefined && !isReadOnly(command)) throw noSigningKey;
 }
 
-/** The commands that people are told to go on with, by their names on a button. */
+/** Button labels for the commands that errors suggest. */
 const buttonLabels: Readonly<Record<string, string>> = {
   'secret adopt': 'Open a pull request',
   'secret set': 'Enter a value',
@@ -277,7 +281,7 @@ export function notBegun({ name }: Command): ChatelaineError {
   });
 }
 
-/** Begins with what the person asked for and did not get. */
+/** Builds an error card whose title says which request failed. */
 export function refusedCard(
   { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
   error: ChatelaineError,
@@ -296,7 +300,7 @@ export function refusedCard(
 
 const maxChoices = 5;
 
-/** What could have been meant, a button each. */
+/** Returns a button for each secret or key that the user may have meant. */
 function choicesOf(
   command: Command,
   given: RawArguments,
@@ -305,7 +309,7 @@ function choicesOf(
   const { candidates = [] } = error;
   if (candidates.length === 0) return undefined;
   if (isKnownError(error, 'no-such-secret')) {
-    // A suggestion by spelling never leads to a command that changes something.
+    // A spelling suggestion never runs a command that changes something.
     const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Look at '];
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
@@ -330,7 +334,7 @@ function reportAnswer(
 ): void {
   const outcome = (card ?? operationCard)?.state;
   log.info({ ...fields, outcome }, 'command ended');
-  // Without a card another replica answers it.
+  // An answer without a card means that another bot pod handles the request.
   if (outcome !== undefined) onEnd?.({ command: fields.command, outcome });
 }
 
@@ -343,12 +347,15 @@ function reportFailure({ log, onEnd }: Reporting, fields: CommandFields, error: 
   );
 }
 
-/** Eight characters, the same for the same delivery in every replica. */
+/** Derives an eight-character request ID, which is the same in every bot pod for the same delivery. */
 export function requestIdOf(deliveryId: string): string {
   return createHash('sha256').update(deliveryId).digest('hex').slice(0, 8);
 }
 
-/** Threat: an agent that answers for its person, and so locks an app out of its database. */
+/**
+ * Refuses a coding agent if the command requires a human.
+ * Threat: an agent confirms something on its user's behalf, and locks an app out of its database.
+ */
 function assertPersonAsks({ command, given, actor }: DispatchRequest): void {
   if (!isFromTerminal({ actor }, 'agent') || command.needsPerson?.(given) !== true) return;
   throw new ChatelaineError({
@@ -384,7 +391,7 @@ export interface AssertOptions {
   readonly permissions: Permissions;
 }
 
-/** Throws frozen if a freeze stops the command, and any error that keeps the freezes from being read. */
+/** Throws `frozen` if a freeze blocks the command. Also throws if the freezes can't be read. */
 export async function assertNotFrozen(
   { freezes, permissions }: AssertOptions,
   secrets: Secrets,
@@ -397,7 +404,7 @@ export async function assertNotFrozen(
   if (freeze !== undefined) throw frozenError(freeze, { permissions });
 }
 
-/** What the command touches, as far as its arguments tell. */
+/** Lists the namespaces, secrets and paths that the command affects, as far as its arguments show. */
 function touchedBy(secrets: Secrets, command: Command, args: unknown): Touched {
   const { target, properties } = args as { readonly target?: unknown; readonly properties?: unknown };
   if (typeof target !== 'string') return undefined;

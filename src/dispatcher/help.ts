@@ -1,3 +1,5 @@
+/** Generates help text from the command definitions. */
+
 import type { Card } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
 import { quoteWord } from '../core/text.ts';
@@ -20,7 +22,7 @@ export function helpFor(command: Command): Card {
   };
 }
 
-/** `/secret rotate SECRET [PROPERTIES…] [--length N]`. */
+/** Returns the usage line: `/secret rotate SECRET [PROPERTIES…] [--length N]`. */
 export function usageOf(command: Command): string {
   const fields = fieldsOf(command);
   const positional = command.positional
@@ -32,7 +34,7 @@ export function usageOf(command: Command): string {
   return [`/${command.name}`, ...positional, ...flags].join(' ');
 }
 
-/** What a person types to run the command with these arguments. */
+/** Returns the command line that runs the command with these arguments. */
 export function typedCommand(command: Command, given: RawArguments): CommandLine {
   const fields = fieldsOf(command);
   const words = (key: string): readonly string[] =>
@@ -67,7 +69,7 @@ export function describeField(field: FormField, fields: readonly FormField[]): s
   return `${field.hint}${listed}${where === '' ? '' : ` (${field.requiredIfApplicable ? 'needed' : 'only'} ${where})`}`;
 }
 
-/** `with --category certificate`; empty for a field that is always applicable. */
+/** Describes when a field applies, such as `with --category certificate`. Empty if it always applies. */
 export function describeConditions(field: FormField, fields: readonly FormField[]): string {
   const conditions = Object.entries(field.onlyWith).map(([key, choices]) => {
     const lead = fields.find((each) => each.key === key);
@@ -77,13 +79,13 @@ export function describeConditions(field: FormField, fields: readonly FormField[
   return conditions.join(' and ');
 }
 
-/** All commands, or those that begin with a word (`secret`). */
+/** Lists all commands, or only those that start with a given word, such as `secret`. */
 export function helpOverview(commands: readonly Command[], first?: string): Card {
   const shown = commands.filter((command) => first === undefined || command.name.startsWith(`${first} `));
   return {
     state: 'info',
     title: first === undefined ? 'What Chatelaine can do' : `What /${first} can do`,
-    // No table: on a phone nearly every line of it would be cut.
+    // Fields are used instead of a table, because a phone would truncate nearly every table row.
     fields: shown.map((command) => ({ label: `/${command.name}`, value: command.summary })),
     lines: [
       [

@@ -1,3 +1,5 @@
+/** Builds each user's home page. */
+
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
@@ -36,10 +38,13 @@ export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
   readonly clock: Clock;
 }
 
-/** A page that is looked at for longer says when it was made. */
+/** How long a page is kept up to date after it was opened. After that, the page shows when it was built. */
 const openMs = 30 * 60_000;
 
-/** All of them together stay within Slack's limit of about a hundred a minute. */
+/**
+ * Limits the pages that are kept up to date, so that their updates stay within the Slack limit of about a hundred a
+ * minute.
+ */
 const maxOpen = 12;
 
 const maxAttempts = 5;
@@ -50,14 +55,17 @@ const OpenHomes = z
 
 type OpenHomes = z.infer<typeof OpenHomes>;
 
-/** Every replica hears of some of them; the leader keeps all of them up to date. */
+/**
+ * The record of recently opened pages. Any bot pod may be told that a page was opened, but the leader updates them
+ * all.
+ */
 export const openHomes: RecordKind<OpenHomes> = {
   role: 'open-homes',
   schema: OpenHomes,
   replacesUnsigned: true,
 };
 
-/** A person's own page: what waits for them, what fails, and how Vault is. It has nothing that they may not see. */
+/** A home page shows the user's tasks, failing secrets and the Vault status. It includes only what the user may see. */
 export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #records: Records<OpenHomes>;
@@ -108,7 +116,7 @@ export class HomePages implements Homes {
         this.#frozenCards(),
       ].map((part) => part.catch(unknownCards)),
     );
-    // The worst news comes first; that Vault is well, last.
+    // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
     const isWell = vault.every(({ state }) => state === 'success');
     const now = isWell ? [...rest.flat(), ...vault] : [...vault, ...rest.flat()];
     return [...now, ...(await this.#latestCards(actor, call).catch(unknownCards))];
@@ -160,7 +168,7 @@ export class HomePages implements Homes {
     ];
   }
 
-  /** What anybody does here. The first ones open a form. */
+  /** Returns buttons for the common commands that the user may run. Each opens a form. */
   #starts(actor: Actor): readonly Action[] {
     const { permissions, gitops } = this.#options;
     const starts: readonly (Action & { readonly may: Permission })[] = [
@@ -191,7 +199,10 @@ export class HomePages implements Homes {
     ];
   }
 
-  /** Somebody else approves a proposal, and who asked for it merges it. */
+  /**
+   * Returns the user's task for an open pull request. Someone other than the requester approves it, and the requester
+   * merges it.
+   */
   #reviewOf({ progress, actor: requester }: ProposalRecord, actor: Actor): readonly Task[] {
     const isOwn = requester.id === actor.id;
     if (['done', 'skipped'].includes(progress.approval?.state ?? ''))
@@ -200,7 +211,7 @@ export class HomePages implements Homes {
     return mayApprove ? reviewTask(progress, 'Approve', [' Asked by ', { person: requester }, '.']) : [];
   }
 
-  /** Of what the person could rotate. `note`: why there may be more. */
+  /** Lists the overdue rotations that the user may perform. `note` explains why the list may be incomplete. */
   async #overdueTasks(
     actor: Actor,
     call: Call,
@@ -219,7 +230,7 @@ export class HomePages implements Homes {
     if (own.length > maxSurveyed)
       return { tasks: [], note: ['Overdue rotations: ', { code: '/secret list --overdue' }] };
     const unknown = { tasks: [], note: 'Whether rotations are overdue isn’t known.' };
-    // Its replicas answer while it is sealed; its secrets don't.
+    // A sealed Vault still reports its status, but its secrets can't be read.
     if (describeOutage(await this.#replicas()) !== undefined)
       return own.length === 0 ? { tasks: [] } : unknown;
     try {
@@ -259,7 +270,7 @@ export class HomePages implements Homes {
     ];
   }
 
-  /** The last things that anybody did. */
+  /** Shows the most recent changes by any user. */
   async #latestCards(actor: Actor, call: Call): Promise<readonly Card[]> {
     const { permissions, rotations, secretsFor, freezes } = this.#options;
     const visible = secretsFor(actor).all();
@@ -302,7 +313,7 @@ export class HomePages implements Homes {
           lines: ['Who froze them can’t be read.'],
         },
       ];
-    // No duration: the page would change all the time.
+    // Show the start time instead of a duration, which would change the page constantly.
     return frozen.freezes.map(({ scope, since, by, reason }) => ({
       state: 'warning',
       title: `${describeWritesFirst(scope)} are frozen`,
@@ -311,7 +322,7 @@ export class HomePages implements Homes {
   }
 }
 
-/** For a list that leaves out unsigned or unreadable records. */
+/** Returns the note for a list that leaves out unsigned or unreadable records. */
 export function rejectedRecordsNote(amount: number): Text {
   return [
     `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
@@ -320,7 +331,7 @@ export function rejectedRecordsNote(amount: number): Text {
   ];
 }
 
-/** In place of a part that can't be made now. Throws any other error. */
+/** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
 function unknownCards(error: unknown): readonly Card[] {
   if (!isKnownError(error)) throw error;
   const { title, lines } = errorCard(error);
@@ -352,7 +363,7 @@ function overdueTask(each: OverdueRotation): Task {
   };
 }
 
-/** Something that a person can do now. */
+/** Something that the user can do now. */
 interface Task {
   readonly text: Text;
   readonly action?: Action;
@@ -376,7 +387,7 @@ const maxFailures = 5;
 
 const maxLatest = 10;
 
-/** Each path is a request to Vault, once a minute. With more, `/secret list --overdue` tells. */
+/** Each path costs one Vault request a minute. A user who has more secrets is referred to `/secret list --overdue`. */
 const maxSurveyed = 300;
 
 type Ask<T> = () => Promise<T>;
@@ -385,7 +396,7 @@ const sharedMs = 2_000;
 
 const askTimeoutMs = 5_000;
 
-/** One answer for all pages that are made within two seconds. */
+/** Caches a read, so that all pages built within two seconds share one result. */
 function shared<T>(clock: Clock, ask: (call: Call) => Promise<T>): Ask<T> {
   let last: { readonly began: number; readonly answer: Promise<T> } | undefined;
   return () => {
@@ -400,20 +411,23 @@ function shared<T>(clock: Clock, ask: (call: Call) => Promise<T>): Ask<T> {
 export interface Happened {
   /** ISO 8601 */
   readonly at: string;
-  /** An actor's id; undefined if it isn't recorded. */
+  /** The actor's ID, or undefined if it wasn't recorded. */
   readonly by: string | undefined;
-  /** `wrote v8 of media/jellyfin` */
+  /** The action, such as `wrote v8 of media/jellyfin`. */
   readonly what: string;
 }
 
 export interface Evidence {
-  /** Of secrets that the actor may see. */
+  /** The versions of the secrets that the actor may see. */
   readonly versions: readonly DatedVersion[];
   readonly proposals: readonly ProposalRecord[];
   readonly frozen: FreezeStatus;
 }
 
-/** Who did what, newest first: read from what Vault and the cluster keep, so it also has what others did. */
+/**
+ * Lists who did what, newest first. The list comes from data in Vault and the cluster, so it includes changes made
+ * outside the bot.
+ */
 export function listActivity(
   { versions, proposals, frozen }: Evidence,
   permissions: Permissions,

@@ -1,6 +1,6 @@
-/*
- * Commands, flags and buttons of earlier releases, and what they mean today. Scripts and old Slack messages still use them,
- * so no row is ever removed. Help doesn't list them.
+/**
+ * Maps the commands, flags and buttons of earlier releases to their current equivalents. Scripts and old Slack
+ * messages still use them, so no entry is ever removed. The help doesn't list them.
  */
 
 const commands: ReadonlyMap<string, string> = new Map([['vault attest', 'vault confirm']]);
@@ -38,7 +38,7 @@ export function currentCommandName(name: string): string {
   return commands.get(name) ?? name;
 }
 
-/** `flag` is without its dashes. */
+/** Looks up a renamed flag. Pass `flag` without its dashes. */
 export function findRenamedFlag(command: string, flag: string): RenamedFlag | undefined {
   return flags.get(`${command} --${flag}`);
 }

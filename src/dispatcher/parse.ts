@@ -1,3 +1,5 @@
+/** Resolves typed words or form fields to a command with its arguments. */
+
 import type { Card } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
@@ -35,7 +37,7 @@ export interface ParseOptions {
   readonly commandNames?: CommandNames;
 }
 
-/** Returns a command with its arguments, or the help or refusal that answers the words. Makes no request. */
+/** Returns a command with its arguments, or else a help card or a refusal. Makes no network request. */
 export function parseCommand(
   options: ParseOptions,
   words: readonly string[],
@@ -58,7 +60,7 @@ function isHelp(word: string): boolean {
   return word === 'help' || word === '--help';
 }
 
-/** `help`, or `help secret rotate` from a terminal, where the slash command doesn't supply the first word. */
+/** Handles `help`, and `help secret rotate` in a terminal, where no slash command supplies the first word. */
 function readOverallHelp(options: ParseOptions, words: readonly string[]): ParseResult {
   const { commands } = options;
   const [family, ...rest] = words;
@@ -68,7 +70,7 @@ function readOverallHelp(options: ParseOptions, words: readonly string[]): Parse
   return readHelp(options, family, rest);
 }
 
-/** A suggestion by spelling never leads to a command that changes something. */
+/** Reports an unknown command. Only read-only commands are suggested, so that a typo never leads to a change. */
 function unknownCommand(
   { commands, commandNames = {} }: ParseOptions,
   words: readonly string[],
@@ -207,13 +209,13 @@ function fieldLabel({ label }: FormField): string {
   return label;
 }
 
-/** As the schema has read it: `Jellyfin` as `jellyfin`. */
+/** Returns the target as the schema normalised it: `Jellyfin` becomes `jellyfin`. */
 function tidiedTarget(args: unknown): RawArguments {
   const { target } = args as { readonly target?: unknown };
   return typeof target === 'string' ? { target } : {};
 }
 
-/** Gives a secret its full name, however it was named. */
+/** Replaces the target with the secret's full name, or asks the user to choose if the name is ambiguous. */
 function lookUpTarget(
   options: ParseOptions,
   command: Command,
@@ -241,7 +243,10 @@ function lookUpTarget(
   }
 }
 
-/** The one secret that a text names in full, or else by its name alone. Undefined if it names none, or several. */
+/**
+ * Finds the secret that a text names, preferring `namespace/name` to a bare name. Returns undefined unless exactly
+ * one secret matches.
+ */
 export function findNamedSecret(text: string, secrets: Secrets): string | undefined {
   const all = secrets.all();
   const inFull = all.filter((each) => hasName(text, formatObjectName(each)));
@@ -250,7 +255,7 @@ export function findNamedSecret(text: string, secrets: Secrets): string | undefi
   return only === undefined || named.length > 1 ? undefined : formatObjectName(only);
 }
 
-/** Whether a name is in a text, and isn't just a part of another one. */
+/** Whether the text contains the name as a whole, rather than as part of a longer name. */
 function hasName(text: string, name: string): boolean {
   for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1)) {
     const isWhole = !/[\w.-]/.test(text.charAt(at - 1)) && !/[\w-]/.test(text.charAt(at + name.length));
@@ -287,7 +292,7 @@ async function optionsFor(
   return fieldsOf(request.command).find((each) => each.key === request.field)?.choices ?? [];
 }
 
-/** After an ambiguous name, only the secrets with that name. */
+/** Lists the secrets to choose from. If the user gave an ambiguous name, it lists only the secrets with that name. */
 function targets({ given, field, typed }: ChoicesRequest, secrets: Secrets): readonly string[] {
   const all = secrets.all();
   const bare = given[field];

@@ -1,10 +1,10 @@
+/** Builds the result facts that several read-only commands share. */
+
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry } from '../core/result.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
 import type { Cluster } from '../ports/cluster.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
-
-/* The facts that several read-only commands put in their results. */
 
 export function externalSecretFacts(secret: SyncedSecret): ResultEntry<'externalSecrets'> {
   return {

@@ -1,9 +1,12 @@
+/**
+ * Reports on signed records for read-only commands. A terminal without a signing key can't check these records, and
+ * says so.
+ */
+
 import type { Text } from '../core/card.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { freezeLines } from '../freeze/status-lines.ts';
 import type { CommandContext } from './command.ts';
-
-/* What read-only commands report about signed records, including that a terminal without a key can't check them. */
 
 const recordNames = {
   freezes: 'freezes',
@@ -22,7 +25,7 @@ export function uncheckedLines(sources: readonly SignedSource[]): readonly strin
 
 export interface FreezeReport {
   readonly lines: readonly Text[];
-  /** Undefined if they could not be read or verified. */
+  /** Undefined if the freezes could not be read or verified. */
   readonly freezes: ResultFacts['freezes'];
 }
 

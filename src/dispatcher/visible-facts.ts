@@ -1,3 +1,5 @@
+/** Hides the parts of a result that the caller may not see. */
+
 import { isKnownError } from '../core/errors.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';

@@ -9,11 +9,9 @@ import type { Card } from './core/card.ts';
 import { errorCard } from './core/card.ts';
 import { isKnownError } from './core/errors.ts';
 import type { Actor } from './core/names.ts';
-import { PropertyName, VaultPath } from './core/names.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';
 import type { Operations } from './engine/operation.ts';
 import type { RecordStore } from './engine/records.ts';
-import { start } from './engine/start.ts';
 import type { Freezes } from './freeze/store.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import type { GitHost } from './ports/git-host.ts';
@@ -21,10 +19,9 @@ import type { ReplyTarget, ThreadedSurface } from './ports/surface.ts';
 import { defaultApplyTimeoutMs } from './proposals/proposal.ts';
 import type { ProposalServices } from './proposals/services.ts';
 import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
-import { rotateBatch } from './rotation/batch.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
-import { MetadataInventory, readerOf } from './rotation/inventory.ts';
-import { stateOfDue } from './rotation/schedule.ts';
+import { MetadataInventory } from './rotation/inventory.ts';
+import { startDueRotations } from './rotation/schedule.ts';
 import { findMissingProperties } from './secrets/select-properties.ts';
 import type { Watch, WatchOptions } from './watch.ts';
 import { startWatch } from './watch.ts';
@@ -140,20 +137,10 @@ async function rotateDue(
   { due, by, night, place }: DueRotations,
 ): Promise<Card | undefined> {
   const requestId = requestIdOf(`${night} ${by}`);
-  const all = due.map(({ role, ...each }) =>
-    role === undefined
-      ? {
-          path: VaultPath.parse(each.path),
-          target: readerOf(each),
-          property: PropertyName.parse(each.property),
-        }
-      : { role, target: readerOf(each) },
-  );
-  const since = new Date(clock.now()).toISOString();
-  const state = stateOfDue(all, { since, settings: loaded.configuration.limits });
   try {
     const actor = await checkMember(by);
-    await start({ operations, actor, requestId, replyTo: place }, rotateBatch, state);
+    const settings = loaded.configuration.limits;
+    await startDueRotations({ operations, actor, requestId, replyTo: place, clock, settings }, due);
     return undefined;
   } catch (error) {
     if (!isKnownError(error)) throw error;

@@ -2,16 +2,21 @@
 
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
-import { PropertyName } from '../core/names.ts';
+import { PropertyName, VaultPath } from '../core/names.ts';
 import type { DailyHours } from '../core/time.ts';
 import { isWithin, localTime } from '../core/time.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
+import type { RequestContext } from '../engine/operation.ts';
 import type { RecordKind } from '../engine/records.ts';
+import type { StartContext } from '../engine/start.ts';
+import { start } from '../engine/start.ts';
+import { rotateBatch } from './batch.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import type { Rotation } from './batch-state.ts';
 import { BatchState, isRoleItem, maxPaths } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
+import { readerOf } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
 
@@ -104,4 +109,22 @@ export function stateOfDue(
     since,
     settings: { ...settings },
   };
+}
+
+/** Rotates the overdue values as one batch, with the actor's permissions. */
+export async function startDueRotations(
+  context: StartContext & Pick<RequestContext, 'clock' | 'settings'>,
+  due: readonly OverdueRotation[],
+): Promise<void> {
+  const all = due.map(({ role, ...each }) =>
+    role === undefined
+      ? {
+          path: VaultPath.parse(each.path),
+          target: readerOf(each),
+          property: PropertyName.parse(each.property),
+        }
+      : { role, target: readerOf(each) },
+  );
+  const since = new Date(context.clock.now()).toISOString();
+  await start(context, rotateBatch, stateOfDue(all, { since, settings: context.settings }));
 }

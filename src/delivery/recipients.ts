@@ -76,7 +76,7 @@ function readsOf(
 }
 
 /** Whether one of these properties can be in the keys of the Secret that a workload takes. */
-export function mayConsume(
+function mayConsume(
   { workload: { keys }, reader }: Consumer,
   path: VaultPath,
   properties: readonly PropertyName[],

@@ -7,7 +7,7 @@ import { KeyChoice } from './nested-keys.ts';
 import { SetByHandState, SetState } from './set-state.ts';
 import { versionCard } from './version-cards.ts';
 
-export const cardWords = { doing: 'Setting', done: 'set', retryVerb: 'set' };
+const cardWords = { doing: 'Setting', done: 'set', retryVerb: 'set' };
 
 export function setCard(state: SetState, status: OperationStatus): Card {
   return versionCard(state, status, {

@@ -1,10 +1,7 @@
 /** Builds the bot's configuration for the playground's homelab. */
 
-import { randomInt } from 'node:crypto';
-import { createSocket } from 'node:dgram';
-import { type EventEmitter, once } from 'node:events';
-import { createServer } from 'node:net';
 import { permissionNames } from '../src/permissions/permissions.ts';
+import { freePort } from './free-port.ts';
 import { accounts } from './git-host/seed.ts';
 import { channels, people } from './slack/seed.ts';
 
@@ -98,38 +95,4 @@ export const aloneOnHost = {
 export async function pageOnLoopback(): Promise<{ readonly web: object }> {
   const [health, page] = [await freePort(), await freePort()];
   return { web: { port: health, page: { port: page, publicUrl: `http://127.0.0.1:${page}` } } };
-}
-
-/** This range lies below the ephemeral ports of Linux, macOS and Windows. */
-const defaultPortRange = { first: 16_000, end: 30_000 };
-
-/**
- * Reserves a port for a server that starts later or restarts. This process holds the UDP port with the same number as
- * a lock, so no other caller gets the port until this process exits. The port is even, because Vault also uses the
- * next one.
- */
-export async function freePort({ first, end } = defaultPortRange): Promise<number> {
-  const count = (end - first) / 2;
-  const start = randomInt(count);
-  for (let step = 0; step < count; step += 1) {
-    const port = first + 2 * ((start + step) % count);
-    const lock = createSocket('udp4').unref();
-    if ((await listens(lock.bind(port, '127.0.0.1'))) && (await isUnused(port))) return port;
-    lock.close();
-  }
-  throw new Error(`no port from ${first} to ${end} is free`);
-}
-
-async function isUnused(port: number): Promise<boolean> {
-  const server = createServer().listen(port, '127.0.0.1');
-  if (!(await listens(server))) return false;
-  await once(server.close(), 'close');
-  return true;
-}
-
-function listens(socket: EventEmitter): Promise<boolean> {
-  return once(socket, 'listening').then(
-    () => true,
-    () => false,
-  );
 }

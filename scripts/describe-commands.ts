@@ -1,7 +1,9 @@
 /** Generates docs/commands.md. */
 
 import { commands } from '../commands/index.ts';
-import { type Command, type FormField, fieldsOf } from '../src/dispatcher/command.ts';
+import type { Command } from '../src/dispatcher/command.ts';
+import type { FormField } from '../src/dispatcher/fields.ts';
+import { fieldsOf } from '../src/dispatcher/fields.ts';
 import { describeConditions, usageOf } from '../src/dispatcher/help.ts';
 
 /** Returns the help for every command, built from the same schemas as the argument parser and the modals. */

@@ -13,7 +13,7 @@ import type { Configuration } from './config/schema.ts';
 import type { Clock } from './core/clock.ts';
 import { ChatelaineError } from './core/errors.ts';
 import type { Log } from './core/log.ts';
-import { fillSecretPath } from './core/names.ts';
+import { fillSecretPath } from './core/path-templates.ts';
 import { RecordStore } from './engine/records.ts';
 import type { KubernetesAdapter } from './integrations/connect.ts';
 import { connectKubernetes } from './integrations/connect.ts';

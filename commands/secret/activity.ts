@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import { count } from '../../src/core/text.ts';
 import { dayMs, parseDuration } from '../../src/core/time.ts';
+import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/activity.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/home.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import { PropertyName } from '../../src/core/names.ts';
-import { defineCommand, reasonArgument, secretTarget } from '../../src/dispatcher/command.ts';
+import { reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { PostgresUser } from '../../src/proposals/database-login.ts';
 import { planAdoption } from '../../src/proposals/plan-adoption.ts';
 import { planDualLoginAdoption } from '../../src/proposals/plan-dual-login.ts';

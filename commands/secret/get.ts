@@ -1,7 +1,8 @@
 /** `secret get`: tells users how to read a value with their own Vault login. */
 
 import { z } from 'zod';
-import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
+import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 
 /** New users try this command first. The bot has no permission to read values, so it can only give instructions. */

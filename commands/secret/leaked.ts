@@ -1,7 +1,8 @@
 /** `secret leaked`: replaces every value in a scope after a leak. */
 
 import { z } from 'zod';
-import { defineCommand, reasonArgument } from '../../src/dispatcher/command.ts';
+import { reasonArgument } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { answerMany } from '../../src/rotation/batch.ts';
 

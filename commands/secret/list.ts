@@ -1,23 +1,20 @@
 /** `secret list`: lists the secrets that the user may see. */
 
 import { z } from 'zod';
-import type { Card, Table, Text } from '../../src/core/card.ts';
-import { lazyRows, mentionActor } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { lazyRows } from '../../src/core/card.ts';
 import { formatObjectName, Namespace } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
-import { count, plural } from '../../src/core/text.ts';
-import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { reportFreezes, uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { describeOutage } from '../../src/incidents/seal-wording.ts';
-import { pathsOf } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
-import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
-import { overdueName } from '../../src/rotation/inventory.ts';
+import type { RotationReport } from '../../src/rotation/inventory.ts';
+import { overdueCard, rowOf, summaryOf, tableWithPaths, withOutage } from './list-cards.ts';
 
 /** The list comes from the cache. Vault is only asked for the status of its nodes, unless `--overdue` is given. */
 export const list = defineCommand({
@@ -85,53 +82,11 @@ export const list = defineCommand({
   },
 });
 
-/** Makes a Vault outage the card's title, because it matters more than the list. */
-function withOutage(card: Card, outage: string, summary: string): Card {
-  return {
-    ...card,
-    state: 'warning',
-    title: outage,
-    lines: [`Apps keep what they have. When last synced: ${summary}.`, ...(card.lines ?? [])],
-    actions: [{ label: 'Vault status', command: 'vault status' }],
-  };
-}
-
 function failingFirst(
   all: readonly SyncedSecret[],
   notReady: readonly SyncedSecret[],
 ): readonly SyncedSecret[] {
   return notReady.length === 0 ? all : [...notReady, ...all.filter(({ ready }) => ready.status === 'True')];
-}
-
-function summaryOf(
-  all: readonly SyncedSecret[],
-  { notReady, waiting }: { readonly notReady: number; readonly waiting: number },
-  namespace: Namespace | undefined,
-): string {
-  const where = namespace === undefined ? '' : ` in ${namespace}`;
-  if (all.length === 0) return `You can see no secret${where}`;
-  const secrets = `${count(all.length, 'secret')}${where}`;
-  if (notReady > 0)
-    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, ${waiting} ${plural(waiting, 'waits', 'wait')} for a value`}`;
-  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'waits', 'wait')} for a value`;
-  return all.length === 1 ? `The only secret${where} is Ready` : `All ${secrets} are Ready`;
-}
-
-function overdueCard({ overdue, checked, unreadable, why }: RotationReport, now: number): Card {
-  return {
-    state: unreadable > 0 ? 'warning' : 'info',
-    title:
-      checked === 0 && unreadable > 0
-        ? 'Whether rotations are overdue is not known'
-        : overdue.length === 0
-          ? 'No rotation is overdue'
-          : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
-    lines: [
-      ...overdue.map((each): Text => lineOf(each, now)),
-      ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
-    ],
-    details: [`Looked at ${count(checked, 'path')}.`],
-  };
 }
 
 function overdueFacts(
@@ -151,29 +106,4 @@ function overdueFacts(
       dueAt: due,
     })),
   };
-}
-
-function tableWithPaths(
-  shown: readonly SyncedSecret[],
-  waiting: readonly SyncedSecret[],
-  mount: string,
-): Table {
-  return {
-    columns: ['Secret', 'State', `Path in ${mount}`],
-    rows: shown.map((each) => [...rowOf(each, waiting), pathsOf(each).join(', ') || 'by search']),
-  };
-}
-
-function lineOf(each: OverdueRotation, now: number): Text {
-  const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
-  return [
-    `${each.property === undefined ? '' : `${each.property} of `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
-    ...by,
-  ];
-}
-
-function rowOf(secret: SyncedSecret, waiting: readonly SyncedSecret[]): readonly string[] {
-  const { status, reason } = secret.ready;
-  const state = status === 'True' ? 'Ready' : waiting.includes(secret) ? 'waits for its value' : reason;
-  return [formatObjectName(secret), state];
 }

@@ -1,12 +1,12 @@
 /** `secret new`: opens a pull request that creates a secret, or adds keys to an existing one. */
 
 import { z } from 'zod';
-import type { Answer, Card } from '../../src/core/card.ts';
-import type { ChatelaineError } from '../../src/core/errors.ts';
+import type { Answer } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
+import { reasonArgument, typedName } from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
-import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { startApply } from '../../src/proposals/apply.ts';
 import { askForValues } from '../../src/proposals/bootstrap-values.ts';
@@ -25,6 +25,7 @@ import {
   valueSourceKinds,
   valueSources,
 } from '../../src/secrets/sources.ts';
+import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
   bootstrap: 'in Git, encrypted for the cluster: what it needs before Vault works',
@@ -206,35 +207,6 @@ export const newSecret = defineCommand({
     }
   },
 });
-
-type NewSecretArguments = Readonly<Record<string, string | number | readonly string[] | undefined>> & {
-  readonly target: string;
-  readonly properties: readonly string[];
-  readonly reason?: string | undefined;
-};
-
-/** Each button repeats the command with one of the paths. */
-function choosePathCard(
-  { candidates = [], wrong }: ChatelaineError,
-  { target, properties, reason, ...flags }: NewSecretArguments,
-): Card {
-  const flagWords = Object.entries<NewSecretArguments[string]>({ ...flags, path: undefined }).flatMap(
-    ([name, value]) => [value].flat().flatMap((each) => (each === undefined ? [] : [`--${name} ${each}`])),
-  );
-  // `--reason` consumes every word up to the next flag. So it comes last, with quotes and leading dashes removed.
-  const text = (reason ?? '').replace(/["“”„]|(?<=^|\s)[-–—]+(?=\p{L})/gu, '');
-  const why = text === '' ? [] : [`--reason ${text}`];
-  const words = [target, ...properties, ...flagWords];
-  return {
-    state: 'info',
-    title: `Which path of ${target} should have ${properties.join(', ')}?`,
-    lines: [`${wrong}.`, 'Nothing changed yet.'],
-    actions: candidates.slice(0, 5).map((path) => ({
-      label: path,
-      command: ['secret new', ...words, `--path ${path}`, ...why].join(' '),
-    })),
-  };
-}
 
 /** Adds keys to an existing secret. Their values are written after the merge, or now if Git already has the keys. */
 async function addToExisting(

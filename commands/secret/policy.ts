@@ -1,13 +1,14 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
-import type { Card, Text } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { say, suggest } from '../../src/core/message.ts';
 import type { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { count, plural } from '../../src/core/text.ts';
+import { plural } from '../../src/core/text.ts';
+import { secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
-import { defineCommand, secretProperties, secretTarget } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
@@ -19,12 +20,13 @@ import {
   isConfirmedRotatable,
   locations,
   locationsPatch,
-  locationWords,
   readLocations,
 } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { assertUnprotected } from '../../src/secrets/protection.ts';
 import { parseDays, rotationPolicyPatch } from '../../src/secrets/rotation-policy.ts';
+import type { Policy } from './policy-cards.ts';
+import { everyLines, locationLines, titleOf, undoLines } from './policy-cards.ts';
 
 const args = z
   .object({
@@ -252,47 +254,4 @@ function notByItself(
     state: 'Nothing changed.',
     next,
   });
-}
-
-/** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
-function undoLines(
-  target: string,
-  unknown: readonly PropertyName[],
-  every: string | undefined,
-): readonly Text[] {
-  if (every === undefined || every === 'never') return [];
-  return [['If that was a slip: ', { code: `/secret policy ${target} ${unknown.join(' ')} --every never` }]];
-}
-
-interface Policy {
-  readonly location: Location | undefined;
-  readonly every: string | undefined;
-  readonly auto?: boolean | undefined;
-}
-
-function titleOf(what: string, { location, every, auto }: Policy): string {
-  if (every === undefined) return `${what}: ${location === undefined ? '' : locationWords[location]}`;
-  if (every === 'never') return `${what} has no rotation policy now`;
-  const days = count(parseDays(every) ?? 0, 'day');
-  return auto === true ? `${what} rotates itself every ${days}` : `${what} is to be rotated every ${days}`;
-}
-
-function everyLines(every: string | undefined, auto = false): readonly Text[] {
-  if (every === undefined || every === 'never') return [];
-  return [
-    auto
-      ? 'The bot does it in the night after it is due, and reports it here.'
-      : 'You are reminded when it is overdue. With --auto the bot rotates it.',
-  ];
-}
-
-function locationLines(location: Location | undefined): readonly Text[] {
-  if (location === undefined) return [];
-  if (location === 'encryption-key')
-    return ['Chatelaine will never rotate it, including in bulk, after a leak or on a schedule.'];
-  return [
-    location === 'vault-only'
-      ? 'One command rotates it.'
-      : 'It can’t be rotated from here: a new value in Vault alone would lock the app out.',
-  ];
 }

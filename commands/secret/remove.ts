@@ -1,13 +1,13 @@
 /** `secret remove`: opens a pull request that removes a secret or some of its keys. */
 
 import { z } from 'zod';
-import type { Card } from '../../src/core/card.ts';
-import { formatObjectName, PropertyName, VaultPath } from '../../src/core/names.ts';
-import { defineCommand, reasonArgument, typedName } from '../../src/dispatcher/command.ts';
+import { PropertyName, VaultPath } from '../../src/core/names.ts';
+import { reasonArgument, typedName } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { categories } from '../../src/proposals/manifests/manifests.ts';
-import { planRemoval, type Removal } from '../../src/proposals/plan-removal.ts';
-import { proposalSubject } from '../../src/proposals/proposal.ts';
+import { planRemoval } from '../../src/proposals/plan-removal.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
+import { previewCard } from './remove-cards.ts';
 
 export const remove = defineCommand({
   name: 'secret remove',
@@ -56,39 +56,3 @@ export const remove = defineCommand({
     return { operationCard };
   },
 });
-
-function previewCard({ state, workloads }: Removal, path: VaultPath | undefined): Card {
-  const { progress, files } = state;
-  const words = [progress.target, ...progress.properties].join(' ');
-  const category = progress.category === 'application' ? '' : ` --category ${progress.category}`;
-  const where = path === undefined ? '' : ` --path ${path}`;
-  return {
-    state: 'info',
-    title: `Remove the secret ${proposalSubject(progress)}? Nothing has changed yet`,
-    fields: [
-      { label: 'Removes', value: `${progress.kind} ${progress.target}` },
-      { label: 'In Git', value: files.map(({ path }) => path).join(', ') },
-      {
-        label: 'In Vault',
-        value:
-          progress.where === undefined
-            ? 'nothing is deleted'
-            : `${progress.where}: deleted after the merge, and a person can bring it back`,
-      },
-      {
-        label: 'Used by',
-        value:
-          workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ') ||
-          'nothing that is seen',
-      },
-    ],
-    lines: progress.notes,
-    actions: [
-      {
-        label: 'Open a pull request',
-        command: `secret remove ${words}${category}${where} --confirm`,
-        style: 'danger',
-      },
-    ],
-  };
-}

@@ -2,12 +2,8 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/card.ts';
-import {
-  defineCommand,
-  reasonArgument,
-  secretProperties,
-  secretTarget,
-} from '../../src/dispatcher/command.ts';
+import { reasonArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { createFirstValueCheck } from '../../src/proposals/first-values.ts';

@@ -6,13 +6,9 @@ import type { Answer } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { touchedFields } from '../../src/delivery/cards.ts';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
+import { reasonArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
-import {
-  defineCommand,
-  reasonArgument,
-  secretProperties,
-  secretTarget,
-} from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';

@@ -2,7 +2,8 @@
 
 import { z } from 'zod';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
-import { defineCommand, secretTarget } from '../../src/dispatcher/command.ts';
+import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
 import { planSync, sync as syncOperation } from '../../src/secrets/sync.ts';

@@ -2,15 +2,12 @@
 
 import { z } from 'zod';
 import type { Card } from '../../src/core/card.ts';
-import { formatWords } from '../../src/core/card.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
-import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
-import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
-import type { Freeze, Thawed } from '../../src/freeze/state.ts';
+import { thawCommand } from '../../src/freeze/frozen-error.ts';
+import type { Thawed } from '../../src/freeze/state.ts';
 import { freezeLine } from '../../src/freeze/status-lines.ts';
-import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
 import {
   describeWrites,
   describeWritesFirst,
@@ -18,6 +15,7 @@ import {
   FreezeScope,
   parseScope,
 } from '../../src/permissions/freeze-scope.ts';
+import { clearedCard, nameOf, noneCard, overlaps, unreadableCard } from './thaw-cards.ts';
 
 /** Operations that the freeze stopped don't resume. Their cards say how to run them again. */
 export const thaw = defineCommand({
@@ -71,53 +69,5 @@ async function doneCard({ freezes, clock }: CommandContext, { freeze, at }: Thaw
       ? {}
       : { actions: [{ label: 'Thaw that, too', command: thawCommand(overlapping.scope) }] }),
     details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: “${freeze.reason}”.`]],
-  };
-}
-
-/** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
-function overlaps(one: FreezeScope, other: FreezeScope): boolean {
-  const [first = '', second = ''] = [one, other].map((scope) => scope.split('/')[0]);
-  return [one, other].includes(everything) || first === second || `${first}${second}`.includes('*');
-}
-
-function nameOf(scope: FreezeScope): string {
-  return scope === everything ? 'everything' : scope;
-}
-
-function clearedCard(rejected: RejectedRecord): Card {
-  return {
-    state: 'warning',
-    title: 'All secret changes are allowed again',
-    lines: [
-      'Lifted an unsigned record of freezes. If you still need one of them, freeze it again.',
-      ...unsignedFreezeLines(rejected),
-    ],
-    details: [
-      `The unsigned text is kept in the annotations of the Lease ${rejected.lease.name}.`,
-      'Unless an older version wrote it, find out who did: only the bot should write Leases in its namespace.',
-    ],
-  };
-}
-
-function unreadableCard(rejected: RejectedRecord): Card {
-  return {
-    state: 'failure',
-    title: 'Nothing was thawed: the record of freezes can’t be read',
-    lines: [
-      `The Lease ${rejected.lease.name} ${rejected.reason}, so all secret changes stay frozen.`,
-      formatWords(unreadableRemedy(rejected)),
-    ],
-  };
-}
-
-function noneCard({ clock }: CommandContext, scope: FreezeScope, others: readonly Freeze[]): Card {
-  return {
-    state: 'failure',
-    title: `Nothing was thawed: there is no freeze of ${nameOf(scope)}`,
-    lines: others.length === 0 ? ['Nothing is frozen.'] : others.map((each) => freezeLine(each, clock.now())),
-    actions: others.map((each) => ({
-      label: `Thaw ${nameOf(each.scope)}`,
-      command: thawCommand(each.scope),
-    })),
   };
 }

@@ -4,17 +4,9 @@
  */
 
 import { z } from 'zod';
-import {
-  BranchName,
-  GitLogin,
-  Namespace,
-  PathTemplate,
-  RepositoryName,
-  ResourceName,
-  RoleName,
-  SecretPathTemplate,
-  VaultMount,
-} from '../core/names.ts';
+import { BranchName, GitLogin, RepositoryName } from '../core/git-names.ts';
+import { Namespace, ResourceName, RoleName, VaultMount } from '../core/names.ts';
+import { PathTemplate, SecretPathTemplate } from '../core/path-templates.ts';
 import { isTimeZone } from '../core/time.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';

@@ -1,6 +1,6 @@
 /** Compares the URLs of Git repositories. */
 
-import type { RepositoryName } from './names.ts';
+import type { RepositoryName } from './git-names.ts';
 import { trimSlashes } from './text.ts';
 
 /** Whether two URLs name the same repository, ignoring the protocol, the user and a `.git` suffix. */

@@ -4,43 +4,34 @@ import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 import { withDeadline } from '../core/call.ts';
-import type { Action, Answer, Card, CardState } from '../core/card.ts';
+import type { Answer, CardState } from '../core/card.ts';
 import { errorCard, internalError } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import type { ErrorCode } from '../core/errors.ts';
-import { ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
+import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
 import type { LogFields } from '../core/log.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
-import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { errorFacts } from '../core/result.ts';
-import { quote } from '../core/text.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordStore } from '../engine/records.ts';
-import { frozenError } from '../freeze/frozen-error.ts';
-import { findBlockingFreeze } from '../freeze/state.ts';
-import type { Freezes } from '../freeze/store.ts';
-import type { Touched } from '../permissions/freeze-scope.ts';
-import type { Permissions } from '../permissions/permissions.ts';
-import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
+import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
-import type {
-  Command,
-  CommandContext,
-  Dispatcher,
-  DispatchRequest,
-  ParseResult,
-  RawArguments,
-} from './command.ts';
-import { checkArguments, isJournaled, isReadOnly } from './command.ts';
+import { checkArguments } from './check-arguments.ts';
+import { findChoices } from './choices.ts';
+import type { Command, CommandContext } from './command.ts';
+import { isJournaled, isReadOnly } from './command.ts';
+import type { Dispatcher, DispatchRequest, ParseResult } from './dispatcher-interface.ts';
+import { errorButtons, refusedCard } from './error-cards.ts';
+import { findNamedSecret } from './find-named-secret.ts';
+import { assertNotFrozen } from './freeze-check.ts';
 import { typedCommand } from './help.ts';
 import { HomePages } from './home.ts';
 import type { OperationSnapshot } from './operation-facts.ts';
 import { operationFacts } from './operation-facts.ts';
-import { findChoices, findNamedSecret, parseCommand, resolveArguments } from './parse.ts';
-import { regenerateButton } from './regenerate.ts';
+import { parseCommand, resolveArguments } from './parse.ts';
 import { visibleFacts } from './visible-facts.ts';
 
 /** The parts of a command's context that don't depend on the request. */
@@ -238,39 +229,6 @@ function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, 
   if (noSigningKey !== undefined && !isReadOnly(command)) throw noSigningKey;
 }
 
-/** Button labels for the commands that errors suggest. */
-const buttonLabels: Readonly<Record<string, string>> = {
-  'secret adopt': 'Open a pull request',
-  'secret set': 'Enter a value',
-  'secret rotate': 'Rotate',
-  'secret sync': 'Sync',
-  'secret status': 'Status',
-  'secret list': 'All secrets',
-  'secret history': 'History',
-  'vault status': 'Vault status',
-};
-
-/** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
-function errorButtons(
-  { commands, permissions }: Pick<DispatchOptions, 'commands' | 'permissions'>,
-  { command, given, actor }: DispatchRequest,
-  error: ChatelaineError,
-): readonly Action[] | undefined {
-  const again = { label: 'Try again', command: typedCommand(command, given).slice(1) };
-  const named = error.suggestions.flatMap((line) => {
-    const meant = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
-    const label = buttonLabels[meant?.name ?? ''];
-    const mayUse = meant !== undefined && permissions.allows(actor, meant.permission, {});
-    return label !== undefined && mayUse ? [{ label, command: line }] : [];
-  });
-  const actions = [
-    ...(isTransient(error) && error.outcomeUnknown !== true ? [again] : []),
-    ...named,
-    ...regenerateButton({ command, given }, error),
-  ];
-  return actions.length === 0 ? undefined : actions;
-}
-
 export function notBegun({ name }: Command): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
@@ -279,48 +237,6 @@ export function notBegun({ name }: Command): ChatelaineError {
     state: 'Nothing changed.',
     next: 'Ask again.',
   });
-}
-
-/** Builds an error card whose title says which request failed. */
-export function refusedCard(
-  { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
-  error: ChatelaineError,
-  requestId: string,
-): Card {
-  const target = String(given['target'] ?? '');
-  const notDone = command.notDone(/^[a-z0-9.*,/-]{1,80}$/.test(target) ? target : quote(target));
-  const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
-  const card = errorCard(
-    error,
-    requestId,
-    outcomeUnknown ? `Whether /${command.name} worked is not clear` : notDone,
-  );
-  return { ...card, actions: choicesOf(command, given, error) };
-}
-
-const maxChoices = 5;
-
-/** Returns a button for each secret or key that the user may have meant. */
-function choicesOf(
-  command: Command,
-  given: RawArguments,
-  error: ChatelaineError,
-): readonly Action[] | undefined {
-  const { candidates = [] } = error;
-  if (candidates.length === 0) return undefined;
-  if (isKnownError(error, 'no-such-secret')) {
-    // A spelling suggestion never runs a command that changes something.
-    const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Look at '];
-    const likely = candidates.slice(0, maxChoices);
-    return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
-  }
-  const noneNamed =
-    isKnownError(error, 'no-such-property') && [given['properties'] ?? []].flat().length === 0;
-  if (!noneNamed || candidates.length > maxChoices) return undefined;
-  return candidates.map((each) => ({
-    label: each,
-    command: typedCommand(command, { ...given, properties: [each] }).slice(1),
-  }));
 }
 
 type Reporting = Pick<DispatchOptions, 'log' | 'onEnd'>;
@@ -384,44 +300,6 @@ function describeProblems(problems: Readonly<Record<string, string>>, missing: r
     ...Object.entries(problems).map(([key, problem]) => `\`${key}\` ${problem}`),
     ...missing.map((key) => `\`${key}\` is missing`),
   ].join('; ');
-}
-
-export interface AssertOptions {
-  readonly freezes: Freezes;
-  readonly permissions: Permissions;
-}
-
-/** Throws `frozen` if a freeze blocks the command. Also throws if the freezes can't be read. */
-export async function assertNotFrozen(
-  { freezes, permissions }: AssertOptions,
-  secrets: Secrets,
-  command: Command,
-  args: unknown,
-): Promise<void> {
-  if (command.allowedWhileFrozen ?? !command.writes) return;
-  const frozen = await freezes.read();
-  const freeze = findBlockingFreeze(frozen, () => touchedBy(secrets, command, args));
-  if (freeze !== undefined) throw frozenError(freeze, { permissions });
-}
-
-/** Lists the namespaces, secrets and paths that the command affects, as far as its arguments show. */
-function touchedBy(secrets: Secrets, command: Command, args: unknown): Touched {
-  const { target, properties } = args as { readonly target?: unknown; readonly properties?: unknown };
-  if (typeof target !== 'string') return undefined;
-  const named = PropertyName.array().safeParse(properties);
-  try {
-    return touchedOf(secrets.find(target, command.permission, named.data ?? []));
-  } catch (error) {
-    // The command itself reports what is wrong with its target, and changes nothing.
-    if (isKnownError(error, 'no-such-secret', 'ambiguous-secret', 'not-permitted', 'bad-argument')) return [];
-    throw error;
-  }
-}
-
-function touchedOf({ target, paths, readers }: Secret): Touched {
-  return [target, ...readers]
-    .flatMap((each): string[] => [each.namespace, formatObjectName(each)])
-    .concat(paths);
 }
 
 function elapsedMs(clock: Clock, started: number): number {

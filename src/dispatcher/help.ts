@@ -3,8 +3,10 @@
 import type { Card } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
 import { quoteWord } from '../core/text.ts';
-import type { Command, FormField, RawArguments } from './command.ts';
-import { argumentName, fieldsOf } from './command.ts';
+import type { Command } from './command.ts';
+import type { FormField } from './fields.ts';
+import { argumentName, fieldsOf } from './fields.ts';
+import type { RawArguments } from './raw-arguments.ts';
 
 export function helpFor(command: Command): Card {
   const { name, summary, details = '', permission, examples, aliases = [] } = command;

@@ -3,8 +3,8 @@
 import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
-import type { Action, Card, Inline, Link, Text } from '../core/card.ts';
-import { errorCard, mentionActor } from '../core/card.ts';
+import type { Action, Card, Text } from '../core/card.ts';
+import { errorCard } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
@@ -12,21 +12,21 @@ import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
 import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
-import type { FreezeStatus } from '../freeze/state.ts';
 import type { Freezes } from '../freeze/store.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
-import { describeWrites, describeWritesFirst } from '../permissions/freeze-scope.ts';
+import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import type { Permission, Permissions } from '../permissions/permissions.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
-import type { ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
-import { proposalSubject } from '../proposals/proposal.ts';
+import type { ProposalRecord } from '../proposals/proposal.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { scanProposals, secretsAwaitingValues } from '../proposals/stored-proposals.ts';
-import type { DatedVersion, MetadataInventory, OverdueRotation } from '../rotation/inventory.ts';
-import { readerOf } from '../rotation/inventory.ts';
+import type { MetadataInventory } from '../rotation/inventory.ts';
 import { userProvidedNames } from '../secrets/sources.ts';
-import type { Homes } from './command.ts';
+import { activityLine, listActivity, rejectedRecordsNote } from './activity.ts';
+import type { Homes } from './dispatcher-interface.ts';
+import type { Task } from './home-tasks.ts';
+import { overdueTask, reviewTask } from './home-tasks.ts';
 
 export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
   readonly records: RecordStore;
@@ -322,62 +322,12 @@ export class HomePages implements Homes {
   }
 }
 
-/** Returns the note for a list that leaves out unsigned or unreadable records. */
-export function rejectedRecordsNote(amount: number): Text {
-  return [
-    `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
-    { code: '/vault doctor' },
-    '.',
-  ];
-}
-
 /** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
 function unknownCards(error: unknown): readonly Card[] {
   if (!isKnownError(error)) throw error;
   const { title, lines } = errorCard(error);
   return [{ state: 'warning', title, lines }];
 }
-
-function reviewTask(
-  progress: ProposalProgress,
-  does: 'Approve' | 'Merge',
-  by: readonly Inline[] = [],
-): readonly Task[] {
-  const { proposal, change, closed } = progress;
-  if (proposal === undefined || closed === true) return [];
-  const what = `${changeWords[change]} ${proposalSubject(progress)}`;
-  return [
-    {
-      text: [`${does} pull request #${proposal.number}, to ${what}.`, ...by],
-      link: { label: `${does} #${proposal.number}`, url: proposal.url },
-    },
-  ];
-}
-
-function overdueTask(each: OverdueRotation): Task {
-  const target = readerOf(each);
-  const subject = each.property === undefined ? target : `${each.property} of ${target}`;
-  return {
-    text: [`Rotate ${subject}: overdue since `, { time: each.due }, '.'],
-    action: { label: `Rotate ${target}`, command: `secret rotate ${target} ${each.property ?? ''}`.trim() },
-  };
-}
-
-/** Something that the user can do now. */
-interface Task {
-  readonly text: Text;
-  readonly action?: Action;
-  readonly link?: Link;
-}
-
-const changeWords = {
-  new: 'make',
-  add: 'add',
-  adopt: 'adopt',
-  overlap: 'change',
-  remove: 'remove',
-  edit: 'change',
-} as const;
 
 const maxTasks = 8;
 
@@ -406,62 +356,4 @@ function shared<T>(clock: Clock, ask: (call: Call) => Promise<T>): Ask<T> {
     }
     return last.answer;
   };
-}
-
-export interface Happened {
-  /** ISO 8601 */
-  readonly at: string;
-  /** The actor's ID, or undefined if it wasn't recorded. */
-  readonly by: string | undefined;
-  /** The action, such as `wrote v8 of media/jellyfin`. */
-  readonly what: string;
-}
-
-export interface Evidence {
-  /** The versions of the secrets that the actor may see. */
-  readonly versions: readonly DatedVersion[];
-  readonly proposals: readonly ProposalRecord[];
-  readonly frozen: FreezeStatus;
-}
-
-/**
- * Lists who did what, newest first. The list comes from data in Vault and the cluster, so it includes changes made
- * outside the bot.
- */
-export function listActivity(
-  { versions, proposals, frozen }: Evidence,
-  permissions: Permissions,
-  actor: Actor,
-): readonly Happened[] {
-  const { freezes, thawed } = frozen.unreadable === true ? { freezes: [], thawed: [] } : frozen;
-  const all: readonly Happened[] = [
-    ...versions.map((each) => ({
-      at: each.at,
-      by: each.by === '?' ? undefined : each.by,
-      what: `wrote v${each.version} of ${readerOf(each)}`,
-    })),
-    ...proposals
-      .filter(({ object, path }) => permissions.allows(actor, 'read', { namespace: object.namespace, path }))
-      .map((record) => ({
-        at: record.openedAt,
-        by: record.actor.id,
-        what: `proposed ${proposalSubject(record.progress)}`,
-      })),
-    ...[...freezes, ...thawed.map(({ freeze }) => freeze)].map((freeze) => ({
-      at: freeze.since,
-      by: freeze.by.id,
-      what: `froze ${describeWrites(freeze.scope)}: “${freeze.reason}”`,
-    })),
-    ...thawed.map(({ at, by, freeze }) => ({
-      at,
-      by: by.id,
-      what: `thawed ${describeWrites(freeze.scope)}`,
-    })),
-  ];
-  return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
-}
-
-export function activityLine({ at, by, what }: Happened): Text {
-  const who = by === undefined ? ['somebody'] : mentionActor(by);
-  return [{ time: at }, ' ', ...who, ` ${what}`];
 }

@@ -3,32 +3,24 @@
 import type { Card } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
-import type { Actor, PropertyName } from '../core/names.ts';
-import { formatObjectName, lowerCase } from '../core/names.ts';
+import type { Actor } from '../core/names.ts';
+import { lowerCase } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
 import { closestMatch, quote } from '../core/text.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
-import type { Vault } from '../ports/vault.ts';
-import type {
-  Choice,
-  ChoicesRequest,
-  Command,
-  FieldNaming,
-  FormField,
-  IsQuoted,
-  ParseResult,
-  RawArguments,
-} from './command.ts';
-import {
-  argumentName,
-  checkArguments,
-  fieldsOf,
-  isReadOnly,
-  parseWords,
-  refusalForPastedKeys,
-} from './command.ts';
+import type { FieldNaming } from './check-arguments.ts';
+import { checkArguments } from './check-arguments.ts';
+import type { Command } from './command.ts';
+import { isReadOnly } from './command.ts';
+import type { ParseResult } from './dispatcher-interface.ts';
+import type { FormField } from './fields.ts';
+import { argumentName, fieldsOf } from './fields.ts';
 import { helpFor, helpOverview, usageOf } from './help.ts';
 import { currentCommandName } from './old-spellings.ts';
+import type { IsQuoted } from './parse-words.ts';
+import { parseWords } from './parse-words.ts';
+import type { RawArguments } from './raw-arguments.ts';
+import { refusalForPastedKeys } from './raw-arguments.ts';
 
 export interface ParseOptions {
   readonly commands: readonly Command[];
@@ -241,82 +233,4 @@ function lookUpTarget(
       code: error.code,
     };
   }
-}
-
-/**
- * Finds the secret that a text names, preferring `namespace/name` to a bare name. Returns undefined unless exactly
- * one secret matches.
- */
-export function findNamedSecret(text: string, secrets: Secrets): string | undefined {
-  const all = secrets.all();
-  const inFull = all.filter((each) => hasName(text, formatObjectName(each)));
-  const named = inFull.length > 0 ? inFull : all.filter(({ name }) => hasName(text, name));
-  const [only] = named;
-  return only === undefined || named.length > 1 ? undefined : formatObjectName(only);
-}
-
-/** Whether the text contains the name as a whole, rather than as part of a longer name. */
-function hasName(text: string, name: string): boolean {
-  for (let at = text.indexOf(name); at >= 0; at = text.indexOf(name, at + 1)) {
-    const isWhole = !/[\w.-]/.test(text.charAt(at - 1)) && !/[\w-]/.test(text.charAt(at + name.length));
-    if (isWhole) return true;
-  }
-  return false;
-}
-
-/** Suggests secrets from the cache, and properties from the cache and Vault. */
-export async function findChoices(
-  request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
-): Promise<readonly Choice[]> {
-  if (refusalForPastedKeys({ ...request.given, typed: request.typed }) !== undefined) return [];
-  const field = fieldsOf(request.command).find((each) => each.key === request.field);
-  const all = await optionsFor(field?.kind, request, secrets, vault);
-  const typed = request.typed.toLowerCase();
-  return all
-    .filter((option) => option.toLowerCase().includes(typed))
-    .toSorted((a, b) => beginsWith(b, typed) - beginsWith(a, typed))
-    .slice(0, request.limit)
-    .map((option) => ({ value: option, label: option }));
-}
-
-async function optionsFor(
-  kind: string | undefined,
-  request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
-): Promise<readonly string[]> {
-  if (kind === 'target') return targets(request, secrets);
-  if (kind === 'property') return properties(request, secrets, vault);
-  return fieldsOf(request.command).find((each) => each.key === request.field)?.choices ?? [];
-}
-
-/** Lists the secrets to choose from. If the user gave an ambiguous name, it lists only the secrets with that name. */
-function targets({ given, field, typed }: ChoicesRequest, secrets: Secrets): readonly string[] {
-  const all = secrets.all();
-  const bare = given[field];
-  const narrowed = typed === '' && typeof bare === 'string' ? all.filter((each) => each.name === bare) : [];
-  return (narrowed.length > 0 ? narrowed : all).map(formatObjectName);
-}
-
-async function properties(
-  request: ChoicesRequest,
-  secrets: Secrets,
-  vault: Vault,
-): Promise<readonly string[]> {
-  const target = fieldsOf(request.command).find((each) => each.kind === 'target');
-  const given = target === undefined ? undefined : request.given[target.key];
-  if (typeof given !== 'string' || given === '') return [];
-  const secret = secrets.find(given, 'read');
-  const named = new Set<PropertyName>();
-  for (const path of secret.paths) {
-    for (const name of await vault.properties(path, request.call).catch(() => [])) named.add(name);
-  }
-  for (const read of secret.target.reads) if (read.property !== undefined) named.add(read.property);
-  return [...named].toSorted();
-}
-
-function beginsWith(option: string, typed: string): number {
-  return option.toLowerCase().startsWith(typed) ? 1 : 0;
 }

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import type { Action } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
-import type { DispatchRequest } from './command.ts';
+import type { DispatchRequest } from './dispatcher-interface.ts';
 import { typedCommand } from './help.ts';
 
 export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {

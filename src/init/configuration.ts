@@ -3,7 +3,7 @@
 import { basename, join } from 'node:path/posix';
 import { Configuration } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { RepositoryName } from '../core/names.ts';
+import { RepositoryName } from '../core/git-names.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { permissionNames } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';

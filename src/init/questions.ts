@@ -1,8 +1,9 @@
 /** Defines the questions that `chatelaine init` asks. */
 
 import type { Call } from '../core/call.ts';
+import { GitLogin } from '../core/git-names.ts';
 import type { PropertyName } from '../core/names.ts';
-import { GitLogin, Namespace } from '../core/names.ts';
+import { Namespace } from '../core/names.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { closestMatch, quote, trimEndSlashes } from '../core/text.ts';
 import type { VaultStore } from '../ports/survey.ts';

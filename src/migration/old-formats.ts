@@ -6,7 +6,8 @@
  */
 
 import { z } from 'zod';
-import { BranchName, Namespace, PropertyName, RepoPath, ResourceName, VaultPath } from '../core/names.ts';
+import { BranchName, RepoPath } from '../core/git-names.ts';
+import { Namespace, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
 import { maxFreezes, maxReasonLength } from '../freeze/state.ts';
 import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { categories } from '../proposals/manifests/manifests.ts';

@@ -1,7 +1,8 @@
 /** The port for the Git host. */
 
 import type { Call } from '../core/call.ts';
-import type { BranchName, CommitId, RepoPath, RepositoryName } from '../core/names.ts';
+import type { BranchName, RepoPath, RepositoryName } from '../core/git-names.ts';
+import type { CommitId } from '../core/names.ts';
 
 /**
  * One repository on one Git host (GitHub, Gitea or Forgejo). The bot can open pull requests ("proposals"), but

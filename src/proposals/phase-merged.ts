@@ -4,7 +4,7 @@
  */
 
 import type { Call } from '../core/call.ts';
-import { isSameLogin, RepoPath } from '../core/names.ts';
+import { isSameLogin, RepoPath } from '../core/git-names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { firstApproval, readApproval } from './approval.ts';

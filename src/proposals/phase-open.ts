@@ -1,8 +1,8 @@
 /** Checks a proposal whose pull request is open. */
 
 import type { Call } from '../core/call.ts';
+import { RepoPath } from '../core/git-names.ts';
 import type { CommitId } from '../core/names.ts';
-import { RepoPath } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import { firstApproval, readApproval, showApproval } from './approval.ts';

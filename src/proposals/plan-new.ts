@@ -3,8 +3,9 @@
 import { randomBytes } from 'node:crypto';
 import { z } from 'zod';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { BranchName } from '../core/git-names.ts';
 import type { ObjectName } from '../core/names.ts';
-import { BranchName, formatObjectName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
+import { formatObjectName, Namespace, ResourceName, VaultPath } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { SecretValues } from '../ports/vault.ts';

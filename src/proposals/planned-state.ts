@@ -1,6 +1,7 @@
 /** Builds the initial state of a proposal that changes an existing secret. */
 
-import { BranchName, formatObjectName } from '../core/names.ts';
+import { BranchName } from '../core/git-names.ts';
+import { formatObjectName } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { ProposalFacts } from './manifests/manifests.ts';

@@ -8,16 +8,8 @@
 
 import { z } from 'zod';
 import { errorCodes } from '../core/errors.ts';
-import {
-  BranchName,
-  CommitId,
-  Namespace,
-  PropertyName,
-  RepoPath,
-  ResourceName,
-  StoredActor,
-  VaultPath,
-} from '../core/names.ts';
+import { BranchName, RepoPath } from '../core/git-names.ts';
+import { CommitId, Namespace, PropertyName, ResourceName, StoredActor, VaultPath } from '../core/names.ts';
 import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';

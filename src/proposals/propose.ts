@@ -2,8 +2,8 @@
 
 import type { Card } from '../core/card.ts';
 import { ChatelaineError, describeUnknown } from '../core/errors.ts';
+import { RepoPath } from '../core/git-names.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
-import { RepoPath } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { dayMs } from '../core/time.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';

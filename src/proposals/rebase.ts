@@ -7,9 +7,10 @@
 
 import type { Call } from '../core/call.ts';
 import { isKnownError, isTransient } from '../core/errors.ts';
+import { BranchName, RepoPath } from '../core/git-names.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { CommitId } from '../core/names.ts';
-import { BranchName, PropertyName, RepoPath } from '../core/names.ts';
+import { PropertyName } from '../core/names.ts';
 import type { Deployer } from '../ports/deployer.ts';
 import type { GitHost, Proposal } from '../ports/git-host.ts';
 import type { Vault } from '../ports/vault.ts';

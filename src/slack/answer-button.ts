@@ -1,7 +1,8 @@
 /** Answers Slack's block actions: a pressed button or a changed form field. */
 
-import { fieldsOf, refusalForPastedKeys } from '../dispatcher/command.ts';
+import { fieldsOf } from '../dispatcher/fields.ts';
 import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
+import { refusalForPastedKeys } from '../dispatcher/raw-arguments.ts';
 import { Acknowledger } from './acknowledge.ts';
 import { answerLine } from './answer-command.ts';
 import { commandFromForm } from './answer-form.ts';

@@ -6,8 +6,11 @@ import type { Text } from '../core/card.ts';
 import { plainText } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { renameCommands, renameCommandsInText } from '../core/command-names.ts';
-import type { Command, FormField, RawArguments, RawValue } from '../dispatcher/command.ts';
-import { applicabilityOf, fieldsOf } from '../dispatcher/command.ts';
+import { applicabilityOf } from '../dispatcher/check-arguments.ts';
+import type { Command } from '../dispatcher/command.ts';
+import type { FormField } from '../dispatcher/fields.ts';
+import { fieldsOf } from '../dispatcher/fields.ts';
+import type { RawArguments, RawValue } from '../dispatcher/raw-arguments.ts';
 import { renderPlain, renderText } from './mrkdwn.ts';
 
 export interface Form {

@@ -7,7 +7,7 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Log } from '../core/log.ts';
 import type { Actor } from '../core/names.ts';
 import { untilAborted, waitAtMost } from '../core/promises.ts';
-import type { Dispatcher } from '../dispatcher/command.ts';
+import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import type { OperationSurface, StoredRequest } from '../ports/surface.ts';
 import type { Fetch } from './api-client.ts';
 import { createSlackCall } from './api-client.ts';

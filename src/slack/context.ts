@@ -4,7 +4,7 @@ import type { LRUCache } from 'lru-cache';
 import type { Clock } from '../core/clock.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import type { Log } from '../core/log.ts';
-import type { Dispatcher } from '../dispatcher/command.ts';
+import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import { Acknowledger } from './acknowledge.ts';
 import type { SlackCall } from './api-client.ts';
 import type { Deliveries } from './deduplicate.ts';

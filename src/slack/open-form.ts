@@ -1,7 +1,7 @@
 /** Opens the form that asks for a command's missing arguments. */
 
 import { z } from 'zod';
-import type { ParseResult } from '../dispatcher/command.ts';
+import type { ParseResult } from '../dispatcher/dispatcher-interface.ts';
 import { toSlackError } from './api-errors.ts';
 import { buildForm } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';

@@ -1,8 +1,10 @@
 /** Reads the values that a user entered in a form. */
 
 import { z } from 'zod';
-import type { Command, FormField, RawArguments, RawValue } from '../dispatcher/command.ts';
-import { fieldsOf } from '../dispatcher/command.ts';
+import type { Command } from '../dispatcher/command.ts';
+import type { FormField } from '../dispatcher/fields.ts';
+import { fieldsOf } from '../dispatcher/fields.ts';
+import type { RawArguments, RawValue } from '../dispatcher/raw-arguments.ts';
 import type { FormMetadata } from './build-form.ts';
 import { fieldPrefix } from './build-form.ts';
 import type { FormView } from './payloads.ts';

@@ -3,7 +3,8 @@
 import { randomUUID } from 'node:crypto';
 import type { Answer, Card } from '../core/card.ts';
 import type { CommandResult } from '../core/result.ts';
-import type { Command, Dispatcher } from '../dispatcher/command.ts';
+import type { Command } from '../dispatcher/command.ts';
+import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import { localActor } from './local-actor.ts';
 import type { TerminalStyle } from './render-card.ts';
 import { renderCard } from './render-card.ts';

@@ -1,15 +1,17 @@
 /** Compares this checkout with another one, by running their bundles in turn against the same mock servers. */
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { seedHomelab } from '../../playground/kubernetes/seed.ts';
 import { seedSynthetic } from '../../playground/kubernetes/seed-synthetic.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { stateOf } from '../../playground/text-client.ts';
-import { startWorld, type World } from '../../playground/world.ts';
+import type { World } from '../../playground/world.ts';
+import { startWorld } from '../../playground/world.ts';
 import { buildBundle } from './build-bundle.ts';
 import { settledMemory } from './measure-cache.ts';
 import type { Row } from './report.ts';
 import { appName, clusterSeed, vaultSeed } from './seed-rotations.ts';
-import { type Child, startChild, untilReady } from './start-child.ts';
+import type { Child } from './start-child.ts';
+import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
 
 const rounds = 10;

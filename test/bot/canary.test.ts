@@ -12,7 +12,7 @@ import type { CommandRunner } from '../../src/assemble.ts';
 import { loadConfiguration } from '../../src/config/load.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { createLog } from '../../src/core/log.ts';
-import type { Dispatcher } from '../../src/dispatcher/command.ts';
+import type { Dispatcher } from '../../src/dispatcher/dispatcher-interface.ts';
 import { keyPairKinds } from '../../src/secrets/key-pairs.ts';
 import type { BotWorld } from '../support/bot-world.ts';
 import { startBotWorld } from '../support/bot-world.ts';

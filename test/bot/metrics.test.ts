@@ -1,13 +1,15 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { channels, people } from '../../playground/slack/seed.ts';
 import { homelab } from '../../playground/vault/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { errorCodes } from '../../src/core/errors.ts';
-import { type BotWorld, startBotWorld, startReplicaOf } from '../support/bot-world.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld, startReplicaOf } from '../support/bot-world.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
-import { parseMetrics, type Sample } from '../support/parse-metrics.ts';
+import type { Sample } from '../support/parse-metrics.ts';
+import { parseMetrics } from '../support/parse-metrics.ts';
 import { ask } from './ask.ts';
 import { secretValues } from './everywhere.ts';
 import { hunt } from './hunt.ts';

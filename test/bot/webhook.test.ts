@@ -3,10 +3,11 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { people } from '../../playground/slack/seed.ts';
 import { waitFor } from '../../playground/wait-for.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
 
 /* The host is asked once an hour here: whatever is seen sooner was brought about by a webhook. */
 

@@ -10,7 +10,7 @@ import {
   exampleConfiguration,
 } from '../../scripts/describe-configuration.ts';
 import { documents } from '../../scripts/docs.ts';
-import { fieldsOf } from '../../src/dispatcher/command.ts';
+import { fieldsOf } from '../../src/dispatcher/fields.ts';
 
 const root = join(import.meta.dirname, '../..');
 const pages = documents();

@@ -1,13 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  BranchName,
-  CommitId,
-  GitLogin,
-  isSameLogin,
-  RepoPath,
-  RepositoryName,
-} from '../../src/core/names.ts';
+import { BranchName, GitLogin, isSameLogin, RepoPath, RepositoryName } from '../../src/core/git-names.ts';
+import { CommitId } from '../../src/core/names.ts';
 import { withTrailers } from '../../src/proposals/manifests/trailers.ts';
 
 describe('names of a repository', () => {

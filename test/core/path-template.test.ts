@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { fillPath, type Namespace, PathTemplate, type ResourceName } from '../../src/core/names.ts';
+import type { Namespace, ResourceName } from '../../src/core/names.ts';
+import { fillPath, PathTemplate } from '../../src/core/path-templates.ts';
 
 describe('a path template', () => {
   test('inserts namespace and name wherever they occur', () => {

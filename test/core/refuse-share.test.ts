@@ -9,7 +9,8 @@ import {
   pastedKeyRefusal,
   shareRefusal,
 } from '../../src/core/pasted-keys.ts';
-import { fieldsOf, refusalForPastedKeys } from '../../src/dispatcher/command.ts';
+import { fieldsOf } from '../../src/dispatcher/fields.ts';
+import { refusalForPastedKeys } from '../../src/dispatcher/raw-arguments.ts';
 import { openHouse } from '../support/house.ts';
 
 /** As random as a share: fast-check prefers runs of equal bytes, which no Shamir share has. */

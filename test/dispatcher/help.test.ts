@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
-import { fieldsOf } from '../../src/dispatcher/command.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
+import { fieldsOf } from '../../src/dispatcher/fields.ts';
 import { helpFor, helpOverview } from '../../src/dispatcher/help.ts';
 import { admin, openHouse } from '../support/house.ts';
 

@@ -1,9 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { commands } from '../../commands/index.ts';
-import { type Card, plainText } from '../../src/core/card.ts';
+import type { Card } from '../../src/core/card.ts';
+import { plainText } from '../../src/core/card.ts';
 import { ResourceName } from '../../src/core/names.ts';
-import type { ParseResult } from '../../src/dispatcher/command.ts';
+import type { ParseResult } from '../../src/dispatcher/dispatcher-interface.ts';
 import { usageOf } from '../../src/dispatcher/help.ts';
 import { anyCharacter } from '../support/any-character.ts';
 import { externalSecret } from '../support/fake-cluster.ts';

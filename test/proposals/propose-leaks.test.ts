@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { BranchName, CommitId, PropertyName } from '../../src/core/names.ts';
+import { BranchName } from '../../src/core/git-names.ts';
+import { CommitId, PropertyName } from '../../src/core/names.ts';
 import { encodingsOf } from '../../src/core/secret-value.ts';
 import { assertNothingLeaks } from '../../src/proposals/leak-check.ts';
 import { ProposeState } from '../../src/proposals/proposal.ts';

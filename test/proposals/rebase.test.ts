@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
 import { plainText } from '../../src/core/card.ts';
-import { BranchName } from '../../src/core/names.ts';
+import { BranchName } from '../../src/core/git-names.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
-import { openProposingHouse, type ProposingHouse } from '../support/proposing-house.ts';
+import type { ProposingHouse } from '../support/proposing-house.ts';
+import { openProposingHouse } from '../support/proposing-house.ts';
 
 const folder = 'kubernetes/apps/media/jellyseerr/app';
 const list = `${folder}/kustomization.yaml`;

@@ -1,14 +1,16 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { connectVault } from '../../src/clients/vault/connect.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { VaultMount } from '../../src/core/names.ts';
 import { programPath } from '../servers/locate.ts';
-import { openProcesses, type Processes } from '../servers/processes.ts';
+import type { Processes } from '../servers/processes.ts';
+import { openProcesses } from '../servers/processes.ts';
 import { until } from '../servers/until.ts';
-import { healthOf, startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import type { Vault } from '../servers/vault.ts';
+import { healthOf, startHashicorpVault, startVault } from '../servers/vault.ts';
 import { vaultCall } from './support.ts';
 
 /* A Vault whose transit engine unseals another one: what that one says of itself. */

@@ -5,7 +5,7 @@ import type { GitAdapter } from '../../src/clients/git/connect.ts';
 import { connectGit } from '../../src/clients/git/connect.ts';
 import { Transport } from '../../src/clients/http.ts';
 import { systemClock } from '../../src/core/clock.ts';
-import { BranchName, RepoPath, RepositoryName } from '../../src/core/names.ts';
+import { BranchName, RepoPath, RepositoryName } from '../../src/core/git-names.ts';
 import type { ContractForge, Token } from '../contract/forge/contract-forge.ts';
 import { runForgeContract } from '../contract/forge/run-contract.ts';
 import { makeBareRepository } from '../servers/bare-repository.ts';

@@ -1,12 +1,13 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { parse } from 'yaml';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { Configuration } from '../../src/config/schema.ts';
 import type { Answer } from '../servers/api.ts';
 import type { Account, RealCluster } from '../servers/cluster.ts';
 import type { Bundle } from '../support/bundle.ts';
-import { type BotProcess, startBotProcess } from '../support/start-bot.ts';
+import type { BotProcess } from '../support/start-bot.ts';
+import { startBotProcess } from '../support/start-bot.ts';
 
 type Body = Answer['body'];
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { filesOf, programPath } from './locate.ts';

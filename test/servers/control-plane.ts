@@ -3,7 +3,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KubeConfig } from '@kubernetes/client-node';
 import { Agent, fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { makeCertificate } from '../clients/vault/make-certificate.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';

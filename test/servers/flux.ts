@@ -1,10 +1,11 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import type { Api } from './api.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { crdFile } from './crds.ts';
-import { type FluxSource, startFluxSource } from './flux-source.ts';
+import type { FluxSource } from './flux-source.ts';
+import { startFluxSource } from './flux-source.ts';
 import { filesOf, programPath } from './locate.ts';
 import { applyCrds, applyManifests } from './manifests.ts';
 import type { Processes } from './processes.ts';

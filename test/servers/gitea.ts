@@ -5,7 +5,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import type { Answer } from './api.ts';
 import { git } from './bare-repository.ts';
 import { filesOf, programPath } from './locate.ts';

@@ -1,5 +1,5 @@
 import { fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import type { ControlPlane } from './control-plane.ts';
 import { programPath } from './locate.ts';
 import type { Processes } from './processes.ts';

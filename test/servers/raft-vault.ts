@@ -2,12 +2,13 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { z } from 'zod';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { startService } from './service.ts';
 import { until } from './until.ts';
-import { healthOf, type Vault } from './vault.ts';
+import type { Vault } from './vault.ts';
+import { healthOf } from './vault.ts';
 
 /** One replica, named as its pod would be. */
 export interface Replica {

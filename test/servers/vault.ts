@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { fetch } from 'undici';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';

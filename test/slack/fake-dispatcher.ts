@@ -1,18 +1,18 @@
 import { z } from 'zod';
 import type { Answer, Card } from '../../src/core/card.ts';
 import type { Actor } from '../../src/core/names.ts';
-import {
-  type Choice,
-  type ChoicesRequest,
-  type Command,
-  checkArguments,
-  type Dispatcher,
-  type DispatchRequest,
-  defineCommand,
-  type ParseResult,
-  parseWords,
-  type RawArguments,
-} from '../../src/dispatcher/command.ts';
+import { checkArguments } from '../../src/dispatcher/check-arguments.ts';
+import type { Command } from '../../src/dispatcher/command.ts';
+import { defineCommand } from '../../src/dispatcher/command.ts';
+import type {
+  Choice,
+  ChoicesRequest,
+  Dispatcher,
+  DispatchRequest,
+  ParseResult,
+} from '../../src/dispatcher/dispatcher-interface.ts';
+import { parseWords } from '../../src/dispatcher/parse-words.ts';
+import type { RawArguments } from '../../src/dispatcher/raw-arguments.ts';
 
 const kinds = ['password', 'hex', 'uuid'] as const;
 

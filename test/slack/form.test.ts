@@ -5,7 +5,7 @@ import { internalError } from '../../src/core/card.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
-import type { RawArguments } from '../../src/dispatcher/command.ts';
+import type { RawArguments } from '../../src/dispatcher/raw-arguments.ts';
 import { buildForm } from '../../src/slack/build-form.ts';
 import { FormView } from '../../src/slack/payloads.ts';
 import { readForm, readMetadata } from '../../src/slack/read-form.ts';

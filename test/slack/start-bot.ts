@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { app, channels, people } from '../../playground/slack/seed.ts';
 import type { SlackStandIn, SlackOptions as StandInOptions } from '../../playground/slack/stand-in.ts';
 import { startSlack } from '../../playground/slack/stand-in.ts';

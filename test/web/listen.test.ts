@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { expect, test } from 'vitest';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { isListening } from '../../src/web/listen.ts';
 
 test('reports whether something listens on a port', async () => {

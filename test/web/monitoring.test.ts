@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
-import { freePort } from '../../playground/configuration.ts';
+import { freePort } from '../../playground/free-port.ts';
 import { isKnownError } from '../../src/core/errors.ts';
 import { serveHealth, serveMetrics } from '../../src/web/monitoring.ts';
 

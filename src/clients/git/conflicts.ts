@@ -1,7 +1,7 @@
 /** Errors for changes that conflict with the state of a branch. */
 
 import type { ChatelaineError } from '../../core/errors.ts';
-import type { BranchName } from '../../core/names.ts';
+import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change } from '../../ports/git-host.ts';
 import { ownBranchPrefix } from '../../ports/git-host.ts';

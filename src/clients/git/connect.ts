@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
-import type { BranchName, RepositoryName } from '../../core/names.ts';
+import type { BranchName, RepositoryName } from '../../core/git-names.ts';
 import { trimEndSlashes } from '../../core/text.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson } from '../../ports/git-host.ts';

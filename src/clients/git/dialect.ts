@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
-import type { BranchName } from '../../core/names.ts';
+import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Ancestry, Change, Committed, RepositoryInfo } from '../../ports/git-host.ts';
 import type { PageSize } from './pagination.ts';

@@ -2,8 +2,8 @@
 
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { BranchName } from '../../core/names.ts';
-import { isSameLogin } from '../../core/names.ts';
+import type { BranchName } from '../../core/git-names.ts';
+import { isSameLogin } from '../../core/git-names.ts';
 import type { GitHost, RepositoryInfo, Tristate } from '../../ports/git-host.ts';
 import { createStatuses } from './commit-statuses.ts';
 import { assertOwnBranch } from './conflicts.ts';

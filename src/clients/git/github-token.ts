@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError } from '../../core/errors.ts';
-import { isSameLogin } from '../../core/names.ts';
+import { isSameLogin } from '../../core/git-names.ts';
 import { gitHostError } from './errors.ts';
 import type { Identity } from './github.ts';
 import type { HostClient } from './request.ts';

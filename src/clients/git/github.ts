@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import type { BranchName } from '../../core/names.ts';
+import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change, Committed } from '../../ports/git-host.ts';
 import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';

@@ -3,7 +3,8 @@
 import type { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
-import { BranchName, CommitId, isSameLogin } from '../../core/names.ts';
+import { BranchName, isSameLogin } from '../../core/git-names.ts';
+import { CommitId } from '../../core/names.ts';
 import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../ports/git-host.ts';
 import { nothingToPropose } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';

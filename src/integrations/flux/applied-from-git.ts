@@ -1,7 +1,8 @@
 /** Tracks which objects Flux has applied from the reviewed repository. */
 
 import { z } from 'zod';
-import type { ObjectName, RepositoryName } from '../../core/names.ts';
+import type { RepositoryName } from '../../core/git-names.ts';
+import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace } from '../../core/names.ts';
 import { hasRepositoryName } from '../../core/repository-url.ts';
 import type { GitSource, Kustomization } from './objects.ts';

@@ -3,13 +3,13 @@
 import type {
   Namespace,
   ObjectName,
-  PathTemplate,
   PropertyName,
   ResourceName,
   VaultMount,
   VaultPath,
 } from '../../core/names.ts';
-import { fillPath } from '../../core/names.ts';
+import type { PathTemplate } from '../../core/path-templates.ts';
+import { fillPath } from '../../core/path-templates.ts';
 import type { AppliedObject, Applier, DeployUnit } from '../../ports/deployer.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
 import type { ProposedProperty } from '../../secrets/sources.ts';

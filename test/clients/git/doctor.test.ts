@@ -7,7 +7,7 @@ import { connectGit } from '../../../src/clients/git/connect.ts';
 import type { WebhookDoctorOptions } from '../../../src/clients/git/webhook-doctor.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { systemClock } from '../../../src/core/clock.ts';
-import { BranchName, RepositoryName } from '../../../src/core/names.ts';
+import { BranchName, RepositoryName } from '../../../src/core/git-names.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };
 const people = new Map([

@@ -6,7 +6,7 @@ import type { GitAdapter, GitAuth } from '../../../src/clients/git/connect.ts';
 import { connectGit } from '../../../src/clients/git/connect.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { systemClock } from '../../../src/core/clock.ts';
-import { BranchName, RepoPath, RepositoryName } from '../../../src/core/names.ts';
+import { BranchName, RepoPath, RepositoryName } from '../../../src/core/git-names.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'r' };
 const base = BranchName.parse('main');

@@ -5,7 +5,8 @@ import type { GitAdapter, GitOptions } from '../../../src/clients/git/connect.ts
 import { connectGit } from '../../../src/clients/git/connect.ts';
 import type { Call } from '../../../src/core/call.ts';
 import { systemClock } from '../../../src/core/clock.ts';
-import { BranchName, CommitId, RepositoryName } from '../../../src/core/names.ts';
+import { BranchName, RepositoryName } from '../../../src/core/git-names.ts';
+import { CommitId } from '../../../src/core/names.ts';
 import { fault } from '../../support/fake-vault.ts';
 
 const token = 'github_pat_canary_5f1c';

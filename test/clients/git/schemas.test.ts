@@ -10,8 +10,8 @@ import * as schemas from '../../../src/clients/git/schemas.ts';
 import type { Hook } from '../../../src/clients/git/webhook-doctor.ts';
 import { createWebhookReceiver } from '../../../src/clients/git/webhooks.ts';
 import { systemClock } from '../../../src/core/clock.ts';
+import { RepositoryName } from '../../../src/core/git-names.ts';
 import { silentLog } from '../../../src/core/log.ts';
-import { RepositoryName } from '../../../src/core/names.ts';
 
 type Answers = components['schemas'];
 

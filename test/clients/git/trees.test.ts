@@ -1,8 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
-import { type Received, type Reply, startHttpStandIn } from '../../../playground/http-stand-in.ts';
+import type { Received, Reply } from '../../../playground/http-stand-in.ts';
+import { startHttpStandIn } from '../../../playground/http-stand-in.ts';
 import { connectGit } from '../../../src/clients/git/connect.ts';
 import type { Call } from '../../../src/core/call.ts';
-import { BranchName, CommitId, RepoPath, RepositoryName } from '../../../src/core/names.ts';
+import { BranchName, RepoPath, RepositoryName } from '../../../src/core/git-names.ts';
+import { CommitId } from '../../../src/core/names.ts';
 import type { GitHost } from '../../../src/ports/git-host.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { hastyClock } from '../vault/fake-clock.ts';

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { rootCertificates } from 'node:tls';
-import { freePort } from '../../../playground/configuration.ts';
+import { freePort } from '../../../playground/free-port.ts';
 import type { World } from '../../../playground/world.ts';
 
 export type Ports = Readonly<Record<'health' | 'page' | 'metrics' | 'webhook', number>>;

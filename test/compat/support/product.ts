@@ -6,7 +6,7 @@ import { commands } from '../../../commands/index.ts';
 import type { KubeObject } from '../../../playground/kubernetes/api/kube-object.ts';
 import { operationKinds } from '../../../src/assemble.ts';
 import { readConfiguration } from '../../../src/config/load.ts';
-import { fieldsOf } from '../../../src/dispatcher/command.ts';
+import { fieldsOf } from '../../../src/dispatcher/fields.ts';
 import { parseCommand } from '../../../src/dispatcher/parse.ts';
 import { journals } from '../../../src/engine/journal-entry.ts';
 import type { RecordKind } from '../../../src/engine/records.ts';

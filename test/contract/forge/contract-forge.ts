@@ -1,5 +1,5 @@
 import type { GitAdapter } from '../../../src/clients/git/connect.ts';
-import type { BranchName } from '../../../src/core/names.ts';
+import type { BranchName } from '../../../src/core/git-names.ts';
 
 /**
  * The bot's usual token; one that may propose, but touch no label; one that may read only; that of who administers the

@@ -1,8 +1,10 @@
 /* Every kind of change that writes template expressions, for the tests with and without a real Helm. */
 
-import type { PathTemplate, PropertyName } from '../../../src/core/names.ts';
+import type { PropertyName } from '../../../src/core/names.ts';
+import type { PathTemplate } from '../../../src/core/path-templates.ts';
 import type { Manifests, Plan, RepositorySnapshot } from '../../../src/proposals/manifests/manifests.ts';
-import { type Files, manifests, requestFor, settings, snapshotOf } from './repository.ts';
+import type { Files } from './repository.ts';
+import { manifests, requestFor, settings, snapshotOf } from './repository.ts';
 
 export const chartFile = 'charts/jellyfin/templates/externalsecret.yaml';
 export const chartYaml: Files = {

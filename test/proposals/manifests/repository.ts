@@ -1,12 +1,12 @@
 import { certificateSchema, externalSecretSchema } from '../../../playground/kubernetes/api/openapi.ts';
 import type {
   Namespace,
-  PathTemplate,
   PropertyName,
   ResourceName,
   VaultMount,
   VaultPath,
 } from '../../../src/core/names.ts';
+import type { PathTemplate } from '../../../src/core/path-templates.ts';
 import type { FetchSchema } from '../../../src/ports/cluster.ts';
 import type { Applier, DeployUnit } from '../../../src/ports/deployer.ts';
 import type {

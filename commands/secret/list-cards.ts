@@ -1,0 +1,78 @@
+/** The cards of `secret list`. */
+
+import type { Card, Table, Text } from '../../src/core/card.ts';
+import { mentionActor } from '../../src/core/card.ts';
+import { formatObjectName, Namespace } from '../../src/core/names.ts';
+import { count, plural } from '../../src/core/text.ts';
+import { describeDuration } from '../../src/core/time.ts';
+import { pathsOf } from '../../src/permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
+import type { OverdueRotation, RotationReport } from '../../src/rotation/inventory.ts';
+import { overdueName } from '../../src/rotation/inventory.ts';
+
+/** Makes a Vault outage the card's title, because it matters more than the list. */
+export function withOutage(card: Card, outage: string, summary: string): Card {
+  return {
+    ...card,
+    state: 'warning',
+    title: outage,
+    lines: [`Apps keep what they have. When last synced: ${summary}.`, ...(card.lines ?? [])],
+    actions: [{ label: 'Vault status', command: 'vault status' }],
+  };
+}
+
+export function summaryOf(
+  all: readonly SyncedSecret[],
+  { notReady, waiting }: { readonly notReady: number; readonly waiting: number },
+  namespace: Namespace | undefined,
+): string {
+  const where = namespace === undefined ? '' : ` in ${namespace}`;
+  if (all.length === 0) return `You can see no secret${where}`;
+  const secrets = `${count(all.length, 'secret')}${where}`;
+  if (notReady > 0)
+    return `${notReady} of ${secrets} ${plural(notReady, 'isn’t', 'aren’t')} syncing${waiting === 0 ? '' : `, ${waiting} ${plural(waiting, 'waits', 'wait')} for a value`}`;
+  if (waiting > 0) return `${waiting} of ${secrets} ${plural(waiting, 'waits', 'wait')} for a value`;
+  return all.length === 1 ? `The only secret${where} is Ready` : `All ${secrets} are Ready`;
+}
+
+export function overdueCard({ overdue, checked, unreadable, why }: RotationReport, now: number): Card {
+  return {
+    state: unreadable > 0 ? 'warning' : 'info',
+    title:
+      checked === 0 && unreadable > 0
+        ? 'Whether rotations are overdue is not known'
+        : overdue.length === 0
+          ? 'No rotation is overdue'
+          : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
+    lines: [
+      ...overdue.map((each): Text => lineOf(each, now)),
+      ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
+    ],
+    details: [`Looked at ${count(checked, 'path')}.`],
+  };
+}
+
+export function tableWithPaths(
+  shown: readonly SyncedSecret[],
+  waiting: readonly SyncedSecret[],
+  mount: string,
+): Table {
+  return {
+    columns: ['Secret', 'State', `Path in ${mount}`],
+    rows: shown.map((each) => [...rowOf(each, waiting), pathsOf(each).join(', ') || 'by search']),
+  };
+}
+
+function lineOf(each: OverdueRotation, now: number): Text {
+  const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
+  return [
+    `${each.property === undefined ? '' : `${each.property} of `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,
+    ...by,
+  ];
+}
+
+export function rowOf(secret: SyncedSecret, waiting: readonly SyncedSecret[]): readonly string[] {
+  const { status, reason } = secret.ready;
+  const state = status === 'True' ? 'Ready' : waiting.includes(secret) ? 'waits for its value' : reason;
+  return [formatObjectName(secret), state];
+}

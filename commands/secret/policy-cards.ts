@@ -1,0 +1,51 @@
+/** The text of the `secret policy` card. */
+
+import type { Text } from '../../src/core/card.ts';
+import type { PropertyName } from '../../src/core/names.ts';
+import { count } from '../../src/core/text.ts';
+import type { Location } from '../../src/secrets/locations.ts';
+import { locationWords } from '../../src/secrets/locations.ts';
+import { parseDays } from '../../src/secrets/rotation-policy.ts';
+
+/** Explains how to remove the policy of a mistyped key, whose reminders would otherwise never stop. */
+export function undoLines(
+  target: string,
+  unknown: readonly PropertyName[],
+  every: string | undefined,
+): readonly Text[] {
+  if (every === undefined || every === 'never') return [];
+  return [['If that was a slip: ', { code: `/secret policy ${target} ${unknown.join(' ')} --every never` }]];
+}
+
+export interface Policy {
+  readonly location: Location | undefined;
+  readonly every: string | undefined;
+  readonly auto?: boolean | undefined;
+}
+
+export function titleOf(what: string, { location, every, auto }: Policy): string {
+  if (every === undefined) return `${what}: ${location === undefined ? '' : locationWords[location]}`;
+  if (every === 'never') return `${what} has no rotation policy now`;
+  const days = count(parseDays(every) ?? 0, 'day');
+  return auto === true ? `${what} rotates itself every ${days}` : `${what} is to be rotated every ${days}`;
+}
+
+export function everyLines(every: string | undefined, auto = false): readonly Text[] {
+  if (every === undefined || every === 'never') return [];
+  return [
+    auto
+      ? 'The bot does it in the night after it is due, and reports it here.'
+      : 'You are reminded when it is overdue. With --auto the bot rotates it.',
+  ];
+}
+
+export function locationLines(location: Location | undefined): readonly Text[] {
+  if (location === undefined) return [];
+  if (location === 'encryption-key')
+    return ['Chatelaine will never rotate it, including in bulk, after a leak or on a schedule.'];
+  return [
+    location === 'vault-only'
+      ? 'One command rotates it.'
+      : 'It can’t be rotated from here: a new value in Vault alone would lock the app out.',
+  ];
+}

@@ -1,0 +1,42 @@
+/** The preview card of `secret remove`. */
+
+import type { Card } from '../../src/core/card.ts';
+import { formatObjectName, VaultPath } from '../../src/core/names.ts';
+import type { Removal } from '../../src/proposals/plan-removal.ts';
+import { proposalSubject } from '../../src/proposals/proposal.ts';
+
+export function previewCard({ state, workloads }: Removal, path: VaultPath | undefined): Card {
+  const { progress, files } = state;
+  const words = [progress.target, ...progress.properties].join(' ');
+  const category = progress.category === 'application' ? '' : ` --category ${progress.category}`;
+  const where = path === undefined ? '' : ` --path ${path}`;
+  return {
+    state: 'info',
+    title: `Remove the secret ${proposalSubject(progress)}? Nothing has changed yet`,
+    fields: [
+      { label: 'Removes', value: `${progress.kind} ${progress.target}` },
+      { label: 'In Git', value: files.map(({ path }) => path).join(', ') },
+      {
+        label: 'In Vault',
+        value:
+          progress.where === undefined
+            ? 'nothing is deleted'
+            : `${progress.where}: deleted after the merge, and a person can bring it back`,
+      },
+      {
+        label: 'Used by',
+        value:
+          workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ') ||
+          'nothing that is seen',
+      },
+    ],
+    lines: progress.notes,
+    actions: [
+      {
+        label: 'Open a pull request',
+        command: `secret remove ${words}${category}${where} --confirm`,
+        style: 'danger',
+      },
+    ],
+  };
+}

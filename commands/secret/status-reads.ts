@@ -1,0 +1,220 @@
+/** Reads the status of each Vault path or role of a secret, for `secret status`. */
+
+import type { Field, Text } from '../../src/core/card.ts';
+import { mentionActor } from '../../src/core/card.ts';
+import { isKnownError } from '../../src/core/errors.ts';
+import type { VaultPath } from '../../src/core/names.ts';
+import { PropertyName } from '../../src/core/names.ts';
+import type { ResultEntry } from '../../src/core/result.ts';
+import { describeDuration } from '../../src/core/time.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
+import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
+import { longestLife } from '../../src/rotation/dynamic-role.ts';
+import { describeEnd } from '../../src/rotation/dynamic-role-cards.ts';
+import type { ActiveLogin } from '../../src/secrets/active-login.ts';
+import type { StoredLocation } from '../../src/secrets/locations.ts';
+import { locationWords, readLocations } from '../../src/secrets/locations.ts';
+import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
+import type { Newest, NewestVersion } from '../../src/secrets/newest.ts';
+import { newestPassword, newestUser, newestVersion } from '../../src/secrets/newest.ts';
+import type { RotationPolicy } from '../../src/secrets/rotation-policy.ts';
+import { readRotationPolicies } from '../../src/secrets/rotation-policy.ts';
+import { propertiesNamedByReaders } from '../../src/secrets/select-properties.ts';
+import { expiryLines } from '../../src/secrets/version-expiry.ts';
+import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
+
+export interface PathStatus {
+  /** The full path, such as `kv/media/jellyfin`. */
+  readonly where: string;
+  /** Says who wrote the newest version and when, or why that is unknown. */
+  readonly line: Text;
+  /** Set if `delete_version_after` may apply. */
+  readonly expiry?: { readonly lines: readonly Text[]; readonly isSoon: boolean };
+  readonly fields: readonly Field[];
+  readonly details: readonly Text[];
+  readonly newest?: Newest | NewestVersion;
+  /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
+  readonly missing: readonly PropertyName[];
+  readonly known: boolean;
+  readonly facts: ResultEntry<'paths'> | ResultEntry<'roles'>;
+}
+
+/**
+ * Reads the status of a KV path. A Vault error becomes part of the status, so that the card can still show the
+ * cluster's state.
+ */
+export async function readPath(
+  context: CommandContext,
+  secret: Secret,
+  path: VaultPath,
+): Promise<PathStatus> {
+  const { vault, call, clock } = context;
+  const where = `${vault.mount}/${path}`;
+  try {
+    const [metadata, tree] = await Promise.all([vault.metadata(path, call), readKeyTree(vault, path, call)]);
+    const properties = [...tree.keys()].flatMap((name) => PropertyName.safeParse(name).data ?? []).toSorted();
+    const leaves = findLeaves(tree).names;
+    const locations = readLocations(metadata.custom, leaves);
+    const proven = readProvenVersion(metadata.custom);
+    const missing = missingProperties(secret, path, properties);
+    return {
+      where,
+      line: versionLine(where, metadata, clock.now()),
+      expiry: {
+        lines: expiryLines(where, metadata, clock.now()),
+        isSoon: isExpiringSoon(metadata, clock.now()),
+      },
+      fields: [
+        { label: 'Properties', value: properties.join(', ') || 'none' },
+        ...managerFields(metadata),
+        ...readRotationPolicies(metadata).map((due) => dueField(due, clock.now())),
+      ],
+      details: [
+        ...leaves.map((name) => `${name}: ${describeLocation(locations.get(name))}`),
+        `${where} keeps ${describeMaxVersions(metadata)}.`,
+        ...(proven === undefined ? [] : [`The last version seen to run everywhere was v${proven}.`]),
+      ],
+      newest: newestVersion(path, metadata),
+      missing,
+      known: true,
+      facts: {
+        mount: vault.mount,
+        path,
+        version: metadata.currentVersion,
+        verifiedVersion: proven,
+        keys: properties,
+        missingKeys: missing,
+      },
+    };
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    const facts = { mount: vault.mount, path, errorCode: error.code };
+    const nothing = { where, fields: [], details: [], facts };
+    if (error.code === 'vault-missing') {
+      const missing = missingProperties(secret, path, []);
+      return {
+        ...nothing,
+        line: `Vault has nothing at ${where} yet.`,
+        missing,
+        known: true,
+        facts: { ...facts, missingKeys: missing },
+      };
+    }
+    return {
+      ...nothing,
+      line: `${where} can’t be looked at: ${error.wrong}.`,
+      missing: [],
+      known: false,
+    };
+  }
+}
+
+/** Reads the status of a static role. Vault sets its password, which has no versions. */
+export async function readRole(
+  { vault, call, clock, rotations, noSigningKey }: CommandContext,
+  role: StaticRole,
+  turn: ActiveLogin | undefined,
+): Promise<PathStatus> {
+  const named = { mount: role.mount, name: role.name, type: 'static' } as const;
+  const nothing = {
+    where: credentialsPath(role),
+    fields: [],
+    details: [`Vault’s role: ${role.mount}/${role.name}`],
+    missing: [],
+  };
+  try {
+    const read = await vault.staticRole(role, call);
+    const { user, lastRotation } = read;
+    const due = noSigningKey === undefined ? await rotations.policyOf(role, read, call) : undefined;
+    const found = { ...nothing, known: true, facts: { ...named, user } };
+    const fields = due === undefined ? [] : [dueField(due, clock.now())];
+    const age = clock.now() - Date.parse(lastRotation);
+    const when = Number.isNaN(age) ? 'at an unknown time' : `${describeDuration(age)} ago`;
+    const line = `Vault last set the password of ${user} ${when}.`;
+    if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role))
+      return { ...found, line: `${line} Its turn comes with the next rotation.`, fields };
+    return { ...found, line, fields, newest: newestPassword(role, lastRotation, turn) };
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return {
+      ...nothing,
+      line: `Vault’s role ${role.name} can’t be looked at: ${error.wrong}.`,
+      known: false,
+      facts: { ...named, errorCode: error.code },
+    };
+  }
+}
+
+/**
+ * Reads the status of a dynamic role. The bot can't list the users that Vault created, so it relies on the
+ * ExternalSecret's last sync time.
+ */
+export async function readUser(
+  context: CommandContext,
+  { target }: Secret,
+  role: DynamicRole,
+): Promise<PathStatus> {
+  const { clock } = context;
+  const age = clock.now() - Date.parse(target.refreshTime ?? '');
+  return {
+    where: newUserPath(role),
+    line: Number.isNaN(age)
+      ? 'Vault has made it no user yet.'
+      : `Vault made its user ${describeDuration(age)} ago. It ${describeEnd(await longestLife(context, role))}.`,
+    fields: [],
+    details: [`Vault’s role: ${role.mount}/${role.name}`],
+    newest: newestUser(target),
+    facts: { mount: role.mount, name: role.name, type: 'dynamic' },
+    missing: [],
+    known: true,
+  };
+}
+
+/** Describes the current version, such as `v8 of kv/media/jellyfin was written 3 min ago, asked for by @ada.` */
+function versionLine(where: string, { currentVersion, versions, custom }: SecretMetadata, now: number): Text {
+  const current = versions.find(({ version }) => version === currentVersion);
+  const record = readVersionRecords(custom).find(({ version }) => version === currentVersion);
+  const age =
+    current === undefined
+      ? ''
+      : ` was written ${describeDuration(now - Date.parse(current.createdTime))} ago`;
+  const state = current === undefined || current.state === 'live' ? '' : `, and is ${current.state}`;
+  const by =
+    record === undefined || record.actor === '?' ? ', author unknown' : `, asked for by ${record.actor}`;
+  return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
+}
+
+function describeLocation(location: StoredLocation | undefined): string {
+  return location === undefined ? 'not confirmed who else has it' : locationWords[location];
+}
+
+/** Names the tool that manages the path, because that tool would revert a value that the bot changes. */
+function managerFields({ custom }: SecretMetadata): readonly Field[] {
+  const manager = custom['managed-by']?.slice(0, 60);
+  if (manager === undefined) return [];
+  return [{ label: 'Written by', value: manager === 'external-secrets' ? 'a PushSecret' : manager }];
+}
+
+function missingProperties(
+  { target }: Secret,
+  path: VaultPath,
+  properties: readonly PropertyName[],
+): readonly PropertyName[] {
+  const named = propertiesNamedByReaders([target], path, properties);
+  return [...new Set(named.filter((each) => !properties.includes(each)))];
+}
+
+function dueField({ property, days, last, by, due }: RotationPolicy, now: number): Field {
+  const left = Date.parse(due) - now;
+  const when = left > 0 ? `due in ${describeDuration(left)}` : `overdue for ${describeDuration(-left)}`;
+  const who = by === undefined ? '' : ` by ${by}`;
+  return {
+    label: property === undefined ? 'Rotation' : `Rotation of ${property}`,
+    value: mentionActor(
+      by,
+      `every ${days === 1 ? 'day' : `${days} days`}, ${when}; last ${last.slice(0, 10)}${who}`,
+    ),
+  };
+}

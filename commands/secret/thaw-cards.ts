@@ -1,0 +1,59 @@
+/** The cards of `secret thaw`. */
+
+import type { Card } from '../../src/core/card.ts';
+import { formatWords } from '../../src/core/card.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
+import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
+import type { Freeze } from '../../src/freeze/state.ts';
+import { freezeLine } from '../../src/freeze/status-lines.ts';
+import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
+import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
+
+/** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
+export function overlaps(one: FreezeScope, other: FreezeScope): boolean {
+  const [first = '', second = ''] = [one, other].map((scope) => scope.split('/')[0]);
+  return [one, other].includes(everything) || first === second || `${first}${second}`.includes('*');
+}
+
+export function nameOf(scope: FreezeScope): string {
+  return scope === everything ? 'everything' : scope;
+}
+
+export function clearedCard(rejected: RejectedRecord): Card {
+  return {
+    state: 'warning',
+    title: 'All secret changes are allowed again',
+    lines: [
+      'Lifted an unsigned record of freezes. If you still need one of them, freeze it again.',
+      ...unsignedFreezeLines(rejected),
+    ],
+    details: [
+      `The unsigned text is kept in the annotations of the Lease ${rejected.lease.name}.`,
+      'Unless an older version wrote it, find out who did: only the bot should write Leases in its namespace.',
+    ],
+  };
+}
+
+export function unreadableCard(rejected: RejectedRecord): Card {
+  return {
+    state: 'failure',
+    title: 'Nothing was thawed: the record of freezes can’t be read',
+    lines: [
+      `The Lease ${rejected.lease.name} ${rejected.reason}, so all secret changes stay frozen.`,
+      formatWords(unreadableRemedy(rejected)),
+    ],
+  };
+}
+
+export function noneCard({ clock }: CommandContext, scope: FreezeScope, others: readonly Freeze[]): Card {
+  return {
+    state: 'failure',
+    title: `Nothing was thawed: there is no freeze of ${nameOf(scope)}`,
+    lines: others.length === 0 ? ['Nothing is frozen.'] : others.map((each) => freezeLine(each, clock.now())),
+    actions: others.map((each) => ({
+      label: `Thaw ${nameOf(each.scope)}`,
+      command: thawCommand(each.scope),
+    })),
+  };
+}

@@ -1,0 +1,130 @@
+/** The card of `secret uses`. */
+
+import type { Card } from '../../src/core/card.ts';
+import type { PropertyName } from '../../src/core/names.ts';
+import { formatObjectName } from '../../src/core/names.ts';
+import { nameOrCount, plural } from '../../src/core/text.ts';
+import { nameDeployers, nameWorkloads, partitionByAction } from '../../src/delivery/cards.ts';
+import type { DatabaseSide } from '../../src/delivery/databases.ts';
+import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../../src/delivery/state.ts';
+import { formatWorkload } from '../../src/delivery/state.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
+import { newUserPath } from '../../src/ports/vault.ts';
+import { reconcilerOf } from '../../src/ports/workloads.ts';
+
+export interface Usage {
+  readonly properties: readonly PropertyName[];
+  readonly planned: readonly ReaderProgress[];
+  readonly databaseUsers: readonly DatabaseUserProgress[];
+  /** Lines that say how a database picks up new values when the database or an app starts. */
+  readonly atStart: readonly string[];
+  readonly consumers: readonly ConsumerProgress[];
+  /** A warning, if the cluster cache may be out of date. */
+  readonly lastSeen: readonly string[];
+}
+
+export function readersInUse(
+  { readers }: Pick<Secret, 'readers'>,
+  { properties, planned }: Pick<Usage, 'properties' | 'planned'>,
+): readonly SyncedSecret[] {
+  return readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
+}
+
+export function cardOf(
+  secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
+  { properties, planned, databaseUsers, atStart, consumers, lastSeen }: Usage,
+): Card {
+  const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
+  const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
+  const readers = readersInUse(secret, { properties, planned });
+  return {
+    state: 'info',
+    title: titleOf(subject, readers, consumers),
+    lines: [
+      ...(readers.length > 0
+        ? []
+        : [['Is the name right? These are there: ', { code: `/secret status ${secret.name}` }]]),
+      restarted.length === 0
+        ? 'A rotation would restart nothing.'
+        : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,
+      ...(reconciled.length === 0
+        ? []
+        : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
+      ...databaseUsers.map(databaseLine),
+      ...atStart,
+      ...secret.dynamicRoles.map((role) => `Vault makes it a user of its own at ${newUserPath(role)}.`),
+      ...consumers.map(consumerLine),
+      ...lastSeen,
+    ],
+    details: [
+      ...readers.map((reader) => readerLine(reader, planned)),
+      `Path: ${secret.where}`,
+      'What reads Vault without External Secrets, or from another cluster, can’t be seen from here.',
+    ],
+    actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
+  };
+}
+
+function titleOf(
+  subject: string,
+  readers: readonly SyncedSecret[],
+  consumers: readonly ConsumerProgress[],
+): string {
+  if (consumers.length > 0)
+    return `${nameOrCount(consumers.map(formatWorkload), 'workload')} ${plural(consumers.length, 'uses', 'use')} ${subject}`;
+  return readers.length === 0
+    ? `Nothing in this cluster reads ${subject}`
+    : `No workload was seen to use ${subject}`;
+}
+
+function isPlanned(reader: SyncedSecret, planned: readonly ReaderProgress[]): boolean {
+  return planned.some((each) => formatObjectName(each) === formatObjectName(reader));
+}
+
+function readerLine(reader: SyncedSecret, planned: readonly ReaderProgress[]): string {
+  const how = [...new Set(reader.reads.map((read) => read.how))].join(', ');
+  return `ExternalSecret ${formatObjectName(reader)} (${how}): ${onRotation(reader, planned)}`;
+}
+
+function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): string {
+  const name = formatObjectName(reader);
+  const plan = planned.find((each) => formatObjectName(each) === name);
+  if (plan === undefined) return 'would not be touched, it reads none of the properties that are there';
+  if (plan.why !== undefined) return plan.why;
+  const [unprovable] = reader.unprovable;
+  return unprovable === undefined
+    ? 'would be synced, and proven'
+    : `would be synced; not provable: ${unprovable}`;
+}
+
+function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {
+  return `${server}’s user ${user} logs in with it: ${why ?? `${operator} would set the new one`}`;
+}
+
+export function startLines({ atStart }: DatabaseSide): readonly string[] {
+  const { ofApps, ofServers, byHand, ofSuperuser, takenOnce } = atStart;
+  const say = (names: readonly PropertyName[], what: string): readonly string[] =>
+    [...new Set(names)].map((name) => `${name}: ${what}.`);
+  return [
+    ...say(ofApps, 'the app’s init container would set the new one in PostgreSQL'),
+    ...say(ofServers, 'the database would take the new one at its restart'),
+    ...say(byHand, 'the database takes a new one when you restart it'),
+    ...say(ofSuperuser, 'nothing sets it for PostgreSQL’s superuser, so it would not be rotated'),
+    ...say(takenOnce, 'the database took it when it was new, and takes no other, so it would not be rotated'),
+  ];
+}
+
+function consumerLine(consumer: ConsumerProgress): string {
+  const reconciler = reconcilerOf(consumer.kind);
+  const then = {
+    bot:
+      reconciler?.updates === 'on-request'
+        ? `${reconciler.deployer} would be asked to reconcile it`
+        : 'would be restarted',
+    reloader: 'would be restarted by Reloader',
+    flux: 'Flux would reconcile it by itself',
+    nobody: consumer.why ?? 'would not be restarted',
+  };
+  return `${formatWorkload(consumer)} (${consumer.uses.join(', ')}): ${then[consumer.by]}`;
+}

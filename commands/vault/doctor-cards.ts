@@ -1,0 +1,59 @@
+/** The card of `vault doctor`. */
+
+import type { Card, Text } from '../../src/core/card.ts';
+import { count, plural } from '../../src/core/text.ts';
+import type { Finding } from '../../src/ports/doctor.ts';
+import { areas } from '../../src/ports/doctor.ts';
+
+const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const;
+
+/** Lists the findings, worst first. With `all`, it also lists every check that passed. */
+export function doctorCard(found: readonly Finding[], all: boolean): Card {
+  const of = (state: Finding['state']): readonly Finding[] => found.filter((each) => each.state === state);
+  const [errors, warnings, unknown, good] = [of('error'), of('warning'), of('unknown'), of('ok')];
+  const problems = [...errors, ...warnings];
+  const rest = [...unknown.flatMap(linesOf), ...(all ? good.flatMap(linesOf) : wellLines(good))];
+  return {
+    state: errors.length > 0 ? 'failure' : warnings.length > 0 ? 'warning' : 'success',
+    title: titleOf(errors.length, warnings.length),
+    lines: [...problems.flatMap(linesOf), ...(all ? rest : unseenLine(unknown.length))],
+    ...(all ? {} : { details: rest }),
+  };
+}
+
+function titleOf(errors: number, warnings: number): string {
+  if (errors === 0 && warnings === 0) return 'Nothing was found wrong with this installation';
+  const parts = [
+    ...(errors > 0 ? [count(errors, 'error')] : []),
+    ...(warnings > 0 ? [count(warnings, 'warning')] : []),
+  ];
+  return `This installation has ${parts.join(' and ')}`;
+}
+
+/**
+ * Gives only the number of checks that the bot couldn't run, because a Slack modal may not have room for all of them.
+ */
+function unseenLine(many: number): readonly Text[] {
+  if (many === 0) return [];
+  const unseen = `${count(many, 'more check')} ${plural(many, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
+  return [[unseen, { code: '/vault doctor --all' }]];
+}
+
+function linesOf({ area, state, what, evidence, fix }: Finding): readonly Text[] {
+  const first = `${marks[state]} ${area}: ${state === 'unknown' ? 'not seen, ' : ''}${what} (${evidence})`;
+  return fix === undefined ? [first] : [first, withArrow(fix)];
+}
+
+function withArrow(fix: Text): Text {
+  return typeof fix === 'string' ? `   → ${fix}` : ['   → ', ...fix];
+}
+
+/** Summarises the passed checks in one line, so that the reader can see what was checked. */
+function wellLines(good: readonly Finding[]): readonly Text[] {
+  const parts = areas
+    .map((area) => ({ area, many: good.filter((each) => each.area === area).length }))
+    .filter(({ many }) => many > 0)
+    .map(({ area, many }) => `${area} ${many}`);
+  if (parts.length === 0) return [];
+  return [[`${marks.ok} Well: ${parts.join(', ')}. Each of them: `, { code: '/vault doctor --all' }]];
+}

@@ -1,0 +1,34 @@
+/** The card of `vault readiness`. */
+
+import type { Card, Step, Text } from '../../src/core/card.ts';
+import { stepMark } from '../../src/core/card.ts';
+import { count, trimEndSlashes } from '../../src/core/text.ts';
+
+const guide = 'runbooks/restore.md';
+
+/** Lists failed checks first, then doubtful ones. Passed checks go into the details. */
+export function cardOf(steps: readonly Step[], docsUrl: string | undefined): Card {
+  const ready = steps.filter(({ state }) => state === 'done');
+  const missing = steps.filter(({ state }) => state === 'failed');
+  const doubtful = steps.filter(({ state }) => state !== 'done' && state !== 'failed');
+  const isReady = ready.length === steps.length;
+  return {
+    state: isReady ? 'success' : 'warning',
+    title: isReady
+      ? 'Vault can be restored after a disaster'
+      : `${count(missing.length + doubtful.length, 'disaster-recovery check')} to confirm`,
+    lines: isReady
+      ? ['Everything that a restore needs was seen, or confirmed by a person.']
+      : [
+          'Nothing is down. In the next days, an admin of Vault does each check, and then types its command.',
+          ...[...missing, ...doubtful].map(
+            ({ text, state }): Text => [`${stepMark(state)} `, ...[text].flat()],
+          ),
+        ],
+    actions: [{ label: 'Take a snapshot', command: 'vault snapshot' }],
+    steps: ready,
+    ...(docsUrl === undefined
+      ? { details: [`How to restore: docs/${guide}`] }
+      : { links: [{ label: 'How to restore', url: `${trimEndSlashes(docsUrl)}/${guide}` }] }),
+  };
+}

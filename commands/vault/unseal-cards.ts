@@ -1,0 +1,71 @@
+/** The cards of `vault unseal`. */
+
+import type { Action, Card, Text } from '../../src/core/card.ts';
+import { plural } from '../../src/core/text.ts';
+import { joinNames } from '../../src/incidents/incident.ts';
+import {
+  autoUnsealLine,
+  describeProblem,
+  describeReplica,
+  describeShares,
+  needsUnsealKeys,
+} from '../../src/incidents/seal-wording.ts';
+import type { Replica } from '../../src/ports/vault.ts';
+import { unsealCommand } from '../../src/ports/vault.ts';
+
+export function isSealed({ state }: Replica): boolean {
+  return state === 'sealed';
+}
+
+export function autoUnsealCard(replicas: readonly Replica[]): Card {
+  return {
+    state: 'warning',
+    title: `${describeProblem({ replicas })}, and no share can help`,
+    lines: [autoUnsealLine(replicas) ?? []].flat(),
+    actions: [lookAgain],
+  };
+}
+
+const lookAgain: Action = { label: 'Look again', command: 'vault unseal' };
+
+/**
+ * The card for when none of the requested nodes is known to be sealed. Unreachable nodes and other nodes may still be
+ * sealed.
+ */
+export function nothingToUnseal(requested: readonly Replica[], all: readonly Replica[]): Card {
+  const problem = describeProblem({ replicas: requested });
+  const others = describeProblem({ replicas: all.filter((each) => !requested.includes(each)) });
+  const name = requested.length === all.length ? 'Vault' : joinNames(requested.map((each) => each.name));
+  return {
+    state: problem === '' && others === '' ? 'success' : 'warning',
+    title: problem === '' ? `${name} is unsealed` : problem,
+    lines: [
+      ...(problem === '' ? [] : ['It may be sealed: that can’t be seen until it answers.']),
+      ...requested.map((each) => `${describeReplica(each)}.`),
+      ...(others === '' ? [] : [`Of the others: ${others}.`]),
+    ],
+    actions: problem === '' && others === '' ? [] : [lookAgain],
+  };
+}
+
+export function guideCard(replicas: readonly Replica[]): Card {
+  const sealed = replicas.filter(needsUnsealKeys);
+  const names = joinNames(sealed.map(({ name }) => name));
+  return {
+    state: 'warning',
+    title: `${names} ${plural(sealed.length, 'needs', 'need')} shares to be unsealed`,
+    lines: [
+      'Whoever holds a share runs this, and types the share at its prompt:',
+      ...sealed.map((replica): Text => {
+        const shares = describeShares(replica);
+        return [`${replica.name}${shares && ` (${shares})`}: `, { code: unsealCommand(replica.address) }];
+      }),
+      'Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.',
+    ],
+    actions: [lookAgain],
+    details: [
+      ['With HashiCorp’s Vault it is ', { code: 'vault operator unseal' }, '.'],
+      ...replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),
+    ],
+  };
+}

@@ -1,0 +1,63 @@
+/** Defines the configured templates for the paths of new secrets. */
+
+import { z } from 'zod';
+import type { ObjectName } from './names.ts';
+import { VaultPath } from './names.ts';
+
+/*
+ * The configured template for the location of new files in the repository:
+ * `kubernetes/apps/{namespace}/{app}/app/externalsecret.yaml`.
+ * Threat: a template that escapes from the repository, or creates a file that Git or a CI system runs.
+ */
+
+const templateSegment = /^(?:[A-Za-z0-9._@+=~-]|\{namespace\}|\{app\})+$/;
+
+function templateProblem(template: string): string | undefined {
+  const segments = template.split('/');
+  if (template.length > 256) return 'is longer than 256 characters';
+  if (template.includes('..') || segments.some((each) => each === '' || each === '.')) {
+    return 'has an empty segment, or one of dots';
+  }
+  if (!segments.every((each) => templateSegment.test(each))) {
+    return "has a character that isn't allowed (letters, digits, . _ @ + = ~ -, {namespace} and {app} are)";
+  }
+  if (segments.some((each) => /^\.git/i.test(each))) return 'is in a folder of Git’s own, or of its host’s';
+  if (!template.includes('{app}')) return 'must hold {app}: else every secret has the same file';
+  return /\.ya?ml$/.test(template) ? undefined : 'must end with .yaml or .yml';
+}
+
+/** A file path relative to the repository root, with the placeholders `{namespace}` and `{app}`. */
+export const PathTemplate = z
+  .string()
+  .superRefine((text, context) => {
+    const problem = templateProblem(text);
+    if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
+  })
+  .brand<'PathTemplate'>();
+
+export type PathTemplate = z.infer<typeof PathTemplate>;
+
+/** The template for a new secret's Vault path, relative to the mount: `{namespace}/{app}`. */
+export const SecretPathTemplate = z
+  .string()
+  .refine(
+    (text) => text.includes('{app}') && VaultPath.safeParse(fillTemplate(text, 'a', 'b')).success,
+    'must be a path of Vault with {app} in it: else every secret has the same path',
+  )
+  .brand<'SecretPathTemplate'>();
+
+export type SecretPathTemplate = z.infer<typeof SecretPathTemplate>;
+
+/** Returns the Vault path for an object's values. */
+export function fillSecretPath(template: SecretPathTemplate, { namespace, name }: ObjectName): VaultPath {
+  return VaultPath.parse(fillTemplate(template, namespace, name));
+}
+
+function fillTemplate(template: string, namespace: string, name: string): string {
+  return template.replaceAll('{namespace}', namespace).replaceAll('{app}', name);
+}
+
+/** Returns the file path for an object. `{app}` is the object's name. */
+export function fillPath(template: PathTemplate, { namespace, name }: ObjectName): string {
+  return fillTemplate(template, namespace, name);
+}

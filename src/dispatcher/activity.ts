@@ -1,0 +1,80 @@
+/** Lists recent changes, for `secret activity` and the home page. */
+
+import type { Text } from '../core/card.ts';
+import { mentionActor } from '../core/card.ts';
+import type { Actor } from '../core/names.ts';
+import { count } from '../core/text.ts';
+import type { FreezeStatus } from '../freeze/state.ts';
+import { describeWrites } from '../permissions/freeze-scope.ts';
+import type { Permissions } from '../permissions/permissions.ts';
+import type { ProposalRecord } from '../proposals/proposal.ts';
+import { proposalSubject } from '../proposals/proposal.ts';
+import type { DatedVersion } from '../rotation/inventory.ts';
+import { readerOf } from '../rotation/inventory.ts';
+
+/** Returns the note for a list that leaves out unsigned or unreadable records. */
+export function rejectedRecordsNote(amount: number): Text {
+  return [
+    `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
+    { code: '/vault doctor' },
+    '.',
+  ];
+}
+
+export interface Happened {
+  /** ISO 8601 */
+  readonly at: string;
+  /** The actor's ID, or undefined if it wasn't recorded. */
+  readonly by: string | undefined;
+  /** The action, such as `wrote v8 of media/jellyfin`. */
+  readonly what: string;
+}
+
+export interface Evidence {
+  /** The versions of the secrets that the actor may see. */
+  readonly versions: readonly DatedVersion[];
+  readonly proposals: readonly ProposalRecord[];
+  readonly frozen: FreezeStatus;
+}
+
+/**
+ * Lists who did what, newest first. The list comes from data in Vault and the cluster, so it includes changes made
+ * outside the bot.
+ */
+export function listActivity(
+  { versions, proposals, frozen }: Evidence,
+  permissions: Permissions,
+  actor: Actor,
+): readonly Happened[] {
+  const { freezes, thawed } = frozen.unreadable === true ? { freezes: [], thawed: [] } : frozen;
+  const all: readonly Happened[] = [
+    ...versions.map((each) => ({
+      at: each.at,
+      by: each.by === '?' ? undefined : each.by,
+      what: `wrote v${each.version} of ${readerOf(each)}`,
+    })),
+    ...proposals
+      .filter(({ object, path }) => permissions.allows(actor, 'read', { namespace: object.namespace, path }))
+      .map((record) => ({
+        at: record.openedAt,
+        by: record.actor.id,
+        what: `proposed ${proposalSubject(record.progress)}`,
+      })),
+    ...[...freezes, ...thawed.map(({ freeze }) => freeze)].map((freeze) => ({
+      at: freeze.since,
+      by: freeze.by.id,
+      what: `froze ${describeWrites(freeze.scope)}: “${freeze.reason}”`,
+    })),
+    ...thawed.map(({ at, by, freeze }) => ({
+      at,
+      by: by.id,
+      what: `thawed ${describeWrites(freeze.scope)}`,
+    })),
+  ];
+  return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
+}
+
+export function activityLine({ at, by, what }: Happened): Text {
+  const who = by === undefined ? ['somebody'] : mentionActor(by);
+  return [{ time: at }, ' ', ...who, ` ${what}`];
+}

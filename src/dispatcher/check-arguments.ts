@@ -1,0 +1,107 @@
+/** Validates a command's arguments. */
+
+import { z } from 'zod';
+import type { Command } from './command.ts';
+import type { FormField } from './fields.ts';
+import { argumentName, fieldsOf } from './fields.ts';
+import type { RawArguments, RawValue } from './raw-arguments.ts';
+
+/** How to name a field: by its flag in a typed command, by its label in a form. */
+export type FieldNaming = (field: FormField) => string;
+
+/** Problems by field; `missing` has the required fields that weren't given. */
+export interface CheckedArguments {
+  readonly args?: unknown;
+  readonly problems: Readonly<Record<string, string>>;
+  readonly missing: readonly string[];
+}
+
+/** Checks arguments against the command's schema, and whether each is applicable. */
+export function checkArguments(
+  command: Command,
+  given: RawArguments,
+  naming?: FieldNaming,
+): CheckedArguments {
+  const result = command.args.safeParse(given);
+  const problems: Record<string, string> = {};
+  const missing: string[] = [];
+  for (const issue of result.error?.issues ?? []) {
+    const key = String(issue.path[0] ?? '');
+    if (given[key] === undefined) missing.push(key);
+    else problems[key] ??= describeIssue(command, key, issue);
+  }
+  const uses = checkApplicability(command, given, naming);
+  missing.push(...uses.missing);
+  const all = { ...uses.problems, ...problems };
+  const good = missing.length === 0 && Object.keys(all).length === 0;
+  return { ...(result.success && good ? { args: result.data } : {}), problems: all, missing };
+}
+
+function describeIssue(command: Command, key: string, issue: z.core.$ZodIssue): string {
+  const field = fieldsOf(command).find((each) => each.key === key);
+  if (field === undefined) return 'is not an argument of this command';
+  if (issue.code === 'custom') return issue.message;
+  if (field.kind === 'choice') return `must be one of ${field.choices.join(', ')}`;
+  if (field.kind === 'number') return `must be a whole number${rangeOf(field)}`;
+  return field.kind === 'flag' ? 'is yes or no' : describeSize(field, issue);
+}
+
+function rangeOf({ min, max }: FormField): string {
+  if (min !== undefined && max !== undefined) return ` from ${min} to ${max}`;
+  return max === undefined ? '' : ` up to ${max}`;
+}
+
+function describeSize({ isList: many }: FormField, issue: z.core.$ZodIssue): string {
+  if (issue.code === 'too_big')
+    return many ? `are more than ${issue.maximum}` : `is longer than ${issue.maximum} characters`;
+  return many ? 'are missing' : 'is empty';
+}
+
+/** Finds arguments that don't apply, and missing ones that the others require. */
+function checkApplicability(
+  command: Command,
+  given: RawArguments,
+  naming: FieldNaming = argumentName,
+): Pick<CheckedArguments, 'problems' | 'missing'> {
+  const fields = fieldsOf(command);
+  const problems: Record<string, string> = {};
+  const missing: string[] = [];
+  for (const field of fields) {
+    const use = applicabilityOf(field, given, fields);
+    const isGiven = given[field.key] !== undefined;
+    if (isGiven && use.kind === 'not-applicable')
+      problems[field.key] = `has no meaning where ${naming(use.because)} is ${String(use.is)}`;
+    else if (!isGiven && field.requiredIfApplicable && use.kind === 'fits') missing.push(field.key);
+  }
+  return { problems, missing };
+}
+
+/**
+ * `open` means that it isn't known yet whether the field applies. `because` is the field whose value excludes this
+ * field.
+ */
+export type Applicability =
+  | { readonly kind: 'fits' | 'open' }
+  | { readonly kind: 'not-applicable'; readonly because: FormField; readonly is: RawValue };
+
+/**
+ * Decides whether a field applies, given the other arguments. A field doesn't apply if a field that it depends on
+ * doesn't.
+ */
+export function applicabilityOf(
+  field: FormField,
+  given: RawArguments,
+  fields: readonly FormField[],
+): Applicability {
+  let open = false;
+  for (const [key, choices] of Object.entries(field.onlyWith)) {
+    const because = fields.find((each) => each.key === key);
+    if (because === undefined) continue;
+    const above = applicabilityOf(because, given, fields);
+    if (above.kind === 'not-applicable') return above;
+    const is = given[key] ?? because.defaultChoice;
+    if (is !== undefined && !choices.includes(String(is))) return { kind: 'not-applicable', because, is };
+    open ||= above.kind === 'open' || is === undefined;
+  }
+  return { kind: open ? 'open' : 'fits' };
+}

@@ -1,0 +1,114 @@
+/** The interface through which every surface runs commands. */
+
+import type { Call } from '../core/call.ts';
+import type { Answer, Card, Text } from '../core/card.ts';
+import type { CommandNames } from '../core/command-names.ts';
+import type { ErrorCode } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
+import type { Command } from './command.ts';
+import type { RawArguments } from './raw-arguments.ts';
+
+/** The interface between the commands and the surfaces. Slack and the terminal only collect input and show cards. */
+export interface Dispatcher {
+  readonly commands: readonly Command[];
+  /** Parses words such as `secret rotate media/jellyfin`. Makes no request: it answers from caches. */
+  parse(
+    words: readonly string[],
+    actor: Actor,
+    isQuoted?: (index: number) => boolean,
+    commandNames?: CommandNames,
+  ): ParseResult;
+  /** Like `parse`, for the fields of a submitted form. */
+  parseFields(command: Command, given: RawArguments, actor: Actor): ParseResult;
+  /**
+   * Saves a request that will change something, before the request is acknowledged. Resolves with undefined if a bot
+   * pod has already received it. Throws if it can't be saved, in which case it is not run.
+   */
+  receive(request: DispatchRequest): Promise<StoredRequest | undefined>;
+  /**
+   * Prevents every bot pod from running a request that this pod can't handle. Returns false if another pod has
+   * already received the request and will answer it. Throws if the Lease can't be accessed.
+   */
+  refuse(request: Pick<DispatchRequest, 'actor' | 'replyTo' | 'deliveryId'>): Promise<boolean>;
+  /** Like `run`, for a request that another bot pod received. */
+  resume(request: StoredRequest, signal: AbortSignal): Promise<Answer>;
+  /**
+   * Runs a request. Never throws, because errors become cards. Resolves with the card for the requester, or with an
+   * empty answer if the same request has already run.
+   */
+  run(request: DispatchRequest): Promise<Answer>;
+  /** Returns the suggestions for a field that match the typed text, limited to what the actor may see. */
+  choices(request: ChoicesRequest): Promise<readonly Choice[]>;
+  /** Returns the only secret that a text names, such as `media/sonarr`, if the actor may see it. */
+  secretNamedIn(text: string, actor: Actor): string | undefined;
+  readonly homes: Homes;
+}
+
+/** The personal home page of each user. */
+export interface Homes {
+  /**
+   * Builds the page: the user's tasks, failing secrets and the Vault status. Throws not-permitted if the user may not
+   * read anything. A section that can't be loaded becomes a warning card.
+   */
+  cards(actor: Actor, call: Call): Promise<readonly Card[]>;
+  /** Records that a user opened their home page. Throws if the Lease can't be accessed. */
+  opened(person: string, call: Call): Promise<void>;
+  /**
+   * Lists the users who recently opened their home page through any bot pod, and when. Throws if the Lease can't be
+   * accessed.
+   */
+  seenLately(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
+}
+
+export type ParseResult =
+  | { readonly kind: 'ready'; readonly command: Command; readonly given: RawArguments }
+  /**
+   * An argument is missing or ambiguous. Slack shows a form with the other arguments filled in, and a terminal shows
+   * the card.
+   */
+  | {
+      readonly kind: 'ask';
+      readonly command: Command;
+      readonly given: RawArguments;
+      /** One line above the form. */
+      readonly why: Text;
+      /** Problems by field. */
+      readonly problems: Readonly<Record<string, string>>;
+      readonly card: Card;
+      /** Default: bad-argument. */
+      readonly code?: ErrorCode;
+    }
+  /** Help, or an error that a form can't fix. */
+  | { readonly kind: 'answer'; readonly card: Card; readonly code?: ErrorCode };
+
+export interface DispatchRequest {
+  readonly command: Command;
+  readonly given: RawArguments;
+  readonly actor: Actor;
+  readonly replyTo: ReplyTarget;
+  /**
+   * Unique for each user action, and unchanged if the request is delivered again. For Slack it is derived from the
+   * trigger ID.
+   */
+  readonly deliveryId: string;
+  /** Ends the work when the process stops. */
+  readonly signal: AbortSignal;
+  /** Called just before an operation starts. If it returns false, the operation doesn't start. */
+  readonly beforeStart?: () => Promise<boolean>;
+}
+
+export interface ChoicesRequest {
+  readonly command: Command;
+  readonly field: string;
+  readonly given: RawArguments;
+  readonly typed: string;
+  readonly actor: Actor;
+  readonly limit: number;
+  readonly call: Call;
+}
+
+export interface Choice {
+  readonly value: string;
+  readonly label: string;
+}

@@ -1,0 +1,88 @@
+/** Builds the card for a command that failed. */
+
+import type { Action, Card } from '../core/card.ts';
+import { errorCard } from '../core/card.ts';
+import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
+import { quote } from '../core/text.ts';
+import type { Command } from './command.ts';
+import { isReadOnly } from './command.ts';
+import type { DispatchOptions } from './dispatcher.ts';
+import type { DispatchRequest } from './dispatcher-interface.ts';
+import { typedCommand } from './help.ts';
+import type { RawArguments } from './raw-arguments.ts';
+import { regenerateButton } from './regenerate.ts';
+
+/** Button labels for the commands that errors suggest. */
+const buttonLabels: Readonly<Record<string, string>> = {
+  'secret adopt': 'Open a pull request',
+  'secret set': 'Enter a value',
+  'secret rotate': 'Rotate',
+  'secret sync': 'Sync',
+  'secret status': 'Status',
+  'secret list': 'All secrets',
+  'secret history': 'History',
+  'vault status': 'Vault status',
+};
+
+/** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
+export function errorButtons(
+  { commands, permissions }: Pick<DispatchOptions, 'commands' | 'permissions'>,
+  { command, given, actor }: DispatchRequest,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const again = { label: 'Try again', command: typedCommand(command, given).slice(1) };
+  const named = error.suggestions.flatMap((line) => {
+    const meant = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
+    const label = buttonLabels[meant?.name ?? ''];
+    const mayUse = meant !== undefined && permissions.allows(actor, meant.permission, {});
+    return label !== undefined && mayUse ? [{ label, command: line }] : [];
+  });
+  const actions = [
+    ...(isTransient(error) && error.outcomeUnknown !== true ? [again] : []),
+    ...named,
+    ...regenerateButton({ command, given }, error),
+  ];
+  return actions.length === 0 ? undefined : actions;
+}
+
+/** Builds an error card whose title says which request failed. */
+export function refusedCard(
+  { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
+  error: ChatelaineError,
+  requestId: string,
+): Card {
+  const target = String(given['target'] ?? '');
+  const notDone = command.notDone(/^[a-z0-9.*,/-]{1,80}$/.test(target) ? target : quote(target));
+  const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
+  const card = errorCard(
+    error,
+    requestId,
+    outcomeUnknown ? `Whether /${command.name} worked is not clear` : notDone,
+  );
+  return { ...card, actions: choicesOf(command, given, error) };
+}
+
+const maxChoices = 5;
+
+/** Returns a button for each secret or key that the user may have meant. */
+function choicesOf(
+  command: Command,
+  given: RawArguments,
+  error: ChatelaineError,
+): readonly Action[] | undefined {
+  const { candidates = [] } = error;
+  if (candidates.length === 0) return undefined;
+  if (isKnownError(error, 'no-such-secret')) {
+    // A spelling suggestion never runs a command that changes something.
+    const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Look at '];
+    const likely = candidates.slice(0, maxChoices);
+    return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
+  }
+  const noneNamed =
+    isKnownError(error, 'no-such-property') && [given['properties'] ?? []].flat().length === 0;
+  if (!noneNamed || candidates.length > maxChoices) return undefined;
+  return candidates.map((each) => ({
+    label: each,
+    command: typedCommand(command, { ...given, properties: [each] }).slice(1),
+  }));
+}

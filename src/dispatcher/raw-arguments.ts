@@ -1,0 +1,17 @@
+/** The arguments of a command as a surface collected them, before validation. */
+
+import type { Card } from '../core/card.ts';
+import { pastedKeyRefusal } from '../core/pasted-keys.ts';
+
+/** Arguments by name, before the schema has validated them. */
+export type RawArguments = Readonly<Record<string, RawValue>>;
+
+export type RawValue = string | number | boolean | readonly string[];
+
+export function refusalForPastedKeys(given: RawArguments): Card | undefined {
+  for (const value of Object.values(given)) {
+    const refusal = pastedKeyRefusal([value].flat().join(' '));
+    if (refusal !== undefined) return refusal;
+  }
+  return undefined;
+}

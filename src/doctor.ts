@@ -32,8 +32,8 @@ export async function runDoctor(
   context: Pick<CliContext, 'output' | 'style' | 'write' | 'signal'>,
   words: readonly string[],
 ): Promise<number> {
-  const { given, faults } = parseWords(doctor, words);
-  if (faults.length > 0 || checkArguments(doctor, given).args === undefined) {
+  const { rawArgs, errors } = parseWords(doctor, words);
+  if (errors.length > 0 || checkArguments(doctor, rawArgs).args === undefined) {
     const isHelp = words.includes('--help') || words.includes('help');
     print(
       context,
@@ -43,7 +43,7 @@ export async function runDoctor(
           : {
               ...helpFor(doctor),
               state: 'failure',
-              title: `The doctor was not called: ${faults.join('; ')}`,
+              title: `The doctor was not called: ${errors.join('; ')}`,
             },
       ),
     );
@@ -54,7 +54,7 @@ export async function runDoctor(
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
-    const card = reportAnswer(doctor, doctorAnswer(found, given['all'] === true));
+    const card = reportAnswer(doctor, doctorAnswer(found, rawArgs['all'] === true));
     print(context, card);
     if (card.state === 'failure') return exitCodes.failed;
     return card.state === 'warning' ? exitCodes.partial : exitCodes.done;

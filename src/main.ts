@@ -33,9 +33,9 @@ import { serveHealth } from './web/monitoring.ts';
 const readyTimeoutMs = 15_000;
 
 async function main(): Promise<number> {
-  const reading = readCommandLine(process.argv.slice(2), process.env);
-  if (reading.kind === 'wrong') return printError(reading.why, exitCodes.usage);
-  const { config, output, words } = reading.options;
+  const parsed = readCommandLine(process.argv.slice(2), process.env);
+  if (parsed.kind === 'wrong') return printError(parsed.why, exitCodes.usage);
+  const { config, output, words } = parsed.options;
   if (words[0] === '--version') {
     process.stdout.write(`chatelaine ${version}\n`);
     return exitCodes.done;

@@ -40,7 +40,7 @@ export const activity = defineCommand({
       scanProposals(hasKey ? gitops : undefined, call),
       hasKey ? freezes.read() : nothingFrozen,
     ]);
-    const person = personIn(by);
+    const person = parseUserId(by);
     const evidence = {
       versions: written.versions,
       proposals: proposals.readable.map(({ record }) => record),
@@ -75,7 +75,7 @@ export const activity = defineCommand({
 });
 
 /** Extracts the user ID from a mention. Any other text is returned unchanged. */
-function personIn(text: string | undefined): string | undefined {
+function parseUserId(text: string | undefined): string | undefined {
   return text === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(text)?.[0] ?? text);
 }
 

@@ -35,7 +35,7 @@ export function nothingCoveredCard(scope: FreezeScope): Card {
   };
 }
 
-export function doneCard(
+export function frozenCard(
   { permissions }: CommandContext,
   { scope, reason }: Freeze,
   covered: string | undefined,
@@ -58,7 +58,7 @@ export function doneCard(
   };
 }
 
-export function alreadyCard({ clock }: CommandContext, freeze: Freeze): Card {
+export function alreadyFrozenCard({ clock }: CommandContext, freeze: Freeze): Card {
   return {
     state: 'success',
     title: `${describeWritesFirst(freeze.scope)} were frozen already`,
@@ -77,7 +77,7 @@ export function unreadableCard(rejected: RejectedRecord): Card {
   };
 }
 
-export function fullCard(): Card {
+export function tooManyFreezesCard(): Card {
   return {
     state: 'failure',
     title: `Nothing was frozen: there are ${maxFreezes} freezes already`,

@@ -13,10 +13,10 @@ import { credentialsPath, newUserPath } from '../../src/ports/vault.ts';
 import { touchedByProposal } from '../../src/proposals/proposal-scope.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import {
-  alreadyCard,
-  doneCard,
-  fullCard,
+  alreadyFrozenCard,
+  frozenCard,
   nothingCoveredCard,
+  tooManyFreezesCard,
   uncheckedCard,
   unreadableCard,
 } from './freeze-cards.ts';
@@ -49,9 +49,9 @@ export const freeze = defineCommand({
     }),
   }),
   positional: ['scope'],
-  async handler(context, { scope: given, reason }) {
+  async handler(context, { scope: typedScope, reason }) {
     const { permissions, actor, freezes, clock, call } = context;
-    const scope = parseScope(given);
+    const scope = parseScope(typedScope);
     permissions.requireForFreeze(actor, 'freeze', scope);
     const { id, name, surface } = actor;
     const since = new Date(clock.now()).toISOString();
@@ -60,11 +60,13 @@ export const freeze = defineCommand({
     if (covered === '') return { card: nothingCoveredCard(scope) };
     const answer = await freezes.freeze(requested, call);
     if (answer.outcome === 'done') {
-      const card = doneCard(context, requested, covered);
+      const card = frozenCard(context, requested, covered);
       return { card: covered === undefined && scope !== everything ? uncheckedCard(card, scope) : card };
     }
     if (answer.outcome === 'unreadable') return { card: unreadableCard(answer.rejected) };
-    return { card: answer.outcome === 'already' ? alreadyCard(context, answer.freeze) : fullCard() };
+    return {
+      card: answer.outcome === 'already' ? alreadyFrozenCard(context, answer.freeze) : tooManyFreezesCard(),
+    };
   },
 });
 

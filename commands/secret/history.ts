@@ -35,7 +35,7 @@ export const history = defineCommand({
             : `${secret.name} reads ${all.length} paths`,
         lines: all.flatMap(({ path, metadata }) => [
           ...(all.length === 1 ? [] : [`${vault.mount}/${path}:`]),
-          ...linesOf(metadata),
+          ...versionLines(metadata),
         ]),
         actions: [{ label: 'Status', command: `secret status ${secret.name}` }],
       },
@@ -68,7 +68,7 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
 }
 
 /** Lists the versions, newest first. They are lines because table cells can't contain mentions or local times. */
-function linesOf({ versions, custom }: SecretMetadata): readonly Text[] {
+function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   const proven = readProvenVersion(custom);
   return versions
@@ -76,13 +76,13 @@ function linesOf({ versions, custom }: SecretMetadata): readonly Text[] {
     .map(({ version, createdTime, state }) => [
       `v${version}: `,
       { time: createdTime },
-      ...byWhom(records.get(version)),
+      ...authorParts(records.get(version)),
       ...(state === 'live' ? [] : [`, ${state}`]),
       ...(version === proven ? [', used everywhere'] : []),
     ]);
 }
 
-function byWhom(record: VersionRecord | undefined): readonly Inline[] {
+function authorParts(record: VersionRecord | undefined): readonly Inline[] {
   if (record === undefined) return [', author unknown'];
   const { actor, operation } = record;
   const who = actor === '?' ? [', perhaps somebody else’s'] : [' by ', ...mentionActor(actor)];

@@ -17,9 +17,9 @@ import type { AccessRole } from '../../src/ports/vault.ts';
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
 
 /** An hour gives approvers time to respond, but keeps them from approving a request that is no longer needed. */
-const approvalMs = 3_600_000;
+const approvalTimeoutMs = 3_600_000;
 
-const maxNamed = 3;
+const maxNamedApprovers = 3;
 
 /**
  * A teammate approves the request in Vault, and Vault revokes the credential when it expires. The bot has no
@@ -67,9 +67,9 @@ export const lease = defineCommand({
   async handler(context, { target: role, for: length, reason }) {
     const { actor, requestId, clock, peopleInVault } = context;
     const person = peopleInVault[actor.id];
-    if (person === undefined || actor.surface !== 'slack') throw unknownPerson(actor);
+    if (person === undefined || actor.surface !== 'slack') throw unknownPersonError(actor);
     const others = Object.keys(peopleInVault).filter((id) => peopleInVault[id] !== person);
-    if (others.length === 0) throw nobodyElse();
+    if (others.length === 0) throw noApproverError();
     await assertPossible(context, role, person, length);
     const asker = { id: actor.id, name: actor.name, surface: actor.surface };
     const state: AccessState = {
@@ -78,9 +78,10 @@ export const lease = defineCommand({
       asker,
       length,
       reason,
-      approvers: others.length > maxNamed ? [] : others.map((id) => ({ id, name: id, surface: 'slack' })),
+      approvers:
+        others.length > maxNamedApprovers ? [] : others.map((id) => ({ id, name: id, surface: 'slack' })),
       ticket: requestId,
-      askedUntil: new Date(clock.now() + approvalMs).toISOString(),
+      askedUntil: new Date(clock.now() + approvalTimeoutMs).toISOString(),
     };
     // Threat: a user sends a thousand requests, and the bot polls Vault every few seconds for each. The lock allows
     // one request per user and role.
@@ -110,7 +111,7 @@ async function assertPossible(
   length: string,
 ): Promise<void> {
   const terms = await vault.accessTerms(role, person, call).catch((error: unknown) => {
-    if (isKnownError(error, 'vault-missing')) throw notSetUp(role, person);
+    if (isKnownError(error, 'vault-missing')) throw roleNotSetUpError(role, person);
     throw error;
   });
   if (!terms.isOnce) {
@@ -127,7 +128,7 @@ async function assertPossible(
   }
 }
 
-function unknownPerson({ id, surface }: Actor): ChatelaineError {
+function unknownPersonError({ id, surface }: Actor): ChatelaineError {
   return surface === 'slack'
     ? refusal(
         'the configuration doesn’t say who you are in Vault',
@@ -136,14 +137,14 @@ function unknownPerson({ id, surface }: Actor): ChatelaineError {
     : refusal('a terminal doesn’t tell who you are', 'Ask in Slack.');
 }
 
-function nobodyElse(): ChatelaineError {
+function noApproverError(): ChatelaineError {
   return refusal(
     'nobody else could approve it: `vault.people` names you alone',
     'Whoever maintains the configuration can add a second person.',
   );
 }
 
-function notSetUp(role: AccessRole, person: RoleName): ChatelaineError {
+function roleNotSetUpError(role: AccessRole, person: RoleName): ChatelaineError {
   return refusal(
     `Vault has nothing by that name that ${person} may ask for`,
     `A Vault administrator can set up ${formatRole(role)} as docs/access.md says, or add you to it.`,

@@ -45,7 +45,7 @@ export function overdueCard({ overdue, checked, unreadable, why }: RotationRepor
           ? 'No rotation is overdue'
           : `${count(overdue.length, 'rotation')} ${plural(overdue.length, 'is', 'are')} overdue`,
     lines: [
-      ...overdue.map((each): Text => lineOf(each, now)),
+      ...overdue.map((each): Text => overdueLine(each, now)),
       ...(unreadable > 0 ? [`${count(unreadable, 'path')} could not be read: ${why}.`] : []),
     ],
     details: [`Looked at ${count(checked, 'path')}.`],
@@ -63,7 +63,7 @@ export function tableWithPaths(
   };
 }
 
-function lineOf(each: OverdueRotation, now: number): Text {
+function overdueLine(each: OverdueRotation, now: number): Text {
   const by = each.by === undefined ? [] : [' by ', ...mentionActor(each.by)];
   return [
     `${each.property === undefined ? '' : `${each.property} of `}${overdueName(each)}: overdue for ${describeDuration(now - Date.parse(each.due))}, every ${each.days === 1 ? 'day' : `${each.days} days`}. Last rotated ${each.last.slice(0, 10)}`,

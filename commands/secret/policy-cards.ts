@@ -23,14 +23,14 @@ export interface Policy {
   readonly auto?: boolean | undefined;
 }
 
-export function titleOf(what: string, { location, every, auto }: Policy): string {
+export function policyTitle(what: string, { location, every, auto }: Policy): string {
   if (every === undefined) return `${what}: ${location === undefined ? '' : locationWords[location]}`;
   if (every === 'never') return `${what} has no rotation policy now`;
   const days = count(parseDays(every) ?? 0, 'day');
   return auto === true ? `${what} rotates itself every ${days}` : `${what} is to be rotated every ${days}`;
 }
 
-export function everyLines(every: string | undefined, auto = false): readonly Text[] {
+export function intervalLines(every: string | undefined, auto = false): readonly Text[] {
   if (every === undefined || every === 'never') return [];
   return [
     auto

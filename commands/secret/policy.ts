@@ -26,7 +26,7 @@ import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.t
 import { assertUnprotected } from '../../src/secrets/protection.ts';
 import { parseDays, rotationPolicyPatch } from '../../src/secrets/rotation-policy.ts';
 import type { Policy } from './policy-cards.ts';
-import { everyLines, locationLines, titleOf, undoLines } from './policy-cards.ts';
+import { intervalLines, locationLines, policyTitle, undoLines } from './policy-cards.ts';
 
 const args = z
   .object({
@@ -88,9 +88,9 @@ export const policy = defineCommand({
   keywordFlags: ['every'],
   async handler(context, { target, properties, location, every, auto, confirm }) {
     const secret = context.secrets.find(target, 'policy', properties);
-    const roles = rolesMeant(secret, properties);
+    const roles = selectedRoles(secret, properties);
     if (roles.length > 0)
-      return { card: await rememberRoles(context, secret, roles, { location, every, auto }) };
+      return { card: await saveRolePolicy(context, secret, roles, { location, every, auto }) };
     const path = singlePath(secret, context.vault.mount);
     const tree = await readKeyTree(context.vault, path, context.call);
     const existing = findLeaves(tree).names;
@@ -98,12 +98,12 @@ export const policy = defineCommand({
     const question =
       location && (await saveLocation(context, secret, { path, properties, location, every, auto, confirm }));
     if (question !== undefined) return { card: question };
-    if (every !== undefined) await rememberDays(context, secret, path, { properties, every, auto });
+    if (every !== undefined) await saveInterval(context, secret, path, { properties, every, auto });
     const what = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
     return {
       card: {
         state: unknown.length === 0 ? 'success' : 'warning',
-        title: titleOf(what, { location, every, auto }),
+        title: policyTitle(what, { location, every, auto }),
         lines: [
           ...(unknown.length === 0
             ? []
@@ -112,7 +112,7 @@ export const policy = defineCommand({
                 ...undoLines(secret.name, unknown, every),
               ]),
           ...locationLines(location),
-          ...everyLines(every, auto),
+          ...intervalLines(every, auto),
         ],
         details: [`Saved in the metadata of ${context.vault.mount}/${path}.`],
         actions:
@@ -156,13 +156,13 @@ async function saveLocation(
 }
 
 /** Returns the static roles that the user is referring to, or none if the policy is for KV keys. */
-function rolesMeant({ paths, staticRoles }: Secret, properties: readonly string[]): readonly StaticRole[] {
+function selectedRoles({ paths, staticRoles }: Secret, properties: readonly string[]): readonly StaticRole[] {
   if (properties.length === 0) return paths.length === 0 ? staticRoles : [];
   const named = staticRoles.filter(({ name }) => properties.some((each) => each === name));
   return named.length === properties.length ? named : [];
 }
 
-async function rememberRoles(
+async function saveRolePolicy(
   { permissions, actor, rotations, call }: CommandContext,
   { name, target: { namespace } }: Secret,
   roles: readonly StaticRole[],
@@ -185,19 +185,19 @@ async function rememberRoles(
     await rotations.remember({ role, target: name, days: parseDays(every), isAuto: auto, by: actor }, call);
   return {
     state: 'success',
-    title: titleOf(`The database password of ${name}`, { location, every, auto }),
-    lines: everyLines(every, auto),
+    title: policyTitle(`The database password of ${name}`, { location, every, auto }),
+    lines: intervalLines(every, auto),
     details: [
       `Vault’s ${plural(roles.length, 'role', 'roles')}: ${roles.map((role) => `${role.mount}/${role.name}`).join(', ')}`,
     ],
   };
 }
 
-async function rememberDays(
+async function saveInterval(
   { vault, secretSync, workloads, databases, call, rotations, permissions, actor }: CommandContext,
   { name, target }: Secret,
   path: VaultPath,
-  { properties, every, auto = false }: RememberedDays,
+  { properties, every, auto = false }: IntervalChange,
 ): Promise<void> {
   const metadata = await vault.metadata(path, call);
   if (!auto) {
@@ -219,18 +219,18 @@ async function rememberDays(
   );
   if (names.length === 0 || properties.length > 0)
     assertUnprotected(`scheduling the rotation of ${name}`, protections);
-  if (names.length === 0) throw notByItself(name, candidates, lockedOut);
+  if (names.length === 0) throw notAutomaticError(name, candidates, lockedOut);
   await vault.annotate(path, rotationPolicyPatch(metadata, names, parseDays(every), actor.id), call);
   rotations.forget(path);
 }
 
-interface RememberedDays {
+interface IntervalChange {
   readonly properties: readonly PropertyName[];
   readonly every: string;
   readonly auto?: boolean | undefined;
 }
 
-function notByItself(
+function notAutomaticError(
   target: string,
   properties: readonly PropertyName[],
   lockedOut: readonly PropertyName[],

@@ -75,11 +75,11 @@ export const set = defineCommand({
     const state = await planSet(planning, options);
     return context.valueRequests === undefined
       ? byHand(context, state)
-      : byPage(context, options, { state, requests: context.valueRequests });
+      : enterOnPage(context, options, { state, requests: context.valueRequests });
   },
 });
 
-async function byPage(
+async function enterOnPage(
   context: CommandContext,
   { mode, reason, regenerate, replaceEncryptionKey }: SetOptions,
   {

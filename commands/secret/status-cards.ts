@@ -107,7 +107,7 @@ function titleOf(
     : `${name}: every app has ${newest}`;
 }
 
-export function cardOf(context: CommandContext, secret: Secret, paths: readonly PathStatus[]): Card {
+export function statusCard(context: CommandContext, secret: Secret, paths: readonly PathStatus[]): Card {
   const { name, target, readers } = secret;
   const coverage = coverageOf(
     context,
@@ -116,8 +116,8 @@ export function cardOf(context: CommandContext, secret: Secret, paths: readonly 
   );
   const { notReady, outdated, unknown } = coverage;
   const missing = paths.flatMap((each) => missingLines(name, each));
-  const lastSeen = staleCacheLines(context.cluster);
-  const isFine = [notReady, outdated, missing, lastSeen].every(({ length }) => length === 0);
+  const staleCacheNotes = staleCacheLines(context.cluster);
+  const isFine = [notReady, outdated, missing, staleCacheNotes].every(({ length }) => length === 0);
   return {
     state:
       isFine && paths.every(({ known, expiry }) => known && expiry?.isSoon !== true)
@@ -130,7 +130,7 @@ export function cardOf(context: CommandContext, secret: Secret, paths: readonly 
       // Missing keys explain the other failures, so they are shown instead.
       ...(missing.length > 0 ? missing : [...notReady.map(failureLine), ...outdatedLines(outdated)]),
       ...(unknown.length === 0 ? [] : [`Not seen to restart since it was written: ${unknown.join(', ')}.`]),
-      ...lastSeen,
+      ...staleCacheNotes,
       ...paths.flatMap(({ line, expiry }) => [line, ...(expiry?.lines ?? [])]),
     ],
     fields: paths.flatMap(({ fields }) => fields),

@@ -112,10 +112,10 @@ export async function readPath(
 }
 
 /** Reads the status of a static role. Vault sets its password, which has no versions. */
-export async function readRole(
+export async function readStaticRole(
   { vault, call, clock, rotations, noSigningKey }: CommandContext,
   role: StaticRole,
-  turn: ActiveLogin | undefined,
+  activeLogin: ActiveLogin | undefined,
 ): Promise<PathStatus> {
   const named = { mount: role.mount, name: role.name, type: 'static' } as const;
   const nothing = {
@@ -133,9 +133,9 @@ export async function readRole(
     const age = clock.now() - Date.parse(lastRotation);
     const when = Number.isNaN(age) ? 'at an unknown time' : `${describeDuration(age)} ago`;
     const line = `Vault last set the password of ${user} ${when}.`;
-    if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role))
+    if (activeLogin !== undefined && credentialsPath(activeLogin.idle.role) === credentialsPath(role))
       return { ...found, line: `${line} Its turn comes with the next rotation.`, fields };
-    return { ...found, line, fields, newest: newestPassword(role, lastRotation, turn) };
+    return { ...found, line, fields, newest: newestPassword(role, lastRotation, activeLogin) };
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return {
@@ -151,7 +151,7 @@ export async function readRole(
  * Reads the status of a dynamic role. The bot can't list the users that Vault created, so it relies on the
  * ExternalSecret's last sync time.
  */
-export async function readUser(
+export async function readDynamicRole(
   context: CommandContext,
   { target }: Secret,
   role: DynamicRole,

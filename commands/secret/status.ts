@@ -9,9 +9,9 @@ import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { findSecretOrCertificate } from '../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import { readActiveLogin } from '../../src/secrets/active-login.ts';
-import { awaitingValueCard, cardOf, jsonPartsOf } from './status-cards.ts';
+import { awaitingValueCard, jsonPartsOf, statusCard } from './status-cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './status-facts.ts';
-import { readPath, readRole, readUser } from './status-reads.ts';
+import { readDynamicRole, readPath, readStaticRole } from './status-reads.ts';
 
 /** Reads only Vault metadata, the cluster cache and the Certificate. It never reads a value. */
 export const status = defineCommand({
@@ -38,19 +38,19 @@ export const status = defineCommand({
     }
     const { secret } = found;
     // If the active login can't be read, each role reports its own error below.
-    const turn = await readActiveLogin(context, secret.target).catch((error: unknown) => {
+    const activeLogin = await readActiveLogin(context, secret.target).catch((error: unknown) => {
       if (isKnownError(error)) return undefined;
       throw error;
     });
     const paths = await Promise.all([
       ...secret.paths.map((path) => readPath(context, secret, path)),
-      ...secret.staticRoles.map((role) => readRole(context, role, turn)),
-      ...secret.dynamicRoles.map((role) => readUser(context, secret, role)),
+      ...secret.staticRoles.map((role) => readStaticRole(context, role, activeLogin)),
+      ...secret.dynamicRoles.map((role) => readDynamicRole(context, secret, role)),
     ]);
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    const card = isWaiting ? awaitingValueCard(secret, paths) : cardOf(context, secret, paths);
+    const card = isWaiting ? awaitingValueCard(secret, paths) : statusCard(context, secret, paths);
     return {
       card: { ...card, lines: [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))] },
       jsonParts: () => jsonPartsOf(secret, paths, context.clock.now()),

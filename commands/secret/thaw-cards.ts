@@ -46,7 +46,7 @@ export function unreadableCard(rejected: RejectedRecord): Card {
   };
 }
 
-export function noneCard({ clock }: CommandContext, scope: FreezeScope, others: readonly Freeze[]): Card {
+export function noFreezeCard({ clock }: CommandContext, scope: FreezeScope, others: readonly Freeze[]): Card {
   return {
     state: 'failure',
     title: `Nothing was thawed: there is no freeze of ${nameOf(scope)}`,

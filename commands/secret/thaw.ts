@@ -15,7 +15,7 @@ import {
   FreezeScope,
   parseScope,
 } from '../../src/permissions/freeze-scope.ts';
-import { clearedCard, nameOf, noneCard, overlaps, unreadableCard } from './thaw-cards.ts';
+import { clearedCard, nameOf, noFreezeCard, overlaps, unreadableCard } from './thaw-cards.ts';
 
 /** Operations that the freeze stopped don't resume. Their cards say how to run them again. */
 export const thaw = defineCommand({
@@ -37,12 +37,12 @@ export const thaw = defineCommand({
     }),
   }),
   positional: ['scope'],
-  async handler(context, { scope: given }) {
+  async handler(context, { scope: typedScope }) {
     const { permissions, actor, freezes, call } = context;
-    const scope = parseScope(given);
+    const scope = parseScope(typedScope);
     permissions.requireForFreeze(actor, 'thaw', scope);
     const answer = await freezes.thaw(scope, actor, call, scope === everything);
-    if (answer.outcome === 'none') return { card: noneCard(context, scope, answer.others) };
+    if (answer.outcome === 'none') return { card: noFreezeCard(context, scope, answer.others) };
     if (answer.outcome === 'done') return { card: await doneCard(context, answer.thawed) };
     return {
       card: answer.outcome === 'cleared' ? clearedCard(answer.rejected) : unreadableCard(answer.rejected),

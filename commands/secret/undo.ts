@@ -51,7 +51,7 @@ export const undo = defineCommand({
     const secret = secrets.find(target, 'set');
     const { paths, target: reader } = secret;
     if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
-      if (version !== undefined) throw withoutVersions(secret.name);
+      if (version !== undefined) throw loginHasNoVersionsError(secret.name);
       return startRotation(planning, {
         secret,
         properties: [],
@@ -62,7 +62,7 @@ export const undo = defineCommand({
         isUndo: true,
       });
     }
-    if (reader.dualLogin !== undefined && version === undefined) throw whichOfBoth(secret.name);
+    if (reader.dualLogin !== undefined && version === undefined) throw ambiguousUndoError(secret.name);
     const path = singlePath(secret, vault.mount);
     const [metadata, properties] = await Promise.all([
       vault.metadata(path, call),
@@ -82,15 +82,15 @@ export const undo = defineCommand({
   },
 });
 
-function withoutVersions(target: string): ChatelaineError {
-  return noVersion(
+function loginHasNoVersionsError(target: string): ChatelaineError {
+  return noVersionError(
     target,
     'a database login has no versions',
     say`Without \`--version\`, apps get the user back that they had before: ${suggest(`/secret undo ${target} --overlap`)}.`,
   );
 }
 
-function whichOfBoth(target: string): ChatelaineError {
+function ambiguousUndoError(target: string): ChatelaineError {
   return new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `going back with ${target}`,
@@ -117,15 +117,15 @@ function findVersion(
   if (found !== undefined) {
     const undelete = `Somebody who may can bring it back first: \`${undeleteCommand(where, found.version)}\`.`;
     const next = found.state === 'deleted' ? undelete : history;
-    throw noVersion(target, `v${found.version} of ${where} was ${found.state}`, next);
+    throw noVersionError(target, `v${found.version} of ${where} was ${found.state}`, next);
   }
   if (version !== undefined)
-    throw noVersion(target, `Vault has no v${version} of ${where} before the current one`, history);
+    throw noVersionError(target, `Vault has no v${version} of ${where} before the current one`, history);
   const next = say`Name one: ${commandExample(`/secret undo ${target} --version N`)}. ${history}`;
-  throw noVersion(target, 'it isn’t known which earlier version ran everywhere', next);
+  throw noVersionError(target, 'it isn’t known which earlier version ran everywhere', next);
 }
 
-function noVersion(target: string, wrong: string, next: Wording): ChatelaineError {
+function noVersionError(target: string, wrong: string, next: Wording): ChatelaineError {
   const doing = `going back with ${target}`;
   return new ChatelaineError({ code: 'bad-argument', doing, wrong, state: 'Nothing changed.', next });
 }

@@ -18,10 +18,10 @@ export interface Usage {
   readonly planned: readonly ReaderProgress[];
   readonly databaseUsers: readonly DatabaseUserProgress[];
   /** Lines that say how a database picks up new values when the database or an app starts. */
-  readonly atStart: readonly string[];
+  readonly startupNotes: readonly string[];
   readonly consumers: readonly ConsumerProgress[];
   /** A warning, if the cluster cache may be out of date. */
-  readonly lastSeen: readonly string[];
+  readonly staleCacheNotes: readonly string[];
 }
 
 export function readersInUse(
@@ -31,9 +31,9 @@ export function readersInUse(
   return readers.filter((reader) => properties.length === 0 || isPlanned(reader, planned));
 }
 
-export function cardOf(
+export function usesCard(
   secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
-  { properties, planned, databaseUsers, atStart, consumers, lastSeen }: Usage,
+  { properties, planned, databaseUsers, startupNotes, consumers, staleCacheNotes }: Usage,
 ): Card {
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
@@ -52,10 +52,10 @@ export function cardOf(
         ? []
         : [`${nameDeployers(reconciled)} would reconcile ${nameWorkloads(reconciled)}.`]),
       ...databaseUsers.map(databaseLine),
-      ...atStart,
+      ...startupNotes,
       ...secret.dynamicRoles.map((role) => `Vault makes it a user of its own at ${newUserPath(role)}.`),
       ...consumers.map(consumerLine),
-      ...lastSeen,
+      ...staleCacheNotes,
     ],
     details: [
       ...readers.map((reader) => readerLine(reader, planned)),
@@ -102,7 +102,7 @@ function databaseLine({ server, user, operator, why }: DatabaseUserProgress): st
   return `${server}’s user ${user} logs in with it: ${why ?? `${operator} would set the new one`}`;
 }
 
-export function startLines({ atStart }: DatabaseSide): readonly string[] {
+export function startupLines({ atStart }: DatabaseSide): readonly string[] {
   const { ofApps, ofServers, byHand, ofSuperuser, takenOnce } = atStart;
   const say = (names: readonly PropertyName[], what: string): readonly string[] =>
     [...new Set(names)].map((name) => `${name}: ${what}.`);

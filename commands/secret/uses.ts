@@ -15,7 +15,7 @@ import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/quer
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Usage } from './uses-cards.ts';
-import { cardOf, readersInUse, startLines } from './uses-cards.ts';
+import { readersInUse, startupLines, usesCard } from './uses-cards.ts';
 
 export const uses = defineCommand({
   name: 'secret uses',
@@ -35,7 +35,7 @@ export const uses = defineCommand({
         return { ...change, databases: await findDatabaseSide(context, change, context.call) };
       }),
     );
-    const atStart = changes.flatMap(({ databases }) => startLines(databases));
+    const startupNotes = changes.flatMap(({ databases }) => startupLines(databases));
     const { staticRoles, dynamicRoles, target: reader } = secret;
     const preview = (recipients: Recipients, isOtherLogin = false) =>
       previewDelivery(context, recipients, { mode: 'needed', isOtherLogin });
@@ -52,11 +52,11 @@ export const uses = defineCommand({
     const consumers = uniqueConsumers(plans.flatMap((plan) => plan.consumers));
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
-    const lastSeen = staleCacheLines(context.cluster);
-    const usage = { properties, planned, databaseUsers, atStart, consumers, lastSeen };
+    const staleCacheNotes = staleCacheLines(context.cluster);
+    const usage = { properties, planned, databaseUsers, startupNotes, consumers, staleCacheNotes };
     const { mount } = context.vault;
     return {
-      card: cardOf(secret, usage),
+      card: usesCard(secret, usage),
       facts: () => ({
         unchecked: uncheckedSources(context.cluster),
         paths: changes.map(({ path, properties: keys }) => ({ mount, path, keys })),

@@ -10,13 +10,13 @@ const marks = { error: '✗', warning: '▲', unknown: '?', ok: '✓' } as const
 /** Lists the findings, worst first. With `all`, it also lists every check that passed. */
 export function doctorCard(found: readonly Finding[], all: boolean): Card {
   const of = (state: Finding['state']): readonly Finding[] => found.filter((each) => each.state === state);
-  const [errors, warnings, unknown, good] = [of('error'), of('warning'), of('unknown'), of('ok')];
+  const [errors, warnings, unknown, passed] = [of('error'), of('warning'), of('unknown'), of('ok')];
   const problems = [...errors, ...warnings];
-  const rest = [...unknown.flatMap(linesOf), ...(all ? good.flatMap(linesOf) : wellLines(good))];
+  const rest = [...unknown.flatMap(linesOf), ...(all ? passed.flatMap(linesOf) : passedLines(passed))];
   return {
     state: errors.length > 0 ? 'failure' : warnings.length > 0 ? 'warning' : 'success',
     title: titleOf(errors.length, warnings.length),
-    lines: [...problems.flatMap(linesOf), ...(all ? rest : unseenLine(unknown.length))],
+    lines: [...problems.flatMap(linesOf), ...(all ? rest : uncheckedLine(unknown.length))],
     ...(all ? {} : { details: rest }),
   };
 }
@@ -33,9 +33,9 @@ function titleOf(errors: number, warnings: number): string {
 /**
  * Gives only the number of checks that the bot couldn't run, because a Slack modal may not have room for all of them.
  */
-function unseenLine(many: number): readonly Text[] {
-  if (many === 0) return [];
-  const unseen = `${count(many, 'more check')} ${plural(many, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
+function uncheckedLine(amount: number): readonly Text[] {
+  if (amount === 0) return [];
+  const unseen = `${count(amount, 'more check')} ${plural(amount, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
   return [[unseen, { code: '/vault doctor --all' }]];
 }
 
@@ -49,11 +49,11 @@ function withArrow(fix: Text): Text {
 }
 
 /** Summarises the passed checks in one line, so that the reader can see what was checked. */
-function wellLines(good: readonly Finding[]): readonly Text[] {
+function passedLines(passed: readonly Finding[]): readonly Text[] {
   const parts = areas
-    .map((area) => ({ area, many: good.filter((each) => each.area === area).length }))
-    .filter(({ many }) => many > 0)
-    .map(({ area, many }) => `${area} ${many}`);
+    .map((area) => ({ area, amount: passed.filter((each) => each.area === area).length }))
+    .filter(({ amount }) => amount > 0)
+    .map(({ area, amount }) => `${area} ${amount}`);
   if (parts.length === 0) return [];
   return [[`${marks.ok} Well: ${parts.join(', ')}. Each of them: `, { code: '/vault doctor --all' }]];
 }

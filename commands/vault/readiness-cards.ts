@@ -7,7 +7,7 @@ import { count, trimEndSlashes } from '../../src/core/text.ts';
 const guide = 'runbooks/restore.md';
 
 /** Lists failed checks first, then doubtful ones. Passed checks go into the details. */
-export function cardOf(steps: readonly Step[], docsUrl: string | undefined): Card {
+export function readinessCard(steps: readonly Step[], docsUrl: string | undefined): Card {
   const ready = steps.filter(({ state }) => state === 'done');
   const missing = steps.filter(({ state }) => state === 'failed');
   const doubtful = steps.filter(({ state }) => state !== 'done' && state !== 'failed');

@@ -5,7 +5,7 @@ import { isKnownError } from '../../src/core/errors.ts';
 import { commandExample } from '../../src/core/message.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { readinessSteps } from '../../src/recovery/readiness.ts';
-import { cardOf } from './readiness-cards.ts';
+import { readinessCard } from './readiness-cards.ts';
 
 /** Each prerequisite is either checked by the bot or confirmed by a person. */
 export const readiness = defineCommand({
@@ -34,7 +34,7 @@ export const readiness = defineCommand({
       shareHolders,
     });
     return {
-      card: cardOf(steps, recovery.docsUrl),
+      card: readinessCard(steps, recovery.docsUrl),
       facts: () => ({ unchecked: typeof confirmations === 'string' ? ['confirmations'] : [] }),
     };
   },

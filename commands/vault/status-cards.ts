@@ -14,24 +14,24 @@ import {
 import type { Store, SyncedSecret } from '../../src/ports/secret-sync.ts';
 import type { RaftPeer, RaftView, Replica, VaultSession } from '../../src/ports/vault.ts';
 
-export interface Status {
+export interface VaultStatus {
   readonly replicas: readonly Replica[];
   readonly raft: RaftView;
   readonly session: VaultSession;
   readonly stores: readonly Store[];
   readonly secrets: readonly SyncedSecret[];
-  readonly lastSeen: readonly string[];
+  readonly staleCacheNotes: readonly string[];
   readonly now: number;
 }
 
-export function cardOf(seen: Status): Card {
-  const { replicas, raft, session, stores, secrets, lastSeen, now } = seen;
+export function vaultStatusCard(vaultStatus: VaultStatus): Card {
+  const { replicas, raft, session, stores, secrets, staleCacheNotes, now } = vaultStatus;
   const isDown = describeOutage(replicas) !== undefined;
   const addresses = new Map(replicas.map(({ name, address }) => [name, address]));
   const isComplete = replicas.every(isUp);
   return {
-    state: isDown ? 'failure' : isHealthy(seen) ? 'success' : 'warning',
-    title: titleOf(seen),
+    state: isDown ? 'failure' : isHealthy(vaultStatus) ? 'success' : 'warning',
+    title: titleOf(vaultStatus),
     ...(isDown ? { isLoud: true } : {}),
     lines: [
       ...(isDown ? [describeImpact(replicas)] : []),
@@ -39,7 +39,7 @@ export function cardOf(seen: Status): Card {
       ...(session.state === 'logged-in' ? [] : [['Login: ', ...[describeSession(session)].flat()]]),
       ...stores.filter(isBroken).map((store) => `${describeStore(store, secrets)}.`),
       ...raftLines(raft, replicas),
-      ...lastSeen,
+      ...staleCacheNotes,
     ],
     table: {
       columns: ['Replica', 'State', 'Raft'],
@@ -64,7 +64,7 @@ export function jsonPartsOf({
   stores,
   secrets,
   now,
-}: Status): Pick<Card, 'fields' | 'table'> {
+}: VaultStatus): Pick<Card, 'fields' | 'table'> {
   const due = dueLines(secrets, now).flatMap((line, index) => [index === 0 ? [] : '; ', line].flat());
   return {
     table: {
@@ -84,7 +84,7 @@ export function jsonPartsOf({
 }
 
 /** The title names the most serious problem. */
-function titleOf({ replicas, raft, session, stores, lastSeen }: Status): string {
+function titleOf({ replicas, raft, session, stores, staleCacheNotes }: VaultStatus): string {
   const outage = describeOutage(replicas);
   if (outage !== undefined) return outage;
   const problem = describeProblem({ replicas });
@@ -92,7 +92,7 @@ function titleOf({ replicas, raft, session, stores, lastSeen }: Status): string 
   if (session.state !== 'logged-in') return 'Vault is up, but the bot isn’t logged in';
   if (stores.some(isBroken)) return 'Vault is up, but a secret store is not Ready';
   if (raftLines(raft, replicas).length > 0) return 'Vault is up, but a replica is behind';
-  return lastSeen.length > 0 ? 'Vault is up, but the cluster can’t be seen' : 'Vault is up';
+  return staleCacheNotes.length > 0 ? 'Vault is up, but the cluster can’t be seen' : 'Vault is up';
 }
 
 export function isBroken({ ready }: Store): boolean {
@@ -104,12 +104,12 @@ function isUp({ state }: Replica): boolean {
 }
 
 /** Unknown Raft peers don't make Vault unhealthy, because not every Vault uses Raft. */
-export function isHealthy({ replicas, raft, session, stores, lastSeen }: Status): boolean {
+export function isHealthy({ replicas, raft, session, stores, staleCacheNotes }: VaultStatus): boolean {
   return (
     replicas.every(isUp) &&
     session.state === 'logged-in' &&
     !stores.some(isBroken) &&
-    lastSeen.length === 0 &&
+    staleCacheNotes.length === 0 &&
     raftLines(raft, replicas).length === 0
   );
 }

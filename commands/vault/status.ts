@@ -8,8 +8,8 @@ import { reportFreezes } from '../../src/dispatcher/signed-state.ts';
 import { describeOutage } from '../../src/incidents/seal-wording.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { Store } from '../../src/ports/secret-sync.ts';
-import type { Status } from './status-cards.ts';
-import { cardOf, isBroken, isHealthy, jsonPartsOf, peerOf, storeName } from './status-cards.ts';
+import type { VaultStatus } from './status-cards.ts';
+import { isBroken, isHealthy, jsonPartsOf, peerOf, storeName, vaultStatusCard } from './status-cards.ts';
 
 /** Queries each Vault node directly, because the Service in front of the nodes hides the sealed ones. */
 export const status = defineCommand({
@@ -29,35 +29,35 @@ export const status = defineCommand({
       reportFreezes(context),
     ]);
     const { ready } = cluster.health();
-    const seen = {
+    const vaultStatus = {
       replicas,
       raft,
       session: vault.session(),
       stores: ready ? secretSync.stores() : [],
       secrets: ready ? secretSync.externalSecrets() : [],
-      lastSeen: staleCacheLines(cluster),
+      staleCacheNotes: staleCacheLines(cluster),
       now: clock.now(),
     };
-    const card = cardOf(seen);
+    const card = vaultStatusCard(vaultStatus);
     const isVisible = ({ namespace }: Store): boolean => permissions.allows(actor, 'read', { namespace });
     return {
       card: { ...card, lines: [...frozen, ...(card.lines ?? [])] },
-      jsonParts: () => jsonPartsOf(seen),
+      jsonParts: () => jsonPartsOf(vaultStatus),
       facts: () => ({
         unchecked: uncheckedSources(cluster, { freezes: freezes === undefined }),
-        vault: vaultFacts(seen, seen.stores.filter(isVisible)),
+        vault: vaultFacts(vaultStatus, vaultStatus.stores.filter(isVisible)),
         freezes,
       }),
     };
   },
 });
 
-function vaultFacts(seen: Status, visibleStores: readonly Store[]): ResultFacts['vault'] {
-  const { replicas, raft, session } = seen;
+function vaultFacts(vaultStatus: VaultStatus, visibleStores: readonly Store[]): ResultFacts['vault'] {
+  const { replicas, raft, session } = vaultStatus;
   const available = describeOutage(replicas) === undefined;
   return {
     available,
-    healthy: available && isHealthy(seen),
+    healthy: available && isHealthy(vaultStatus),
     login: session.state,
     failureTolerance: raft.state === 'known' ? raft.mayLose : undefined,
     nodes: replicas.map(({ name, state, version, unseal }) => ({

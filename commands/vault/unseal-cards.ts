@@ -22,11 +22,11 @@ export function autoUnsealCard(replicas: readonly Replica[]): Card {
     state: 'warning',
     title: `${describeProblem({ replicas })}, and no share can help`,
     lines: [autoUnsealLine(replicas) ?? []].flat(),
-    actions: [lookAgain],
+    actions: [checkAgainButton],
   };
 }
 
-const lookAgain: Action = { label: 'Look again', command: 'vault unseal' };
+const checkAgainButton: Action = { label: 'Look again', command: 'vault unseal' };
 
 /**
  * The card for when none of the requested nodes is known to be sealed. Unreachable nodes and other nodes may still be
@@ -44,7 +44,7 @@ export function nothingToUnseal(requested: readonly Replica[], all: readonly Rep
       ...requested.map((each) => `${describeReplica(each)}.`),
       ...(others === '' ? [] : [`Of the others: ${others}.`]),
     ],
-    actions: problem === '' && others === '' ? [] : [lookAgain],
+    actions: problem === '' && others === '' ? [] : [checkAgainButton],
   };
 }
 
@@ -62,7 +62,7 @@ export function guideCard(replicas: readonly Replica[]): Card {
       }),
       'Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.',
     ],
-    actions: [lookAgain],
+    actions: [checkAgainButton],
     details: [
       ['With HashiCorp’s Vault it is ', { code: 'vault operator unseal' }, '.'],
       ...replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),

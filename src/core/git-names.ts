@@ -1,7 +1,7 @@
 /** Defines the validated names of things on a Git host. */
 
 import { z } from 'zod';
-import { checked } from './names.ts';
+import { validatedString } from './names.ts';
 
 /*
  * Names in a Git repository. They are branded too, so that a raw string can't reach a Git host URL.
@@ -43,12 +43,12 @@ function branchProblem(name: string): string | undefined {
 }
 
 /** A file or directory, relative to the repository root: `kubernetes/apps/media/kustomization.yaml`, `.sops.yaml`. */
-export const RepoPath = checked(filePathProblem).brand<'RepoPath'>();
+export const RepoPath = validatedString(filePathProblem).brand<'RepoPath'>();
 
 export type RepoPath = z.infer<typeof RepoPath>;
 
 /** A branch, without `refs/heads/`: `main`, `chatelaine/new-7f3a9c`. */
-export const BranchName = checked(branchProblem).brand<'BranchName'>();
+export const BranchName = validatedString(branchProblem).brand<'BranchName'>();
 
 export type BranchName = z.infer<typeof BranchName>;
 
@@ -57,7 +57,7 @@ const owner = /^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,99})$/;
 const repository = /^[A-Za-z0-9_.-]{1,100}$/;
 
 /** A repository on its host: `owner/name`. */
-export const RepositoryName = checked((text) => {
+export const RepositoryName = validatedString((text) => {
   const [first = '', second = '', ...more] = text.split('/');
   const isValid = more.length === 0 && owner.test(first) && repository.test(second);
   return isValid && !text.includes('..') && second !== '.'

@@ -50,7 +50,7 @@ function pathProblem(path: string): string | undefined {
   return undefined;
 }
 
-export function checked(problemOf: (text: string) => string | undefined) {
+export function validatedString(problemOf: (text: string) => string | undefined) {
   return z.string().superRefine((text, context) => {
     const problem = problemOf(text);
     if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
@@ -58,7 +58,7 @@ export function checked(problemOf: (text: string) => string | undefined) {
 }
 
 function pattern(form: RegExp, maxLength: number, problem: string) {
-  return checked((text) => {
+  return validatedString((text) => {
     if (text === '') return 'is empty';
     if (text.length > maxLength) return `is longer than ${maxLength} characters`;
     return form.test(text) ? undefined : problem;
@@ -86,11 +86,11 @@ export const ResourceName = pattern(
 export type ResourceName = z.infer<typeof ResourceName>;
 
 /** A path under a KV mount, without the mount and without `data/`: `media/jellyfin`. */
-export const VaultPath = checked(pathProblem).brand<'VaultPath'>();
+export const VaultPath = validatedString(pathProblem).brand<'VaultPath'>();
 export type VaultPath = z.infer<typeof VaultPath>;
 
 /** A mount's path, without leading or trailing slashes: `kv`, `team-a/kv`. */
-export const VaultMount = checked(pathProblem).brand<'VaultMount'>();
+export const VaultMount = validatedString(pathProblem).brand<'VaultMount'>();
 export type VaultMount = z.infer<typeof VaultMount>;
 
 /** The name of a role in the Vault database engine, limited to the characters that Vault accepts. */
@@ -113,7 +113,7 @@ export const PropertyName = pattern(
 export type PropertyName = z.infer<typeof PropertyName>;
 
 /** The full hash of a Git commit, SHA-1 or SHA-256. */
-export const CommitId = checked((text) =>
+export const CommitId = validatedString((text) =>
   /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/.test(text) ? undefined : 'is not the whole hash of a commit',
 ).brand<'CommitId'>();
 export type CommitId = z.infer<typeof CommitId>;

@@ -155,8 +155,8 @@ export function shareRefusal(): Card {
  */
 export function isUnsealShare(value: string): boolean {
   const lines = value.split('\n').map((line) => line.trim());
-  const given = lines.filter((line) => line !== '');
-  return given.length > 0 && given.every((line) => isShareLine(line.replace(/(key \d+:)\s+/i, '$1')));
+  const nonEmpty = lines.filter((line) => line !== '');
+  return nonEmpty.length > 0 && nonEmpty.every((line) => isShareLine(line.replace(/(key \d+:)\s+/i, '$1')));
 }
 
 /** Matches a share as `operator init` prints it: 33 bytes in base64 or hex, with or without its label. */

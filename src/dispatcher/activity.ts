@@ -21,7 +21,7 @@ export function rejectedRecordsNote(amount: number): Text {
   ];
 }
 
-export interface Happened {
+export interface ActivityEntry {
   /** ISO 8601 */
   readonly at: string;
   /** The actor's ID, or undefined if it wasn't recorded. */
@@ -30,7 +30,7 @@ export interface Happened {
   readonly what: string;
 }
 
-export interface Evidence {
+export interface ActivitySources {
   /** The versions of the secrets that the actor may see. */
   readonly versions: readonly DatedVersion[];
   readonly proposals: readonly ProposalRecord[];
@@ -42,12 +42,12 @@ export interface Evidence {
  * outside the bot.
  */
 export function listActivity(
-  { versions, proposals, frozen }: Evidence,
+  { versions, proposals, frozen }: ActivitySources,
   permissions: Permissions,
   actor: Actor,
-): readonly Happened[] {
+): readonly ActivityEntry[] {
   const { freezes, thawed } = frozen.unreadable === true ? { freezes: [], thawed: [] } : frozen;
-  const all: readonly Happened[] = [
+  const all: readonly ActivityEntry[] = [
     ...versions.map((each) => ({
       at: each.at,
       by: each.by === '?' ? undefined : each.by,
@@ -74,7 +74,7 @@ export function listActivity(
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
-export function activityLine({ at, by, what }: Happened): Text {
+export function activityLine({ at, by, what }: ActivityEntry): Text {
   const who = by === undefined ? ['somebody'] : mentionActor(by);
   return [{ time: at }, ' ', ...who, ` ${what}`];
 }

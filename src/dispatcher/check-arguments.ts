@@ -19,22 +19,22 @@ export interface CheckedArguments {
 /** Checks arguments against the command's schema, and whether each is applicable. */
 export function checkArguments(
   command: Command,
-  given: RawArguments,
+  rawArgs: RawArguments,
   naming?: FieldNaming,
 ): CheckedArguments {
-  const result = command.args.safeParse(given);
+  const result = command.args.safeParse(rawArgs);
   const problems: Record<string, string> = {};
   const missing: string[] = [];
   for (const issue of result.error?.issues ?? []) {
     const key = String(issue.path[0] ?? '');
-    if (given[key] === undefined) missing.push(key);
+    if (rawArgs[key] === undefined) missing.push(key);
     else problems[key] ??= describeIssue(command, key, issue);
   }
-  const uses = checkApplicability(command, given, naming);
-  missing.push(...uses.missing);
-  const all = { ...uses.problems, ...problems };
-  const good = missing.length === 0 && Object.keys(all).length === 0;
-  return { ...(result.success && good ? { args: result.data } : {}), problems: all, missing };
+  const applicability = checkApplicability(command, rawArgs, naming);
+  missing.push(...applicability.missing);
+  const all = { ...applicability.problems, ...problems };
+  const isValid = missing.length === 0 && Object.keys(all).length === 0;
+  return { ...(result.success && isValid ? { args: result.data } : {}), problems: all, missing };
 }
 
 function describeIssue(command: Command, key: string, issue: z.core.$ZodIssue): string {
@@ -51,27 +51,28 @@ function rangeOf({ min, max }: FormField): string {
   return max === undefined ? '' : ` up to ${max}`;
 }
 
-function describeSize({ isList: many }: FormField, issue: z.core.$ZodIssue): string {
+function describeSize({ isList }: FormField, issue: z.core.$ZodIssue): string {
   if (issue.code === 'too_big')
-    return many ? `are more than ${issue.maximum}` : `is longer than ${issue.maximum} characters`;
-  return many ? 'are missing' : 'is empty';
+    return isList ? `are more than ${issue.maximum}` : `is longer than ${issue.maximum} characters`;
+  return isList ? 'are missing' : 'is empty';
 }
 
 /** Finds arguments that don't apply, and missing ones that the others require. */
 function checkApplicability(
   command: Command,
-  given: RawArguments,
+  rawArgs: RawArguments,
   naming: FieldNaming = argumentName,
 ): Pick<CheckedArguments, 'problems' | 'missing'> {
   const fields = fieldsOf(command);
   const problems: Record<string, string> = {};
   const missing: string[] = [];
   for (const field of fields) {
-    const use = applicabilityOf(field, given, fields);
-    const isGiven = given[field.key] !== undefined;
-    if (isGiven && use.kind === 'not-applicable')
-      problems[field.key] = `has no meaning where ${naming(use.because)} is ${String(use.is)}`;
-    else if (!isGiven && field.requiredIfApplicable && use.kind === 'fits') missing.push(field.key);
+    const applicability = applicabilityOf(field, rawArgs, fields);
+    const isGiven = rawArgs[field.key] !== undefined;
+    if (isGiven && applicability.kind === 'not-applicable')
+      problems[field.key] =
+        `has no meaning where ${naming(applicability.because)} is ${String(applicability.is)}`;
+    else if (!isGiven && field.requiredIfApplicable && applicability.kind === 'fits') missing.push(field.key);
   }
   return { problems, missing };
 }
@@ -90,18 +91,18 @@ export type Applicability =
  */
 export function applicabilityOf(
   field: FormField,
-  given: RawArguments,
+  rawArgs: RawArguments,
   fields: readonly FormField[],
 ): Applicability {
   let open = false;
   for (const [key, choices] of Object.entries(field.onlyWith)) {
     const because = fields.find((each) => each.key === key);
     if (because === undefined) continue;
-    const above = applicabilityOf(because, given, fields);
-    if (above.kind === 'not-applicable') return above;
-    const is = given[key] ?? because.defaultChoice;
+    const parent = applicabilityOf(because, rawArgs, fields);
+    if (parent.kind === 'not-applicable') return parent;
+    const is = rawArgs[key] ?? because.defaultChoice;
     if (is !== undefined && !choices.includes(String(is))) return { kind: 'not-applicable', because, is };
-    open ||= above.kind === 'open' || is === undefined;
+    open ||= parent.kind === 'open' || is === undefined;
   }
   return { kind: open ? 'open' : 'fits' };
 }

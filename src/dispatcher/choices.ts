@@ -14,7 +14,7 @@ export async function findChoices(
   secrets: Secrets,
   vault: Vault,
 ): Promise<readonly Choice[]> {
-  if (refusalForPastedKeys({ ...request.given, typed: request.typed }) !== undefined) return [];
+  if (refusalForPastedKeys({ ...request.rawArgs, typed: request.typed }) !== undefined) return [];
   const field = fieldsOf(request.command).find((each) => each.key === request.field);
   const all = await optionsFor(field?.kind, request, secrets, vault);
   const typed = request.typed.toLowerCase();
@@ -37,9 +37,9 @@ async function optionsFor(
 }
 
 /** Lists the secrets to choose from. If the user gave an ambiguous name, it lists only the secrets with that name. */
-function targets({ given, field, typed }: ChoicesRequest, secrets: Secrets): readonly string[] {
+function targets({ rawArgs, field, typed }: ChoicesRequest, secrets: Secrets): readonly string[] {
   const all = secrets.all();
-  const bare = given[field];
+  const bare = rawArgs[field];
   const narrowed = typed === '' && typeof bare === 'string' ? all.filter((each) => each.name === bare) : [];
   return (narrowed.length > 0 ? narrowed : all).map(formatObjectName);
 }
@@ -50,9 +50,9 @@ async function properties(
   vault: Vault,
 ): Promise<readonly string[]> {
   const target = fieldsOf(request.command).find((each) => each.kind === 'target');
-  const given = target === undefined ? undefined : request.given[target.key];
-  if (typeof given !== 'string' || given === '') return [];
-  const secret = secrets.find(given, 'read');
+  const targetName = target === undefined ? undefined : request.rawArgs[target.key];
+  if (typeof targetName !== 'string' || targetName === '') return [];
+  const secret = secrets.find(targetName, 'read');
   const named = new Set<PropertyName>();
   for (const path of secret.paths) {
     for (const name of await vault.properties(path, request.call).catch(() => [])) named.add(name);

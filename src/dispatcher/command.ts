@@ -69,7 +69,7 @@ export interface Command {
    * Whether these arguments require a human, either to enter a value or to confirm something that the bot can't
    * check. A coding agent is refused, and is told which command its user has to type.
    */
-  readonly needsPerson?: (given: RawArguments) => boolean;
+  readonly needsPerson?: (rawArgs: RawArguments) => boolean;
   /** Defines the parser, the help, the modal, and the terminal's flags and completion. */
   readonly args: z.ZodObject;
   /** Positional arguments, in order; the last may be a list. All others are flags. */

@@ -20,7 +20,7 @@ export interface Dispatcher {
     commandNames?: CommandNames,
   ): ParseResult;
   /** Like `parse`, for the fields of a submitted form. */
-  parseFields(command: Command, given: RawArguments, actor: Actor): ParseResult;
+  parseFields(command: Command, rawArgs: RawArguments, actor: Actor): ParseResult;
   /**
    * Saves a request that will change something, before the request is acknowledged. Resolves with undefined if a bot
    * pod has already received it. Throws if it can't be saved, in which case it is not run.
@@ -58,11 +58,11 @@ export interface Homes {
    * Lists the users who recently opened their home page through any bot pod, and when. Throws if the Lease can't be
    * accessed.
    */
-  seenLately(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
+  recentlyOpened(call: Call): Promise<readonly { readonly person: string; readonly since: string }[]>;
 }
 
 export type ParseResult =
-  | { readonly kind: 'ready'; readonly command: Command; readonly given: RawArguments }
+  | { readonly kind: 'ready'; readonly command: Command; readonly rawArgs: RawArguments }
   /**
    * An argument is missing or ambiguous. Slack shows a form with the other arguments filled in, and a terminal shows
    * the card.
@@ -70,7 +70,7 @@ export type ParseResult =
   | {
       readonly kind: 'ask';
       readonly command: Command;
-      readonly given: RawArguments;
+      readonly rawArgs: RawArguments;
       /** One line above the form. */
       readonly why: Text;
       /** Problems by field. */
@@ -84,7 +84,7 @@ export type ParseResult =
 
 export interface DispatchRequest {
   readonly command: Command;
-  readonly given: RawArguments;
+  readonly rawArgs: RawArguments;
   readonly actor: Actor;
   readonly replyTo: ReplyTarget;
   /**
@@ -101,7 +101,7 @@ export interface DispatchRequest {
 export interface ChoicesRequest {
   readonly command: Command;
   readonly field: string;
-  readonly given: RawArguments;
+  readonly rawArgs: RawArguments;
   readonly typed: string;
   readonly actor: Actor;
   readonly limit: number;

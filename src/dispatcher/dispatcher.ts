@@ -62,7 +62,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       mount: options.vault.mount,
     });
   const rotations = new MetadataInventory(options);
-  const reading = { commands: options.commands, secretsFor };
+  const parseOptions = { commands: options.commands, secretsFor };
   // A request can be delivered twice. This cache catches duplicates within a pod, and the operation ID catches them
   // across pods. It uses `maxSize` because `max` would allocate memory for all entries up front.
   const deliveries = new LRUCache<string, true>({
@@ -73,20 +73,24 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
   return {
     commands: options.commands,
     parse: (words, actor, isQuoted, commandNames) =>
-      onlyIfAllowed(options, actor, parseCommand({ ...reading, commandNames }, words, actor, isQuoted)),
-    parseFields: (command, given, actor) =>
-      onlyIfAllowed(options, actor, resolveArguments(reading, command, given, actor)),
+      refuseFormIfForbidden(
+        options,
+        actor,
+        parseCommand({ ...parseOptions, commandNames }, words, actor, isQuoted),
+      ),
+    parseFields: (command, rawArgs, actor) =>
+      refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
     choices: (request) => findChoices(request, secretsFor(request.actor), options.vault),
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsFor(actor)),
     homes: new HomePages({ ...options, rotations, secretsFor }),
-    async receive({ command, given, actor, replyTo, deliveryId }) {
+    async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
       const id = requestIdOf(deliveryId);
       const request = {
         id,
         requestId: id,
         actor,
         replyTo,
-        asked: { command: command.name, given, deliveryId },
+        asked: { command: command.name, given: rawArgs, deliveryId },
       };
       if (!isJournaled(command))
         return {
@@ -109,11 +113,11 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       return options.operations.claim({ id, kind: 'refused', actor, requestId: id, replyTo });
     },
     async resume({ asked, actor, replyTo, fault }, signal) {
-      const { command: name, given, deliveryId } = Asked.parse(asked);
+      const { command: name, given: rawArgs, deliveryId } = StoredCommand.parse(asked);
       const command = options.commands.find((each) => each.name === name);
       if (command === undefined)
         return { card: errorCard(internalError(`running /${name}`), requestIdOf(deliveryId)) };
-      const request = { command, given, actor, replyTo, deliveryId, signal };
+      const request = { command, rawArgs, actor, replyTo, deliveryId, signal };
       if (fault !== undefined) return { card: refusedCard(request, fault, requestIdOf(deliveryId)) };
       return runCommand({ ...options, rotations }, secretsFor(actor), request);
     },
@@ -128,15 +132,15 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
 /**
  * Replaces a form with a refusal if the user lacks the permission, so that nobody fills in a form only to be refused.
  */
-function onlyIfAllowed(
+function refuseFormIfForbidden(
   { permissions }: Pick<DispatchOptions, 'permissions'>,
   actor: Actor,
-  reading: ParseResult,
+  parsed: ParseResult,
 ): ParseResult {
-  if (reading.kind !== 'ask') return reading;
+  if (parsed.kind !== 'ask') return parsed;
   try {
-    permissions.require(actor, reading.command.permission, {});
-    return reading;
+    permissions.require(actor, parsed.command.permission, {});
+    return parsed;
   } catch (error) {
     if (!isKnownError(error, 'not-permitted')) throw error;
     return { kind: 'answer', card: errorCard(error), code: error.code };
@@ -144,7 +148,7 @@ function onlyIfAllowed(
 }
 
 /** The stored form of a request. */
-const Asked = z.object({
+const StoredCommand = z.object({
   command: z.string(),
   given: z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.array(z.string())])),
   deliveryId: z.string(),
@@ -167,7 +171,7 @@ async function runCommand(
   const deadline = withDeadline(request.signal, timeoutMs, `running /${command.name}`);
   let ended: OperationSnapshot | undefined;
   try {
-    assertPersonAsks(request);
+    assertHumanIfRequired(request);
     options.permissions.require(actor, command.permission, {});
     assertCanSign(options, command);
     const args = argsOf(command, request);
@@ -183,7 +187,7 @@ async function runCommand(
           async start(operation) {
             // Another bot pod may have taken over the request while the command was still planning.
             deadline.signal.throwIfAborted();
-            if ((await request.beforeStart?.()) === false) throw notBegun(command);
+            if ((await request.beforeStart?.()) === false) throw notStartedError(command);
             return shared.operations.start({
               ...operation,
               onFinalState(final) {
@@ -229,7 +233,7 @@ function assertCanSign({ noSigningKey }: Pick<DispatchOptions, 'noSigningKey'>, 
   if (noSigningKey !== undefined && !isReadOnly(command)) throw noSigningKey;
 }
 
-export function notBegun({ name }: Command): ChatelaineError {
+export function notStartedError({ name }: Command): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: `running /${name}`,
@@ -272,19 +276,19 @@ export function requestIdOf(deliveryId: string): string {
  * Refuses a coding agent if the command requires a human.
  * Threat: an agent confirms something on its user's behalf, and locks an app out of its database.
  */
-function assertPersonAsks({ command, given, actor }: DispatchRequest): void {
-  if (!isFromTerminal({ actor }, 'agent') || command.needsPerson?.(given) !== true) return;
+function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): void {
+  if (!isFromTerminal({ actor }, 'agent') || command.needsPerson?.(rawArgs) !== true) return;
   throw new ChatelaineError({
     code: 'not-permitted',
     doing: `running /${command.name}`,
     wrong: 'this takes a person: an agent can’t do it for them',
     state: 'Nothing changed.',
-    next: say`Ask yours to type ${suggest(typedCommand(command, given))} in Slack, or without the slash in a terminal.`,
+    next: say`Ask yours to type ${suggest(typedCommand(command, rawArgs))} in Slack, or without the slash in a terminal.`,
   });
 }
 
-function argsOf(command: Command, { given }: DispatchRequest): unknown {
-  const { args, problems, missing } = checkArguments(command, given);
+function argsOf(command: Command, { rawArgs }: DispatchRequest): unknown {
+  const { args, problems, missing } = checkArguments(command, rawArgs);
   if (args !== undefined) return args;
   throw new ChatelaineError({
     code: 'bad-argument',

@@ -27,31 +27,31 @@ const buttonLabels: Readonly<Record<string, string>> = {
 /** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
 export function errorButtons(
   { commands, permissions }: Pick<DispatchOptions, 'commands' | 'permissions'>,
-  { command, given, actor }: DispatchRequest,
+  { command, rawArgs, actor }: DispatchRequest,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
-  const again = { label: 'Try again', command: typedCommand(command, given).slice(1) };
-  const named = error.suggestions.flatMap((line) => {
-    const meant = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
-    const label = buttonLabels[meant?.name ?? ''];
-    const mayUse = meant !== undefined && permissions.allows(actor, meant.permission, {});
+  const retry = { label: 'Try again', command: typedCommand(command, rawArgs).slice(1) };
+  const suggestions = error.suggestions.flatMap((line) => {
+    const suggested = commands.find(({ name }) => line === name || line.startsWith(`${name} `));
+    const label = buttonLabels[suggested?.name ?? ''];
+    const mayUse = suggested !== undefined && permissions.allows(actor, suggested.permission, {});
     return label !== undefined && mayUse ? [{ label, command: line }] : [];
   });
   const actions = [
-    ...(isTransient(error) && error.outcomeUnknown !== true ? [again] : []),
-    ...named,
-    ...regenerateButton({ command, given }, error),
+    ...(isTransient(error) && error.outcomeUnknown !== true ? [retry] : []),
+    ...suggestions,
+    ...regenerateButton({ command, rawArgs }, error),
   ];
   return actions.length === 0 ? undefined : actions;
 }
 
 /** Builds an error card whose title says which request failed. */
 export function refusedCard(
-  { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
   error: ChatelaineError,
   requestId: string,
 ): Card {
-  const target = String(given['target'] ?? '');
+  const target = String(rawArgs['target'] ?? '');
   const notDone = command.notDone(/^[a-z0-9.*,/-]{1,80}$/.test(target) ? target : quote(target));
   const outcomeUnknown = error.outcomeUnknown === true && !isReadOnly(command);
   const card = errorCard(
@@ -59,15 +59,15 @@ export function refusedCard(
     requestId,
     outcomeUnknown ? `Whether /${command.name} worked is not clear` : notDone,
   );
-  return { ...card, actions: choicesOf(command, given, error) };
+  return { ...card, actions: candidateButtons(command, rawArgs, error) };
 }
 
 const maxChoices = 5;
 
 /** Returns a button for each secret or key that the user may have meant. */
-function choicesOf(
+function candidateButtons(
   command: Command,
-  given: RawArguments,
+  rawArgs: RawArguments,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
   const { candidates = [] } = error;
@@ -79,10 +79,10 @@ function choicesOf(
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }
   const noneNamed =
-    isKnownError(error, 'no-such-property') && [given['properties'] ?? []].flat().length === 0;
+    isKnownError(error, 'no-such-property') && [rawArgs['properties'] ?? []].flat().length === 0;
   if (!noneNamed || candidates.length > maxChoices) return undefined;
   return candidates.map((each) => ({
     label: each,
-    command: typedCommand(command, { ...given, properties: [each] }).slice(1),
+    command: typedCommand(command, { ...rawArgs, properties: [each] }).slice(1),
   }));
 }

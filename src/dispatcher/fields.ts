@@ -49,7 +49,7 @@ function deriveFields(command: Command): readonly FormField[] {
   const shape = Object.entries(command.args.shape).map(
     ([key, type]) => [key, unwrap(type as z.core.$ZodType)] as const,
   );
-  const leading = new Set(shape.flatMap(([, { meta }]) => Object.keys(meta.onlyWith ?? {})));
+  const controllingKeys = new Set(shape.flatMap(([, { meta }]) => Object.keys(meta.onlyWith ?? {})));
   return shape.map(([key, { inner, required, isList, defaultValue, meta }]) => {
     return {
       key,
@@ -64,7 +64,7 @@ function deriveFields(command: Command): readonly FormField[] {
       isFreeText: meta.isFreeText ?? false,
       isAskedLater: meta.isAskedLater ?? false,
       meanings: meta.meanings ?? {},
-      hasDependents: leading.has(key),
+      hasDependents: controllingKeys.has(key),
       onlyWith: meta.onlyWith ?? {},
       ...choicesOf(inner, defaultValue),
       ...boundsOf(inner),

@@ -10,14 +10,14 @@ import type { Permissions } from '../permissions/permissions.ts';
 import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
 import type { Command } from './command.ts';
 
-export interface AssertOptions {
+export interface FreezeCheckOptions {
   readonly freezes: Freezes;
   readonly permissions: Permissions;
 }
 
 /** Throws `frozen` if a freeze blocks the command. Also throws if the freezes can't be read. */
 export async function assertNotFrozen(
-  { freezes, permissions }: AssertOptions,
+  { freezes, permissions }: FreezeCheckOptions,
   secrets: Secrets,
   command: Command,
   args: unknown,

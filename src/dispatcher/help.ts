@@ -37,13 +37,13 @@ export function usageOf(command: Command): string {
 }
 
 /** Returns the command line that runs the command with these arguments. */
-export function typedCommand(command: Command, given: RawArguments): CommandLine {
+export function typedCommand(command: Command, rawArgs: RawArguments): CommandLine {
   const fields = fieldsOf(command);
   const words = (key: string): readonly string[] =>
-    [given[key] ?? []].flat().map((value) => quoteWord(String(value)));
+    [rawArgs[key] ?? []].flat().map((value) => quoteWord(String(value)));
   const flags = fields.flatMap(({ key, flag, isPositional }) => {
     if (isPositional) return [];
-    if (typeof given[key] === 'boolean') return [given[key] ? `--${flag}` : `--no-${flag}`];
+    if (typeof rawArgs[key] === 'boolean') return [rawArgs[key] ? `--${flag}` : `--no-${flag}`];
     return words(key).map((word) => `--${flag} ${word}`);
   });
   return `/${[command.name, ...command.positional.flatMap(words), ...flags].join(' ')}`;

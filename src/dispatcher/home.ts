@@ -69,21 +69,21 @@ export const openHomes: RecordKind<OpenHomes> = {
 export class HomePages implements Homes {
   readonly #options: HomeOptions;
   readonly #records: Records<OpenHomes>;
-  readonly #replicas: Ask<Awaited<ReturnType<Ports['vault']['replicas']>>>;
-  readonly #failures: Ask<Awaited<ReturnType<Ports['secretSync']['failures']>>>;
-  readonly #proposals: Ask<RecordListing<ProposalRecord>>;
+  readonly #replicas: SharedRead<Awaited<ReturnType<Ports['vault']['replicas']>>>;
+  readonly #failures: SharedRead<Awaited<ReturnType<Ports['secretSync']['failures']>>>;
+  readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
 
   constructor(options: HomeOptions) {
     const { vault, secretSync, gitops, clock, records } = options;
     this.#options = options;
     this.#records = records.of(openHomes);
-    this.#replicas = shared(clock, (call) => vault.replicas(call));
-    this.#failures = shared(clock, async (call) => {
+    this.#replicas = shareRead(clock, (call) => vault.replicas(call));
+    this.#failures = shareRead(clock, async (call) => {
       const failures = await secretSync.failures(call);
       const awaiting = failures.length === 0 ? new Set() : await secretsAwaitingValues(gitops, call);
       return failures.filter((each) => !awaiting.has(formatObjectName(each)));
     });
-    this.#proposals = shared(clock, (call) => scanProposals(gitops, call));
+    this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
   }
 
   async opened(person: string, call: Call): Promise<void> {
@@ -98,7 +98,7 @@ export class HomePages implements Homes {
     }
   }
 
-  async seenLately(call: Call): Promise<OpenHomes> {
+  async recentlyOpened(call: Call): Promise<OpenHomes> {
     return this.#recent((await this.#records.get(call))?.record);
   }
 
@@ -114,12 +114,12 @@ export class HomePages implements Homes {
         this.#waitingCards(actor, call),
         this.#failingCards(actor),
         this.#frozenCards(),
-      ].map((part) => part.catch(unknownCards)),
+      ].map((part) => part.catch(unavailableCards)),
     );
     // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
-    const isWell = vault.every(({ state }) => state === 'success');
-    const now = isWell ? [...rest.flat(), ...vault] : [...vault, ...rest.flat()];
-    return [...now, ...(await this.#latestCards(actor, call).catch(unknownCards))];
+    const isHealthy = vault.every(({ state }) => state === 'success');
+    const now = isHealthy ? [...rest.flat(), ...vault] : [...vault, ...rest.flat()];
+    return [...now, ...(await this.#latestCards(actor, call).catch(unavailableCards))];
   }
 
   async #vaultCards(): Promise<readonly Card[]> {
@@ -161,7 +161,7 @@ export class HomePages implements Homes {
         ],
         actions: [
           ...tasks.flatMap(({ action }) => action ?? []).slice(0, maxTaskButtons),
-          ...this.#starts(actor),
+          ...this.#commandButtons(actor),
         ],
         links: tasks.flatMap(({ link }) => link ?? []).slice(0, maxTaskButtons),
       },
@@ -169,17 +169,17 @@ export class HomePages implements Homes {
   }
 
   /** Returns buttons for the common commands that the user may run. Each opens a form. */
-  #starts(actor: Actor): readonly Action[] {
+  #commandButtons(actor: Actor): readonly Action[] {
     const { permissions, gitops } = this.#options;
-    const starts: readonly (Action & { readonly may: Permission })[] = [
-      { label: 'Rotate…', command: 'secret rotate', may: 'rotate' },
+    const buttons: readonly (Action & { readonly permission: Permission })[] = [
+      { label: 'Rotate…', command: 'secret rotate', permission: 'rotate' },
       ...(gitops === undefined
         ? []
-        : [{ label: 'New secret…', command: 'secret new', may: 'propose' as const }]),
-      { label: 'Enter a value…', command: 'secret set', may: 'set' },
+        : [{ label: 'New secret…', command: 'secret new', permission: 'propose' as const }]),
+      { label: 'Enter a value…', command: 'secret set', permission: 'set' },
     ];
-    return starts
-      .filter(({ may }) => permissions.allows(actor, may, {}))
+    return buttons
+      .filter(({ permission }) => permissions.allows(actor, permission, {}))
       .map(({ label, command }) => ({ label, command }));
   }
 
@@ -227,15 +227,18 @@ export class HomePages implements Homes {
         ];
         return scopes.some((scope) => permissions.allows(actor, 'rotate', { namespace, ...scope }));
       });
-    if (own.length > maxSurveyed)
+    if (own.length > maxSecretsToRead)
       return { tasks: [], note: ['Overdue rotations: ', { code: '/secret list --overdue' }] };
     const unknown = { tasks: [], note: 'Whether rotations are overdue isn’t known.' };
     // A sealed Vault still reports its status, but its secrets can't be read.
     if (describeOutage(await this.#replicas()) !== undefined)
       return own.length === 0 ? { tasks: [] } : unknown;
     try {
-      const { overdue, unreadable } = await within(call, askTimeoutMs, 'looking what is overdue', (limited) =>
-        rotations.overdue(own, limited),
+      const { overdue, unreadable } = await within(
+        call,
+        readTimeoutMs,
+        'looking what is overdue',
+        (limited) => rotations.overdue(own, limited),
       );
       return { tasks: overdue.map(overdueTask), note: unreadable > 0 ? unknown.note : undefined };
     } catch (error) {
@@ -274,9 +277,10 @@ export class HomePages implements Homes {
   async #latestCards(actor: Actor, call: Call): Promise<readonly Card[]> {
     const { permissions, rotations, secretsFor, freezes } = this.#options;
     const visible = secretsFor(actor).all();
-    const isReadable = visible.length <= maxSurveyed && describeOutage(await this.#replicas()) === undefined;
+    const isReadable =
+      visible.length <= maxSecretsToRead && describeOutage(await this.#replicas()) === undefined;
     const [written, proposals, frozen] = await Promise.all([
-      within(call, askTimeoutMs, 'looking who did what', (limited) =>
+      within(call, readTimeoutMs, 'looking who did what', (limited) =>
         rotations.latest(isReadable ? visible : [], limited),
       ),
       this.#proposals(),
@@ -323,7 +327,7 @@ export class HomePages implements Homes {
 }
 
 /** Returns a warning in place of a section that failed to load. Rethrows unexpected errors. */
-function unknownCards(error: unknown): readonly Card[] {
+function unavailableCards(error: unknown): readonly Card[] {
   if (!isKnownError(error)) throw error;
   const { title, lines } = errorCard(error);
   return [{ state: 'warning', title, lines }];
@@ -338,21 +342,24 @@ const maxFailures = 5;
 const maxLatest = 10;
 
 /** Each path costs one Vault request a minute. A user who has more secrets is referred to `/secret list --overdue`. */
-const maxSurveyed = 300;
+const maxSecretsToRead = 300;
 
-type Ask<T> = () => Promise<T>;
+type SharedRead<T> = () => Promise<T>;
 
 const sharedMs = 2_000;
 
-const askTimeoutMs = 5_000;
+const readTimeoutMs = 5_000;
 
 /** Caches a read, so that all pages built within two seconds share one result. */
-function shared<T>(clock: Clock, ask: (call: Call) => Promise<T>): Ask<T> {
-  let last: { readonly began: number; readonly answer: Promise<T> } | undefined;
+function shareRead<T>(clock: Clock, read: (call: Call) => Promise<T>): SharedRead<T> {
+  let last: { readonly startedAt: number; readonly answer: Promise<T> } | undefined;
   return () => {
-    if (last === undefined || clock.monotonic() - last.began > sharedMs) {
+    if (last === undefined || clock.monotonic() - last.startedAt > sharedMs) {
       const call = { signal: new AbortController().signal, requestId: 'home' };
-      last = { began: clock.monotonic(), answer: within(call, askTimeoutMs, 'looking how things are', ask) };
+      last = {
+        startedAt: clock.monotonic(),
+        answer: within(call, readTimeoutMs, 'looking how things are', read),
+      };
     }
     return last.answer;
   };

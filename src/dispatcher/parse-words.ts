@@ -9,8 +9,8 @@ import type { RawArguments, RawValue } from './raw-arguments.ts';
 
 /** Arguments by field, and one line for each problem. */
 export interface ParsedWords {
-  readonly given: RawArguments;
-  readonly faults: readonly string[];
+  readonly rawArgs: RawArguments;
+  readonly errors: readonly string[];
 }
 
 /** Slack itself limits commands to 4,000 characters. */
@@ -29,77 +29,77 @@ export function parseWords(
   words: readonly string[],
   isQuoted: IsQuoted = () => false,
 ): ParsedWords {
-  if (words.length > maxWords) return { given: {}, faults: [`more than ${maxWords} words`] };
-  const reader = new WordReader(command, (left) => isQuoted(words.length - left.length - 1));
+  if (words.length > maxWords) return { rawArgs: {}, errors: [`more than ${maxWords} words`] };
+  const reader = new WordParser(command, (remaining) => isQuoted(words.length - remaining.length - 1));
   reader.read(words);
-  return { given: reader.given(), faults: reader.faults };
+  return { rawArgs: reader.rawArgs(), errors: reader.errors };
 }
 
-class WordReader {
-  readonly faults: string[] = [];
+class WordParser {
+  readonly errors: string[] = [];
   readonly #commandName: string;
   readonly #fields: readonly FormField[];
-  readonly #words: readonly string[];
+  readonly #positionalKeys: readonly string[];
   readonly #keywordFlags: readonly string[];
   readonly #values = new Map<string, RawValue>();
   /** Whether the word just before the remaining words was quoted. */
-  readonly #wasQuoted: (left: readonly string[]) => boolean;
+  readonly #wasQuoted: (remaining: readonly string[]) => boolean;
   #position = 0;
 
-  constructor(command: Command, wasQuoted: (left: readonly string[]) => boolean) {
+  constructor(command: Command, wasQuoted: (remaining: readonly string[]) => boolean) {
     this.#wasQuoted = wasQuoted;
     this.#commandName = command.name;
     this.#fields = fieldsOf(command);
-    this.#words = command.positional;
+    this.#positionalKeys = command.positional;
     this.#keywordFlags = command.keywordFlags ?? [];
   }
 
   read(words: readonly string[]): void {
-    const left = [...words];
+    const remaining = [...words];
     let flags = true;
-    for (let word = left.shift(); word !== undefined; word = left.shift()) {
+    for (let word = remaining.shift(); word !== undefined; word = remaining.shift()) {
       if (flags && word === '--') flags = false;
-      else if (flags && word.startsWith('--')) this.#flag(word.slice(2), left);
-      else if (this.#isKeywordFlag(word, left)) this.#flag(word, left);
+      else if (flags && word.startsWith('--')) this.#flag(word.slice(2), remaining);
+      else if (this.#isKeywordFlag(word, remaining)) this.#flag(word, remaining);
       else this.#positional(word);
     }
   }
 
-  given(): RawArguments {
+  rawArgs(): RawArguments {
     return Object.fromEntries(this.#values);
   }
 
-  #flag(text: string, left: string[]): void {
+  #flag(text: string, remaining: string[]): void {
     const at = text.indexOf('=');
     const name = at < 0 ? text : text.slice(0, at);
     const renamed = findRenamedFlag(this.#commandName, name);
-    const yes = this.#fields.find((each) => each.flag === (renamed?.name ?? name));
-    const no = this.#fields.find((each) => each.kind === 'flag' && `no-${each.flag}` === name);
-    const field = yes ?? no;
+    const plain = this.#fields.find((each) => each.flag === (renamed?.name ?? name));
+    const negated = this.#fields.find((each) => each.kind === 'flag' && `no-${each.flag}` === name);
+    const field = plain ?? negated;
     if (field === undefined || field.isPositional) {
       const likely = closestMatch(
         name,
         this.#fields.flatMap((each) => each.flag ?? []),
       );
-      this.faults.push(
+      this.errors.push(
         `there is no flag ${quote(`--${name}`)}${likely === undefined ? '' : `; did you mean --${likely}`}`,
       );
     } else if (field.kind === 'flag') {
-      if (at >= 0) this.faults.push(`--${name} takes no value`);
-      else this.#set(field, yes !== undefined);
+      if (at >= 0) this.errors.push(`--${name} takes no value`);
+      else this.#set(field, plain !== undefined);
     } else {
-      this.#flagWithValue(field, name, { inline: at < 0 ? undefined : text.slice(at + 1), left });
+      this.#flagWithValue(field, name, { inline: at < 0 ? undefined : text.slice(at + 1), remaining });
     }
   }
 
   #flagWithValue(
     field: FormField,
     name: string,
-    { inline, left }: { readonly inline: string | undefined; readonly left: string[] },
+    { inline, remaining }: { readonly inline: string | undefined; readonly remaining: string[] },
   ): void {
-    const value = inline ?? left.shift();
-    if (value === undefined) this.faults.push(`--${name} needs a value`);
-    else if (field.isFreeText) this.#set(field, this.#freeText(value, left));
+    const value = inline ?? remaining.shift();
+    if (value === undefined) this.errors.push(`--${name} needs a value`);
+    else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));
     else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
   }
 
@@ -108,26 +108,26 @@ class WordReader {
    * Threat: if the second word of `freeze --reason moving vault` became the scope, everything else would stay
    * unfrozen.
    */
-  #freeText(first: string, left: string[]): string {
+  #freeText(first: string, remaining: string[]): string {
     const words = [first];
-    if (this.#wasQuoted(left)) return first;
+    if (this.#wasQuoted(remaining)) return first;
     // A bare `--` is part of the text. Phones turn two dashes into a long dash, so the tokenizer turns every long
     // dash into two.
-    while (left[0] !== undefined && !/^--\p{L}/u.test(left[0])) words.push(left.shift() ?? '');
+    while (remaining[0] !== undefined && !/^--\p{L}/u.test(remaining[0])) words.push(remaining.shift() ?? '');
     return words.join(' ');
   }
 
   /** A keyword counts as a flag only if a value follows it, and never as the first argument. */
-  #isKeywordFlag(word: string, left: readonly string[]): boolean {
+  #isKeywordFlag(word: string, remaining: readonly string[]): boolean {
     const field = this.#fields.find((each) => each.flag === word && this.#keywordFlags.includes(each.key));
-    return field !== undefined && this.#values.size > 0 && left.length > 0;
+    return field !== undefined && this.#values.size > 0 && remaining.length > 0;
   }
 
   #positional(word: string): void {
-    const key = this.#words[this.#position];
+    const key = this.#positionalKeys[this.#position];
     const field = this.#fields.find((each) => each.key === key);
     if (field === undefined) {
-      this.faults.push(`${quote(word)} is one word too many`);
+      this.errors.push(`${quote(word)} is one word too many`);
       return;
     }
     if (!field.isList) this.#position += 1;
@@ -140,7 +140,7 @@ class WordReader {
       const list = Array.isArray(before) ? (before as readonly string[]) : [];
       this.#values.set(field.key, [...list, String(value)]);
     } else if (before !== undefined) {
-      this.faults.push(`${argumentName(field)} is given twice`);
+      this.errors.push(`${argumentName(field)} is given twice`);
     } else {
       this.#values.set(field.key, typeof value === 'string' ? parseNumber(field, value) : value);
     }

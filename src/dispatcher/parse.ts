@@ -125,17 +125,22 @@ function readArguments(
   { actor, isQuoted }: { readonly actor: Actor; readonly isQuoted: IsQuoted | undefined },
 ): ParseResult {
   const offset = command.name.split(' ').length;
-  const left = words.slice(offset);
+  const argumentWords = words.slice(offset);
   // `rotate help` asks for help. A secret called `help` needs its namespace.
-  if (left.includes('--help') || left.join(' ') === 'help') return { kind: 'answer', card: helpFor(command) };
-  const { given, faults } = parseWords(command, left, isQuoted && ((index) => isQuoted(offset + index)));
-  const wrong = [...faults, ...problemsOf(command, given)];
-  if (wrong.length > 0) return { kind: 'answer', card: usageCard(command, wrong) };
-  return resolveArguments(options, command, given, actor);
+  if (argumentWords.includes('--help') || argumentWords.join(' ') === 'help')
+    return { kind: 'answer', card: helpFor(command) };
+  const { rawArgs, errors } = parseWords(
+    command,
+    argumentWords,
+    isQuoted && ((index) => isQuoted(offset + index)),
+  );
+  const allErrors = [...errors, ...problemsOf(command, rawArgs)];
+  if (allErrors.length > 0) return { kind: 'answer', card: usageCard(command, allErrors) };
+  return resolveArguments(options, command, rawArgs, actor);
 }
 
-function problemsOf(command: Command, given: RawArguments): readonly string[] {
-  return Object.entries(checkArguments(command, given).problems).map(
+function problemsOf(command: Command, rawArgs: RawArguments): readonly string[] {
+  return Object.entries(checkArguments(command, rawArgs).problems).map(
     ([key, problem]) => `${labelOf(command, key)} ${problem}`,
   );
 }
@@ -145,12 +150,12 @@ function labelOf(command: Command, key: string, naming: FieldNaming = argumentNa
   return field === undefined ? quote(key) : naming(field);
 }
 
-function usageCard(command: Command, faults: readonly string[]): Card {
+function usageCard(command: Command, errors: readonly string[]): Card {
   const [example] = command.examples;
   return {
     state: 'failure',
     isQuiet: true,
-    title: `/${command.name} was not run: ${faults.slice(0, 3).join('; ')}`,
+    title: `/${command.name} was not run: ${errors.slice(0, 3).join('; ')}`,
     lines: [
       [{ code: usageOf(command) }],
       ['Nothing changed.', ...(example === undefined ? [] : [' For example: ', { code: `/${example}` }])],
@@ -165,35 +170,35 @@ function usageCard(command: Command, faults: readonly string[]): Card {
 export function resolveArguments(
   options: ParseOptions,
   command: Command,
-  given: RawArguments,
+  rawArgs: RawArguments,
   actor: Actor,
 ): ParseResult {
-  const refusal = refusalForPastedKeys(given);
+  const refusal = refusalForPastedKeys(rawArgs);
   if (refusal !== undefined) return { kind: 'answer', card: refusal };
-  const { args, problems, missing } = checkArguments(command, given, fieldLabel);
+  const { args, problems, missing } = checkArguments(command, rawArgs, fieldLabel);
   if (Object.keys(problems).length > 0) {
-    const faults = problemsOf(command, given);
+    const errors = problemsOf(command, rawArgs);
     return {
       kind: 'ask',
       command,
-      given,
+      rawArgs,
       why: 'Something is not right yet.',
       problems,
-      card: usageCard(command, faults),
+      card: usageCard(command, errors),
     };
   }
   if (missing.length > 0) {
-    const faults = missing.map((key) => `${labelOf(command, key)} is missing`);
+    const errors = missing.map((key) => `${labelOf(command, key)} is missing`);
     return {
       kind: 'ask',
       command,
-      given,
+      rawArgs,
       why: `Choose: ${missing.map((key) => labelOf(command, key, fieldLabel)).join(', ')}.`,
       problems: {},
-      card: usageCard(command, faults),
+      card: usageCard(command, errors),
     };
   }
-  return lookUpTarget(options, command, { ...given, ...tidiedTarget(args) }, actor);
+  return lookUpTarget(options, command, { ...rawArgs, ...tidiedTarget(args) }, actor);
 }
 
 /** A form shows labels, not flags. */
@@ -211,22 +216,22 @@ function tidiedTarget(args: unknown): RawArguments {
 function lookUpTarget(
   options: ParseOptions,
   command: Command,
-  given: RawArguments,
+  rawArgs: RawArguments,
   actor: Actor,
 ): ParseResult {
   const field = fieldsOf(command).find((each) => each.kind === 'target');
-  const target = field === undefined ? undefined : given[field.key];
-  if (field === undefined || typeof target !== 'string') return { kind: 'ready', command, given };
+  const target = field === undefined ? undefined : rawArgs[field.key];
+  if (field === undefined || typeof target !== 'string') return { kind: 'ready', command, rawArgs };
   try {
     const { name } = options.secretsFor(actor).find(target, 'read');
-    return { kind: 'ready', command, given: { ...given, [field.key]: name } };
+    return { kind: 'ready', command, rawArgs: { ...rawArgs, [field.key]: name } };
   } catch (error) {
-    if (!isKnownError(error, 'ambiguous-secret')) return { kind: 'ready', command, given };
+    if (!isKnownError(error, 'ambiguous-secret')) return { kind: 'ready', command, rawArgs };
     const card = usageCard(command, [error.wrong]);
     return {
       kind: 'ask',
       command,
-      given,
+      rawArgs,
       why: `${error.wrong}.`,
       problems: { [field.key]: error.wrong },
       card,

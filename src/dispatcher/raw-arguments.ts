@@ -8,8 +8,8 @@ export type RawArguments = Readonly<Record<string, RawValue>>;
 
 export type RawValue = string | number | boolean | readonly string[];
 
-export function refusalForPastedKeys(given: RawArguments): Card | undefined {
-  for (const value of Object.values(given)) {
+export function refusalForPastedKeys(rawArgs: RawArguments): Card | undefined {
+  for (const value of Object.values(rawArgs)) {
     const refusal = pastedKeyRefusal([value].flat().join(' '));
     if (refusal !== undefined) return refusal;
   }

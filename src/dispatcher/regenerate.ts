@@ -16,10 +16,10 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
 
 /** A button that repeats the command with the flag, if the error asked for it. */
 export function regenerateButton(
-  { command, given }: Pick<DispatchRequest, 'command' | 'given'>,
+  { command, rawArgs }: Pick<DispatchRequest, 'command' | 'rawArgs'>,
   error: ChatelaineError,
 ): readonly Action[] {
   if (error.code !== 'would-regenerate' || error.argument !== 'regenerate') return [];
-  const confirmed = typedCommand(command, { ...given, regenerate: true }).slice(1);
+  const confirmed = typedCommand(command, { ...rawArgs, regenerate: true }).slice(1);
   return [{ label: 'Replace the generated values too', command: confirmed, style: 'danger' }];
 }

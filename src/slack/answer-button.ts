@@ -65,16 +65,16 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
 async function updateForm(context: SlackContext, view: FormView, actionId: string): Promise<void> {
   const found = commandFromForm(context, view);
   if (found === undefined) return;
-  const { command, given, channel, thread } = found;
+  const { command, rawArgs, channel, thread } = found;
   // The form contains a pasted key. Updating the form would send that key to Slack again.
-  if (refusalForPastedKeys(given) !== undefined) return;
+  if (refusalForPastedKeys(rawArgs) !== undefined) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The properties are those of the secret chosen.' : '';
   await context
     .call('views.update', {
       view_id: view.id,
       hash: view.hash,
-      view: buildForm({ command, given, why, problems: {}, channel, thread }, context.commandNames),
+      view: buildForm({ command, rawArgs, why, problems: {}, channel, thread }, context.commandNames),
     })
     .catch((error: unknown) => context.log.info({ code: toSlackError(error).code }, 'form not updated'));
 }

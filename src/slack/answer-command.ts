@@ -51,11 +51,11 @@ export async function answerLine(
     if ('refusal' in split) throw split.refusal;
     const isQuoted = (index: number): boolean => split.quoted.has(index - leadingWords.length);
     const words = [...leadingWords, ...split.words];
-    const reading = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
-    if (reading.kind === 'answer') await replyPrivately(context, interaction, reading.card);
-    else if (reading.kind === 'ask') await openForm(context, interaction, reading, [...leadingWords, line]);
+    const parsed = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
+    if (parsed.kind === 'answer') await replyPrivately(context, interaction, parsed.card);
+    else if (parsed.kind === 'ask') await openForm(context, interaction, parsed, [...leadingWords, line]);
     else if (interaction.opensForm === true)
-      await openForm(context, interaction, { ...nothingMissing, ...reading }, [line]);
-    else await runCommand(context, interaction, reading, actor);
+      await openForm(context, interaction, { ...nothingMissing, ...parsed }, [line]);
+    else await runCommand(context, interaction, parsed, actor);
   });
 }

@@ -35,9 +35,9 @@ export async function answerSubmission(
   const triggerId = submission.trigger_id ?? `${view.id} ${view.hash ?? ''}`;
   const deliveryId = createDeliveryId({ trigger: triggerId, team: user.team_id ?? '', user: user.id });
   const read = await readSubmission(context, submission, deliveryId);
-  const { reading, actor } = read;
-  if (reading.kind !== 'ready') {
-    await acknowledger.acknowledge(acknowledgementFor(reading, view, context.commandNames));
+  const { parsed, actor } = read;
+  if (parsed.kind !== 'ready') {
+    await acknowledger.acknowledge(acknowledgementFor(parsed, view, context.commandNames));
     return;
   }
   if (actor === undefined || !(await isFirstDelivery(context, deliveryId, acknowledger))) return;
@@ -52,11 +52,11 @@ export async function answerSubmission(
     form: view,
     receivedAt,
   };
-  await reportErrors(context, interaction, () => runCommand(context, interaction, reading, actor));
+  await reportErrors(context, interaction, () => runCommand(context, interaction, parsed, actor));
 }
 
 interface ReadSubmission {
-  readonly reading: ParseResult;
+  readonly parsed: ParseResult;
   readonly actor?: Actor;
   readonly channel?: string | undefined;
   readonly thread?: string | undefined;
@@ -78,14 +78,14 @@ async function readSubmission(
     const actor = await waitAtMost(context.clock, memberCheckTimeoutMs, context.members.check(claimedUser));
     if (actor === undefined) throw memberCheckTimeout();
     return {
-      reading: context.dispatcher.parseFields(found.command, found.given, actor),
+      parsed: context.dispatcher.parseFields(found.command, found.rawArgs, actor),
       actor,
       channel: found.channel,
       thread: found.thread,
     };
   } catch (error) {
     const knownError = isKnownError(error) ? error : internalError('reading the form');
-    return { reading: { kind: 'answer', card: errorCard(knownError, requestIdOf(deliveryId)) } };
+    return { parsed: { kind: 'answer', card: errorCard(knownError, requestIdOf(deliveryId)) } };
   }
 }
 
@@ -93,12 +93,12 @@ async function readSubmission(
 export function commandFromForm(
   context: SlackContext,
   view: FormView,
-): Pick<Form, 'command' | 'given' | 'channel' | 'thread'> | undefined {
+): Pick<Form, 'command' | 'rawArgs' | 'channel' | 'thread'> | undefined {
   const metadata = readMetadata(view);
   const command = context.dispatcher.commands.find(({ name }) => name === metadata?.command);
   if (metadata === undefined || command === undefined) return undefined;
   const { channel, thread } = metadata;
-  return { command, given: readForm(command, view), channel, thread };
+  return { command, rawArgs: readForm(command, view), channel, thread };
 }
 
 export function unknownForm(): ChatelaineError {
@@ -122,14 +122,14 @@ function memberCheckTimeout(): ChatelaineError {
 }
 
 function acknowledgementFor(
-  reading: Exclude<ParseResult, { kind: 'ready' }>,
+  parsed: Exclude<ParseResult, { kind: 'ready' }>,
   view: FormView,
   names: CommandNames,
 ): Acknowledgement {
-  if (reading.kind === 'answer') return replaceForm(reading.card, names);
-  const { problems, why } = reading;
+  if (parsed.kind === 'answer') return replaceForm(parsed.card, names);
+  const { problems, why } = parsed;
   const hasProblems = Object.keys(problems).length > 0;
   return (
-    errorsAt(view, hasProblems ? problems : { '': plainText(why) }, names) ?? replaceForm(reading.card, names)
+    errorsAt(view, hasProblems ? problems : { '': plainText(why) }, names) ?? replaceForm(parsed.card, names)
   );
 }

@@ -29,7 +29,7 @@ export async function findChoices(
     const choices = await context.dispatcher.choices({
       command: found.command,
       field,
-      given: found.given,
+      rawArgs: found.rawArgs,
       typed: suggestion.value,
       actor,
       limit: maxOptions,

@@ -32,18 +32,18 @@ export async function answerShortcut(
     const { dispatcher, members } = context;
     const words = commandOfShortcut(shortcut.callback_id);
     const actor = await members.check(interaction.claimedUser);
-    const reading = dispatcher.parse(words, actor);
-    if (reading.kind === 'answer') return replyPrivately(context, interaction, reading.card);
+    const parsed = dispatcher.parse(words, actor);
+    if (parsed.kind === 'answer') return replyPrivately(context, interaction, parsed.card);
     // All of these commands need a target, so none of them runs at once.
-    if (reading.kind !== 'ask') throw unknownForm();
+    if (parsed.kind !== 'ask') throw unknownForm();
     const quoted = (message?.attachments ?? []).flatMap(({ title, text, fallback }) => [
       title,
       text,
       fallback,
     ]);
     const target = dispatcher.secretNamedIn([message?.text ?? '', ...quoted].join('\n'), actor);
-    const filled = target === undefined ? {} : { given: { ...reading.given, target }, why: '' };
-    await openForm(context, interaction, { ...reading, ...filled }, words);
+    const filled = target === undefined ? {} : { rawArgs: { ...parsed.rawArgs, target }, why: '' };
+    await openForm(context, interaction, { ...parsed, ...filled }, words);
   });
 }
 

@@ -15,7 +15,7 @@ import { renderPlain, renderText } from './mrkdwn.ts';
 
 export interface Form {
   readonly command: Command;
-  readonly given: RawArguments;
+  readonly rawArgs: RawArguments;
   /** Why the form is shown, as one line above the fields. */
   readonly why: Text;
   readonly problems: Readonly<Record<string, string>>;
@@ -70,11 +70,12 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
 }
 
 /** A field that has a value is shown even if it might not apply, because the value would otherwise be lost. */
-function isShown(field: FormField, { given, problems }: Form, all: readonly FormField[]): boolean {
-  if (field.isAskedLater && given[field.key] === undefined && problems[field.key] === undefined) return false;
-  const { kind } = applicabilityOf(field, given, all);
+function isShown(field: FormField, { rawArgs, problems }: Form, all: readonly FormField[]): boolean {
+  if (field.isAskedLater && rawArgs[field.key] === undefined && problems[field.key] === undefined)
+    return false;
+  const { kind } = applicabilityOf(field, rawArgs, all);
   const { key } = field;
-  return kind === 'fits' || problems[key] !== undefined || (kind === 'open' && given[key] !== undefined);
+  return kind === 'fits' || problems[key] !== undefined || (kind === 'open' && rawArgs[key] !== undefined);
 }
 
 /**
@@ -113,12 +114,12 @@ function introduction(
 /** Prefix of the block ids and action ids of fields. */
 export const fieldPrefix = 'field:';
 
-function inputBlock(field: FormField, { given }: Form, fields: readonly FormField[]): InputBlock {
+function inputBlock(field: FormField, { rawArgs }: Form, fields: readonly FormField[]): InputBlock {
   const hasProperties = field.kind === 'target' && fields.some(({ kind }) => kind === 'property');
-  const value = given[field.key] ?? field.defaultChoice;
+  const value = rawArgs[field.key] ?? field.defaultChoice;
   return {
     type: 'input',
-    block_id: fieldBlockId(field, fields, given),
+    block_id: fieldBlockId(field, fields, rawArgs),
     label: plainTextElement(field.label, 150),
     ...(field.hint === '' ? {} : { hint: plainTextElement(field.hint, 300) }),
     optional: !field.required && !field.requiredIfApplicable,
@@ -132,11 +133,11 @@ function inputBlock(field: FormField, { given }: Form, fields: readonly FormFiel
  * The block ID of a property field includes a hash of the secret, so that Slack clears the field when another secret
  * is chosen.
  */
-export function fieldBlockId(field: FormField, fields: readonly FormField[], given: RawArguments): string {
+export function fieldBlockId(field: FormField, fields: readonly FormField[], rawArgs: RawArguments): string {
   const target = field.kind === 'property' ? fields.find(({ kind }) => kind === 'target') : undefined;
   if (target === undefined) return `${fieldPrefix}${field.key}`;
   const targetHash = createHash('sha256')
-    .update(String(given[target.key] ?? ''))
+    .update(String(rawArgs[target.key] ?? ''))
     .digest('hex');
   return `${fieldPrefix}${field.key}@${targetHash.slice(0, 12)}`;
 }

@@ -27,7 +27,7 @@ export async function openHome(
 
 /** Republishes the open pages whose content has changed. */
 export async function refreshHomes(context: SlackContext, call: Call): Promise<void> {
-  for (const home of await context.dispatcher.homes.seenLately(call)) {
+  for (const home of await context.dispatcher.homes.recentlyOpened(call)) {
     if (!call.signal.aborted) await publishHome(context, home, call);
   }
 }

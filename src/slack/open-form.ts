@@ -9,11 +9,11 @@ import { replyPrivately } from './reply.ts';
 
 type FormRequest = Pick<
   Extract<ParseResult, { kind: 'ask' }>,
-  'command' | 'given' | 'why' | 'problems' | 'card'
+  'command' | 'rawArgs' | 'why' | 'problems' | 'card'
 >;
 
 /** Default values for a form that is opened although no argument is missing. */
-export const nothingMissing: Omit<FormRequest, 'command' | 'given'> = {
+export const nothingMissing: Omit<FormRequest, 'command' | 'rawArgs'> = {
   why: '',
   problems: {},
   card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing changed.'] },
@@ -32,9 +32,9 @@ export async function openForm(
   ask: FormRequest,
   asked: readonly string[],
 ): Promise<void> {
-  const { command, given, why, problems } = ask;
+  const { command, rawArgs, why, problems } = ask;
   const { channel, thread } = interaction;
-  const view = buildForm({ command, given, why, problems, channel, thread }, context.commandNames);
+  const view = buildForm({ command, rawArgs, why, problems, channel, thread }, context.commandNames);
   try {
     if (interaction.triggerId === undefined) throw new Error('no trigger');
     const opened = OpenedView.safeParse(

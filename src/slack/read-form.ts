@@ -27,16 +27,16 @@ const ElementState = z.object({
 /** The current values of a form. Anything that isn't a field of the command is ignored. */
 export function readForm(command: Command, view: FormView): RawArguments {
   const fields = fieldsOf(command);
-  const given: Record<string, RawValue> = { ...initialTarget(fields, view) };
+  const rawArgs: Record<string, RawValue> = { ...initialTarget(fields, view) };
   for (const [blockId, elements] of Object.entries(view.state.values)) {
     const field = fields.find(({ key }) => key === parseFieldKey(blockId));
     const state = ElementState.safeParse(Object.values(elements)[0]);
     if (field === undefined || !state.success) continue;
     const value = readValue(field, state.data);
-    if (value === undefined) delete given[field.key];
-    else given[field.key] = value;
+    if (value === undefined) delete rawArgs[field.key];
+    else rawArgs[field.key] = value;
   }
-  return given;
+  return rawArgs;
 }
 
 /** A block as the bot sent it. Only the preselected secret is read back. */

@@ -8,7 +8,7 @@ import { isHandover } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import { waitAtMost } from '../core/promises.ts';
 import { isJournaled } from '../dispatcher/command.ts';
-import { notBegun, requestIdOf } from '../dispatcher/dispatcher.ts';
+import { notStartedError, requestIdOf } from '../dispatcher/dispatcher.ts';
 import type { DispatchRequest, ParseResult } from '../dispatcher/dispatcher-interface.ts';
 import { refusedCard } from '../dispatcher/error-cards.ts';
 import { typedCommand } from '../dispatcher/help.ts';
@@ -38,7 +38,7 @@ export async function runCommand(
     context.responseUrls.set(channelUserKey({ channel, user: actor.id }), responseUrl);
   const request = {
     command: ready.command,
-    given: ready.given,
+    rawArgs: ready.rawArgs,
     actor,
     replyTo: replyTargetOf(interaction),
     deliveryId: interaction.deliveryId,
@@ -81,7 +81,9 @@ export async function runCommand(
  */
 function unacknowledgedCard(request: DispatchRequest): Card | undefined {
   const { command, deliveryId } = request;
-  return isJournaled(command) ? refusedCard(request, notBegun(command), requestIdOf(deliveryId)) : undefined;
+  return isJournaled(command)
+    ? refusedCard(request, notStartedError(command), requestIdOf(deliveryId))
+    : undefined;
 }
 
 /**
@@ -161,10 +163,10 @@ function showRefusalInForm(
   return errorsAt(form, { [argument]: problem }, names) ?? replaceForm(errorCard(error), names);
 }
 
-function withBackToFormButton(card: Card, { command, given }: DispatchRequest): Card {
+function withBackToFormButton(card: Card, { command, rawArgs }: DispatchRequest): Card {
   const again = {
     label: 'Back to the form',
-    command: typedCommand(command, given).slice(1),
+    command: typedCommand(command, rawArgs).slice(1),
     opensForm: true,
   };
   return { ...card, actions: [...(card.actions ?? []), again] };

@@ -26,15 +26,15 @@ export const exitCodes = { done: 0, failed: 1, usage: 2, partial: 3 } as const;
 export async function runCli(context: CliContext, words: readonly string[]): Promise<number> {
   const { dispatcher, signal } = context;
   const actor = localActor('terminal');
-  const reading = dispatcher.parse(words, actor, () => true);
-  if (reading.kind !== 'ready') {
-    print(context, reportUsage(reading.card, reading.code));
-    return reading.card.state === 'info' ? exitCodes.done : exitCodes.usage;
+  const parsed = dispatcher.parse(words, actor, () => true);
+  if (parsed.kind !== 'ready') {
+    print(context, reportUsage(parsed.card, parsed.code));
+    return parsed.card.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
-  const { command, given } = reading;
+  const { command, rawArgs } = parsed;
   const answer = await dispatcher.run({
     command,
-    given,
+    rawArgs,
     actor,
     replyTo: { surface: 'terminal' },
     deliveryId: randomUUID(),

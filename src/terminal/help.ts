@@ -24,11 +24,11 @@ export function answerWithoutConfiguration(
     });
   };
   const secretsFor = () => ({ find, all: () => [], consumersOf: () => [] });
-  const reading = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
-  if (reading.kind !== 'answer') return undefined;
+  const parsed = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
+  if (parsed.kind !== 'answer') return undefined;
   const isOverview = words.length === 1 && /^(?:--)?help$/.test(words[0] ?? '');
-  if (!isOverview) return reportUsage(reading.card, reading.code);
-  return reportUsage({ ...reading.card, fields: [...(reading.card.fields ?? []), ...terminalOnlyCommands] });
+  if (!isOverview) return reportUsage(parsed.card, parsed.code);
+  return reportUsage({ ...parsed.card, fields: [...(parsed.card.fields ?? []), ...terminalOnlyCommands] });
 }
 
 /** The commands that exist only in a terminal. */

@@ -51,9 +51,9 @@ export class ToolRunner {
   }
 
   /** Runs one tool call, which `signal` cancels. Never throws: a failure is a report too. */
-  async run(command: Command, given: RawArguments, signal: AbortSignal): Promise<Report> {
+  async run(command: Command, rawArgs: RawArguments, signal: AbortSignal): Promise<Report> {
     if (this.#calls.size >= maxCalls) return reportError(tooManyCalls(), 'limit-reached');
-    const refusal = refuseUnknown(command, given);
+    const refusal = refuseUnknown(command, rawArgs);
     if (refusal !== undefined) return reportUsage(refusal);
     const call = new AbortController();
     const cancel = (): void => call.abort(cancelled());
@@ -64,7 +64,7 @@ export class ToolRunner {
       const fault = isKnownError(error) ? error : internalError(`running /${command.name}`);
       return reportError(errorCard(fault), fault.code);
     };
-    const report = await this.#dispatch(command, given, call.signal).catch(explain);
+    const report = await this.#dispatch(command, rawArgs, call.signal).catch(explain);
     this.#calls.delete(call);
     return report;
   }
@@ -90,17 +90,17 @@ export class ToolRunner {
     };
   }
 
-  async #dispatch(command: Command, given: RawArguments, signal: AbortSignal): Promise<Report> {
+  async #dispatch(command: Command, rawArgs: RawArguments, signal: AbortSignal): Promise<Report> {
     const { dispatcher } = await this.#connect();
     const actor = localActor('agent');
-    const reading = dispatcher.parseFields(command, given, actor);
-    if (reading.kind !== 'ready') return reportUsage(reading.card, reading.code);
+    const parsed = dispatcher.parseFields(command, rawArgs, actor);
+    if (parsed.kind !== 'ready') return reportUsage(parsed.card, parsed.code);
     signal.throwIfAborted();
     const deliveryId = randomUUID();
     const replyTo = { surface: 'terminal', call: deliveryId };
     const ended = new AbortController();
     const answer = dispatcher
-      .run({ command, given: reading.given, actor, replyTo, deliveryId, signal })
+      .run({ command, rawArgs: parsed.rawArgs, actor, replyTo, deliveryId, signal })
       .finally(() => {
         ended.abort();
         this.#cards.delete(deliveryId);
@@ -125,9 +125,9 @@ function stillWorking(card: Card): Card {
  * Refuses unknown arguments. Threat: an agent sends `property` instead of `properties`, and the whole secret is rotated
  * instead of one property.
  */
-function refuseUnknown(command: Command, given: RawArguments): Card | undefined {
+function refuseUnknown(command: Command, rawArgs: RawArguments): Card | undefined {
   const known = fieldsOf(command).map(({ key }) => key);
-  const unknown = Object.keys(given).find((key) => !known.includes(key));
+  const unknown = Object.keys(rawArgs).find((key) => !known.includes(key));
   if (unknown === undefined) return undefined;
   return {
     state: 'failure',

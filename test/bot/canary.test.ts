@@ -215,14 +215,14 @@ afterAll(async () => {
 /** What the dispatcher gives back, with all that `inspect` finds in it. */
 async function askDispatcher({ parse: read, run }: Dispatcher, line: string): Promise<void> {
   const actor = { id: 'terminal', name: 'root', surface: 'terminal' } as const;
-  const reading = read(line.replace(/^\//, '').replaceAll('"', '').split(' '), actor);
+  const parsed = read(line.replace(/^\//, '').replaceAll('"', '').split(' '), actor);
   // The command itself is code, and large.
-  returned.push(inspect({ ...reading, command: undefined }, { depth: 12, showHidden: true }));
-  if (reading.kind !== 'ready') return;
-  const { command, given } = reading;
+  returned.push(inspect({ ...parsed, command: undefined }, { depth: 12, showHidden: true }));
+  if (parsed.kind !== 'ready') return;
+  const { command, rawArgs } = parsed;
   const answer = await run({
     command,
-    given,
+    rawArgs,
     actor,
     replyTo: { surface: 'terminal' },
     deliveryId: `${line} ${Math.random()}`,

@@ -68,7 +68,7 @@ test.each<VersionNegotiationMode>(['legacy', { pin: '2026-07-28' }])(
     for (const command of commands) {
       const words = (command.examples[0] ?? '').replaceAll('"', '').split(' ').slice(2);
       const name = command.name.replace(' ', '_');
-      const answer = await client.callTool({ name, arguments: { ...parseWords(command, words).given } });
+      const answer = await client.callTool({ name, arguments: { ...parseWords(command, words).rawArgs } });
       printed.push(JSON.stringify(answer));
       states.set(name, (answer.structuredContent as { readonly state: unknown }).state);
     }

@@ -29,7 +29,7 @@ function expectNowhere(share: string, since: number): void {
   }
 }
 
-// Each command with one of them: what else they look like is a matter of test/core/refuse-share.
+// Each command with one of them: what else they look like is a matter of test/core/pasted-keys.
 test.each(commands.map(({ name }, index) => [name, index % someSecrets().length] as const))(
   '/%s refuses a share or a private key behind it: number %i',
   async (name, index) => {

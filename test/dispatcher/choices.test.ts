@@ -13,7 +13,7 @@ describe('choices', () => {
     const found = await dispatcher.choices({
       command,
       field,
-      given: {},
+      rawArgs: {},
       typed,
       actor,
       limit: 100,
@@ -36,20 +36,18 @@ describe('choices', () => {
   });
 
   test('after an ambiguous name, suggest only secrets with that name', async () => {
-    const given = { target: 'sonarr' };
-    expect(await choose('secret rotate', 'target', '', { given })).toEqual(['home/sonarr', 'media/sonarr']);
-    expect(await choose('secret rotate', 'target', '', { given: { target: 'x' } })).toHaveLength(8);
+    const rawArgs = { target: 'sonarr' };
+    expect(await choose('secret rotate', 'target', '', { rawArgs })).toEqual(['home/sonarr', 'media/sonarr']);
+    expect(await choose('secret rotate', 'target', '', { rawArgs: { target: 'x' } })).toHaveLength(8);
   });
 
   test("suggest properties from Vault, and from the ExternalSecret if Vault doesn't answer", async () => {
-    const given = { target: 'media/jellyfin' };
-    expect(await choose('secret rotate', 'properties', '', { given: { target: 'home/paperless' } })).toEqual([
-      'db-password',
-      'secret-key',
-      'smtp-password',
-    ]);
+    const rawArgs = { target: 'media/jellyfin' };
+    expect(
+      await choose('secret rotate', 'properties', '', { rawArgs: { target: 'home/paperless' } }),
+    ).toEqual(['db-password', 'secret-key', 'smtp-password']);
     house.vault.fails.set('properties', new Error('down'));
-    expect(await choose('secret rotate', 'properties', '', { given })).toEqual(['api-key']);
+    expect(await choose('secret rotate', 'properties', '', { rawArgs })).toEqual(['api-key']);
     house.vault.fails.clear();
     expect(await choose('secret rotate', 'properties', '')).toEqual([]);
   });

@@ -10,9 +10,9 @@ const house = openHouse();
 const { dispatcher } = house;
 
 function cardOf(line: string): Card {
-  const reading = house.read(line);
-  if (reading.kind === 'ready') throw new Error(`/${line} was read as ready`);
-  return reading.card;
+  const parsed = house.read(line);
+  if (parsed.kind === 'ready') throw new Error(`/${line} was read as ready`);
+  return parsed.card;
 }
 
 function formIn(card: Card): string {
@@ -43,9 +43,9 @@ describe('help', () => {
     'the example /%s is read',
     (example, name) => {
       const words = example.match(/"[^"]*"|\S+/g)?.map((word) => word.replaceAll('"', '')) ?? [];
-      const reading = dispatcher.parse(words, admin);
-      expect(reading.kind === 'answer' ? reading.card.title : reading.command.name).toBe(name);
-      expect(reading.kind).toBe('ready');
+      const parsed = dispatcher.parse(words, admin);
+      expect(parsed.kind === 'answer' ? parsed.card.title : parsed.command.name).toBe(name);
+      expect(parsed.kind).toBe('ready');
     },
   );
 

@@ -108,7 +108,7 @@ describe('a person’s own page', () => {
     await house.dispatcher.homes.opened(admin.id, call);
     await other.dispatcher.homes.opened(mediaPerson.id, call);
     await house.dispatcher.homes.opened(admin.id, call);
-    const open = await other.dispatcher.homes.seenLately(call);
+    const open = await other.dispatcher.homes.recentlyOpened(call);
     expect(open.map(({ person }) => person)).toEqual([admin.id, mediaPerson.id]);
   });
 });

@@ -39,7 +39,7 @@ describe('old spellings', () => {
 
   test('are not replaced in the value of another flag', () => {
     expect(house.read('secret rotate media/sonarr --reason --nature self-contained')).toMatchObject({
-      given: { reason: '--nature self-contained' },
+      rawArgs: { reason: '--nature self-contained' },
     });
   });
 

@@ -47,9 +47,9 @@ test.each([
   'one ` backtick',
 ])('the freeze reason %s stays text in a refusal', async (reason) => {
   const house = openHouse();
-  const reading = house.dispatcher.parse(['secret', 'freeze', '--reason', reason], admin);
-  if (reading.kind !== 'ready') throw new Error('the freeze was not accepted');
-  await house.run(reading);
+  const parsed = house.dispatcher.parse(['secret', 'freeze', '--reason', reason], admin);
+  if (parsed.kind !== 'ready') throw new Error('the freeze was not accepted');
+  await house.run(parsed);
   const card = await house.ask('secret rotate media/jellyfin api-key');
   expect(textOf(card)).toContain(`“${reason.replace(/[“”]/g, '"')}”`);
   expect(markupIn(card.lines?.slice(0, 1))).toEqual([

@@ -183,7 +183,7 @@ describe('signed HTTP', () => {
     dispatcher.onChoices = async () => [{ value: 'home/homarr', label: 'home/homarr' }];
     await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
-    expect(dispatcher.requests[0]?.given).toMatchObject({ target: 'home/homarr' });
+    expect(dispatcher.requests[0]?.rawArgs).toMatchObject({ target: 'home/homarr' });
   });
 
   test.each([-600, 600])('refuses a timestamp that is %d s off', async (skew) => {

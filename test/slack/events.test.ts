@@ -32,7 +32,7 @@ describe('a mention', () => {
     const said = await slack.say({ ...robin, text: '@chatelaine `secret rotate media/jellyfin api-key`' });
     await slack.until(() => slack.conversation(ada.user, ada.channel).length === 3, 'both replies', patience);
     expect(dispatcher.requests).toMatchObject([
-      { given: { target: 'media/jellyfin', properties: ['api-key'] } },
+      { rawArgs: { target: 'media/jellyfin', properties: ['api-key'] } },
     ]);
     const replies = slack.conversation(ada.user, ada.channel).filter(({ fromApp }) => fromApp);
     expect(replies.map(({ text, threadTs }) => [text, threadTs])).toEqual([

@@ -67,7 +67,9 @@ export function fakeDispatcher(): FakeDispatcher {
     commands,
     requests: [],
     readings: [],
-    onRun: async (request) => ({ card: { state: 'success', title: `ran ${JSON.stringify(request.given)}` } }),
+    onRun: async (request) => ({
+      card: { state: 'success', title: `ran ${JSON.stringify(request.rawArgs)}` },
+    }),
     onChoices: async () => [],
     onHome: ({ name }) => [{ state: 'success', title: `Nothing waits for ${name}` }],
     openHomes: new Map(),
@@ -80,20 +82,20 @@ export function fakeDispatcher(): FakeDispatcher {
           card: { state: 'failure', title: `There is no command ${words.join(' ')}` },
         };
       }
-      return readGiven(command, parseWords(command, words.slice(2)).given);
+      return parseRawArgs(command, parseWords(command, words.slice(2)).rawArgs);
     },
-    receive: async ({ command, given, actor, replyTo, deliveryId }) => ({
+    receive: async ({ command, rawArgs, actor, replyTo, deliveryId }) => ({
       requestId: deliveryId,
       actor,
       replyTo,
-      asked: { command: command.name, given },
+      asked: { command: command.name, given: rawArgs },
       signal: new AbortController().signal,
       keepAnswer: async () => undefined,
       close: async () => undefined,
     }),
     refuse: async () => true,
     resume: async () => ({}),
-    parseFields: (command, given) => readGiven(command, given),
+    parseFields: (command, rawArgs) => parseRawArgs(command, rawArgs),
     async run(request) {
       fake.requests.push(request);
       return fake.onRun(request);
@@ -103,19 +105,19 @@ export function fakeDispatcher(): FakeDispatcher {
     homes: {
       cards: async (actor) => fake.onHome(actor),
       opened: async (person) => void fake.openHomes.set(person, new Date().toISOString()),
-      seenLately: async () => [...fake.openHomes].map(([person, since]) => ({ person, since })),
+      recentlyOpened: async () => [...fake.openHomes].map(([person, since]) => ({ person, since })),
     },
   };
   return fake;
 }
 
-function readGiven(command: Command, given: RawArguments): ParseResult {
-  const { problems, missing } = checkArguments(command, given);
-  if (Object.keys(problems).length === 0 && missing.length === 0) return { kind: 'ready', command, given };
+function parseRawArgs(command: Command, rawArgs: RawArguments): ParseResult {
+  const { problems, missing } = checkArguments(command, rawArgs);
+  if (Object.keys(problems).length === 0 && missing.length === 0) return { kind: 'ready', command, rawArgs };
   const why = missing.length > 0 ? `Choose: ${missing.join(', ')}.` : 'Something is not right yet.';
   const card = {
     state: 'failure',
     title: `/${command.name} was not run: ${missing.join(', ')} missing`,
   } as const;
-  return { kind: 'ask', command, given, why, problems, card };
+  return { kind: 'ask', command, rawArgs, why, problems, card };
 }

@@ -22,11 +22,11 @@ const secrets = ['media/jellyfin', 'media/radarr', 'home/homarr'];
 
 async function openForm(text: string, bot?: Bot): Promise<Bot> {
   const all = bot ?? (await startBot());
-  all.dispatcher.onChoices = async ({ field, given, typed, limit: most }) => {
+  all.dispatcher.onChoices = async ({ field, rawArgs, typed, limit: most }) => {
     const every =
       field === 'target'
         ? secrets
-        : given['target'] === 'media/jellyfin'
+        : rawArgs['target'] === 'media/jellyfin'
           ? ['api-key', 'password']
           : ['token'];
     return every
@@ -64,7 +64,7 @@ describe('a form', () => {
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the answer');
     expect(dispatcher.requests).toHaveLength(1);
     expect(dispatcher.requests[0]).toMatchObject({
-      given: { target: 'media/jellyfin', length: 20, kind: 'hex', restart: false, reason: 'a leak' },
+      rawArgs: { target: 'media/jellyfin', length: 20, kind: 'hex', restart: false, reason: 'a leak' },
       replyTo: { surface: 'slack', channel: channels.platform, user: people.requester },
       actor: { id: people.requester },
     });
@@ -92,15 +92,15 @@ describe('a form', () => {
     expect(others.options.map(({ value }) => value)).toEqual(['token']);
     await slack.submit({ user: robin.user, values: { 'field:properties': ['token'] } });
     await expect.poll(() => dispatcher.requests.length).toBe(1);
-    expect(dispatcher.requests[0]?.given).toEqual({ target: 'media/radarr', properties: ['token'] });
+    expect(dispatcher.requests[0]?.rawArgs).toEqual({ target: 'media/radarr', properties: ['token'] });
   });
 
   test('shows errors at their fields, and stays open', async () => {
     const { slack, dispatcher } = await openForm('/secret rotate');
-    dispatcher.parseFields = (command, given) => ({
+    dispatcher.parseFields = (command, rawArgs) => ({
       kind: 'ask',
       command,
-      given,
+      rawArgs,
       why: 'Something is not right yet.',
       problems: { reason: 'is too short' },
       card: { state: 'failure', title: 'x' },
@@ -149,7 +149,7 @@ describe('a form', () => {
     expect((await slack.submit({ user: robin.user })).view).toBeUndefined();
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length > 0, 'the answer');
     expect(visibleMessages(slack, robin.user, robin.channel)).toEqual(['✅ rotated']);
-    expect(dispatcher.requests[1]?.given).toEqual({ target: 'home/homarr', reason: 'a leak' });
+    expect(dispatcher.requests[1]?.rawArgs).toEqual({ target: 'home/homarr', reason: 'a leak' });
   });
 
   test('is closed before its command changes anything, and can be opened as it was after a late refusal', async () => {
@@ -172,8 +172,8 @@ describe('a form', () => {
     const again = await slack.until(() => slack.modal(robin.user), 'the form');
     await slack.submit({ user: robin.user, viewId: again.id });
     const [first, second] = dispatcher.requests;
-    expect(second?.given).toEqual({ target: 'home/homarr', restart: false, reason });
-    expect(second?.given).toEqual(first?.given);
+    expect(second?.rawArgs).toEqual({ target: 'home/homarr', restart: false, reason });
+    expect(second?.rawArgs).toEqual(first?.rawArgs);
   });
 
   test('closes in time for Slack, however long its command plans', async () => {
@@ -303,8 +303,8 @@ describe('a form', () => {
 });
 
 describe('buildForm', () => {
-  const form = (given: RawArguments, problems: Readonly<Record<string, string>> = {}) =>
-    buildForm({ command: rotate, given, why: 'Choose: Secret.', problems, channel: channels.platform });
+  const form = (rawArgs: RawArguments, problems: Readonly<Record<string, string>> = {}) =>
+    buildForm({ command: rotate, rawArgs, why: 'Choose: Secret.', problems, channel: channels.platform });
 
   test('golden', async () => {
     const view = form(
@@ -322,20 +322,20 @@ describe('buildForm', () => {
       fc.constant('x'.repeat(4_000)),
     );
     const value = fc.oneof(string, fc.double(), fc.boolean(), fc.array(string, { maxLength: 20 }));
-    const given = fc.record(
+    const rawArgs = fc.record(
       { target: value, properties: value, length: value, kind: value, restart: value, reason: value },
       { requiredKeys: [] },
     );
     const problems = fc.dictionary(fc.constantFrom('target', 'kind', 'other'), string);
     fc.assert(
-      fc.property(given, problems, (some, wrong) => {
+      fc.property(rawArgs, problems, (some, wrong) => {
         expect(brokenViewLimits(form(some, wrong))).toEqual([]);
       }),
     );
   });
 
   test('works for a command without secrets in its fields', () => {
-    const view = buildForm({ command: list, given: {}, why: '', problems: {}, channel: undefined });
+    const view = buildForm({ command: list, rawArgs: {}, why: '', problems: {}, channel: undefined });
     expect(brokenViewLimits(view)).toEqual([]);
   });
 });
@@ -362,8 +362,8 @@ test('any state of a form is read as values that its fields allow', () => {
       const read = FormView.safeParse(any);
       if (!read.success) return;
       readMetadata(read.data);
-      const given = readForm(rotate, read.data);
-      expect(Object.keys(rotate.args.shape)).toEqual(expect.arrayContaining(Object.keys(given)));
+      const rawArgs = readForm(rotate, read.data);
+      expect(Object.keys(rotate.args.shape)).toEqual(expect.arrayContaining(Object.keys(rawArgs)));
     }),
   );
 });

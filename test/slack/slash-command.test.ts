@@ -31,7 +31,7 @@ describe('a slash command', () => {
     expect(visibleMessages(slack, robin.user, robin.channel)).toEqual(['✅ All secrets. none']);
     expect(visibleMessages(slack, ada.user, ada.channel)).toEqual([]);
     expect(dispatcher.requests[0]).toMatchObject({
-      given: { namespace: 'media' },
+      rawArgs: { namespace: 'media' },
       actor: { id: people.requester, name: 'robin', surface: 'slack' },
       replyTo: { surface: 'slack', channel: channels.platform, user: people.requester },
     });
@@ -81,7 +81,7 @@ describe('a slash command', () => {
     slack.faults.duplicate = false;
     await slack.say({ ...robin, text: '/secret list again' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 2, 'both answers');
-    expect(dispatcher.requests.map(({ given }) => given)).toEqual([{}, { namespace: 'again' }]);
+    expect(dispatcher.requests.map(({ rawArgs }) => rawArgs)).toEqual([{}, { namespace: 'again' }]);
     expect(dispatcher.requests[0]?.deliveryId).not.toBe(dispatcher.requests[1]?.deliveryId);
   });
 
@@ -130,7 +130,7 @@ describe('a slash command', () => {
     kept.resolve();
     await slack.say({ ...robin, text: '/secret list again' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 2, 'the answer');
-    expect(dispatcher.requests.map(({ given }) => given)).toEqual([{ namespace: 'again' }]);
+    expect(dispatcher.requests.map(({ rawArgs }) => rawArgs)).toEqual([{ namespace: 'again' }]);
   });
 
   // Another replica may acknowledge a copy of it, and then Slack says nothing.
@@ -171,7 +171,7 @@ describe('a slash command', () => {
       text: '/secret rotate\u00a0media/jellyfin api-key —length 20 –reason “asked by @ada”',
     });
     await expect.poll(() => dispatcher.requests.length).toBe(1);
-    expect(dispatcher.requests[0]?.given).toEqual({
+    expect(dispatcher.requests[0]?.rawArgs).toEqual({
       target: 'media/jellyfin',
       properties: ['api-key'],
       length: 20,
@@ -286,7 +286,7 @@ describe('a button', () => {
     await slack.until(() => visibleMessages(slack, ada.user, ada.channel).length === 2, 'the answer');
     expect(dispatcher.requests[0]).toMatchObject({
       actor: { id: people.admin },
-      given: { namespace: 'media' },
+      rawArgs: { namespace: 'media' },
     });
     expect(visibleMessages(slack, ada.user, ada.channel)[1]).toBe('✅ ran {"namespace":"media"}');
     expect(visibleMessages(slack, robin.user, robin.channel)).toEqual(['✅ done']);
@@ -323,7 +323,9 @@ test('that Slack has given up on, and that another replica has taken over, is an
     deliveryId: 'one',
     acknowledger: { acknowledge: async () => false, recordAnswer: () => true },
   } as unknown as Parameters<typeof runCommand>[1];
-  const ready = { kind: 'ready', command: rotate, given: {} } as unknown as Parameters<typeof runCommand>[2];
+  const ready = { kind: 'ready', command: rotate, rawArgs: {} } as unknown as Parameters<
+    typeof runCommand
+  >[2];
   await runCommand(context, interaction, ready, { id: 'U0ADA0001', name: 'ada', surface: 'slack' });
   expect(keepAnswer).toHaveBeenCalledOnce();
 });

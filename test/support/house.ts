@@ -111,7 +111,7 @@ export interface House {
   read(line: string, actor?: Actor): ParseResult;
   /** Reads and runs a line; what can't be read answers with its card. */
   ask(line: string, actor?: Actor): Promise<Card>;
-  run(reading: ParseResult & { readonly kind: 'ready' }, actor?: Actor, deliveryId?: string): Promise<Answer>;
+  run(parsed: ParseResult & { readonly kind: 'ready' }, actor?: Actor, deliveryId?: string): Promise<Answer>;
 }
 
 export function openHouse(
@@ -247,18 +247,18 @@ export function openHouse(
     take,
     read: (line, actor = admin) => dispatcher.parse(line.split(' ').filter(Boolean), actor),
     async ask(line, actor = admin) {
-      const reading = house.read(line, actor);
-      if (reading.kind !== 'ready') return reading.card;
-      const { card, operationCard: shown } = await house.run(reading, actor);
+      const parsed = house.read(line, actor);
+      if (parsed.kind !== 'ready') return parsed.card;
+      const { card, operationCard: shown } = await house.run(parsed, actor);
       const last = card ?? shown;
       if (last === undefined) throw new Error(`/${line} answered nothing`);
       return last;
     },
-    run({ command, given }, actor = admin, deliveryId) {
+    run({ command, rawArgs }, actor = admin, deliveryId) {
       deliveries += 1;
       return dispatcher.run({
         command,
-        given,
+        rawArgs,
         actor,
         replyTo: { surface: 'test' },
         deliveryId: deliveryId ?? `delivery-${deliveries}`,

@@ -102,7 +102,7 @@ describe('a tool', () => {
       const matches = new Ajv2020({ validateFormats: false }).compile(inputSchema);
       for (const example of command.examples) {
         const words = example.replaceAll('"', '').split(' ').slice(2);
-        expect(matches(parseWords(command, words).given), example).toBe(true);
+        expect(matches(parseWords(command, words).rawArgs), example).toBe(true);
       }
       expect(matches({ nonsense: true })).toBe(false);
     }
@@ -174,8 +174,8 @@ test('no answer holds a value, whatever is asked', async () => {
   const answers: string[] = [];
   for (const command of commands) {
     for (const example of command.examples) {
-      const { given } = parseWords(command, example.replaceAll('"', '').split(' ').slice(2));
-      answers.push(JSON.stringify(await client.call(command.name.replace(' ', '_'), given)));
+      const { rawArgs } = parseWords(command, example.replaceAll('"', '').split(' ').slice(2));
+      answers.push(JSON.stringify(await client.call(command.name.replace(' ', '_'), rawArgs)));
     }
   }
   expect(answers.join().length).toBeGreaterThan(5_000);

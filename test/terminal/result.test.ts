@@ -36,9 +36,9 @@ async function run(house: House, line: string): Promise<Printed> {
 }
 
 async function resultFor(house: House, line: string, actor: Actor): Promise<CommandResult> {
-  const reading = house.read(line, actor);
-  if (reading.kind !== 'ready') throw new Error(`/${line} was not accepted`);
-  return reportAnswer(reading.command, await house.run(reading, actor)).result;
+  const parsed = house.read(line, actor);
+  if (parsed.kind !== 'ready') throw new Error(`/${line} was not accepted`);
+  return reportAnswer(parsed.command, await house.run(parsed, actor)).result;
 }
 
 const late = { state: 'late', reason: 'x', message: 'no answer in 5 s' } as const;

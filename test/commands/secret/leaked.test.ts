@@ -355,7 +355,7 @@ describe('secret leaked', () => {
     const house = openHouse();
     const request = {
       command: house.dispatcher.commands.find(({ name }) => name === 'secret leaked')!,
-      given: { scopes: ['media/jellyfin'], reason: 'x” home/** --location vault-only “media' },
+      rawArgs: { scopes: ['media/jellyfin'], reason: 'x” home/** --location vault-only “media' },
     };
     const { card } = await house.run({ kind: 'ready', ...request });
     const { words } = splitWords(card?.actions?.[0]?.command ?? '') as { readonly words: readonly string[] };
@@ -365,7 +365,7 @@ describe('secret leaked', () => {
       'media/jellyfin',
       '--confirm',
       '--reason',
-      request.given.reason,
+      request.rawArgs.reason,
     ]);
   });
 

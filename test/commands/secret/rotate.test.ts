@@ -422,9 +422,9 @@ describe('secret rotate', () => {
 
   test('rotates once if the request is delivered twice', async () => {
     const house = openHouse();
-    const reading = house.read('secret rotate media/jellyfin');
-    if (reading.kind !== 'ready') throw new Error('not read');
-    const answers = await Promise.all([house.run(reading, admin, 'same'), house.run(reading, admin, 'same')]);
+    const parsed = house.read('secret rotate media/jellyfin');
+    if (parsed.kind !== 'ready') throw new Error('not read');
+    const answers = await Promise.all([house.run(parsed, admin, 'same'), house.run(parsed, admin, 'same')]);
     expect(answers.filter(({ operationCard: shown }) => shown !== undefined)).toHaveLength(1);
     expect(house.vault.writes.filter((write) => write.startsWith('patch'))).toHaveLength(1);
   });

@@ -70,7 +70,7 @@ export function parseLine(line: string): CommandSample | undefined {
   const actor = { id: 'terminal', name: 'terminal', surface: 'terminal' } as const;
   const parsed = parseCommand({ commands, secretsFor }, line.split(' '), actor);
   if (parsed.kind !== 'ready') return undefined;
-  return { command: parsed.command.name, permission: parsed.command.permission, args: parsed.given };
+  return { command: parsed.command.name, permission: parsed.command.permission, args: parsed.rawArgs };
 }
 
 export interface OperationFormat {

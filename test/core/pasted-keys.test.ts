@@ -70,8 +70,8 @@ describe('text that looks like a share', () => {
     const fields = commands.flatMap(fieldsOf).map(({ key }) => key);
     fc.assert(
       fc.property(share, fc.constantFrom(...fields), fc.boolean(), (text, key, many) => {
-        const given = { target: 'media/jellyfin', [key]: many ? ['one', text] : text };
-        expect(refusalForPastedKeys(given)).toEqual(shareRefusal());
+        const rawArgs = { target: 'media/jellyfin', [key]: many ? ['one', text] : text };
+        expect(refusalForPastedKeys(rawArgs)).toEqual(shareRefusal());
       }),
     );
   });
@@ -82,15 +82,15 @@ describe('text that looks like a share', () => {
       fc.property(share, fc.constantFrom(...commands), fc.nat(4), (text, command, at) => {
         const words = command.name.split(' ');
         words.splice(at, 0, ...text.split(' '));
-        const reading = house.dispatcher.parse(words, { id: 'U0ADMIN', name: 'robin', surface: 'slack' });
-        expect(reading).toEqual({ kind: 'answer', card: shareRefusal() });
+        const parsed = house.dispatcher.parse(words, { id: 'U0ADMIN', name: 'robin', surface: 'slack' });
+        expect(parsed).toEqual({ kind: 'answer', card: shareRefusal() });
         const fields = house.dispatcher.parseFields(
           command,
           { reason: text },
           { id: 'U0ADMIN', name: 'robin', surface: 'slack' },
         );
-        expect(fields).toEqual(reading);
-        expect(JSON.stringify([reading, fields, house.log])).not.toContain(text);
+        expect(fields).toEqual(parsed);
+        expect(JSON.stringify([parsed, fields, house.log])).not.toContain(text);
       }),
       { numRuns: 300 },
     );
@@ -192,10 +192,10 @@ describe('the private half of an age key', () => {
         (text, command, key, at) => {
           const words = command.name.split(' ');
           words.splice(at, 0, ...text.split(/\s/));
-          const reading = house.dispatcher.parse(words, actor);
-          expect(reading).toEqual({ kind: 'answer', card: ageKeyRefusal() });
-          expect(house.dispatcher.parseFields(command, { [key]: text }, actor)).toEqual(reading);
-          expect(JSON.stringify([reading, house.log])).not.toContain(text.slice(-20));
+          const parsed = house.dispatcher.parse(words, actor);
+          expect(parsed).toEqual({ kind: 'answer', card: ageKeyRefusal() });
+          expect(house.dispatcher.parseFields(command, { [key]: text }, actor)).toEqual(parsed);
+          expect(JSON.stringify([parsed, house.log])).not.toContain(text.slice(-20));
         },
       ),
       { numRuns: 300 },

@@ -13,16 +13,16 @@ import { admin, openHouse, stranger } from '../support/house.ts';
 const house = openHouse();
 const { dispatcher } = house;
 
-function given(line: string): unknown {
-  const reading = house.read(line);
-  expect(reading.kind).toBe('ready');
-  return (reading as ParseResult & { kind: 'ready' }).given;
+function rawArgsOf(line: string): unknown {
+  const parsed = house.read(line);
+  expect(parsed.kind).toBe('ready');
+  return (parsed as ParseResult & { kind: 'ready' }).rawArgs;
 }
 
 function cardOf(line: string): Card {
-  const reading = house.read(line);
-  if (reading.kind === 'ready') throw new Error(`/${line} was read as ready`);
-  return reading.card;
+  const parsed = house.read(line);
+  if (parsed.kind === 'ready') throw new Error(`/${line} was read as ready`);
+  return parsed.card;
 }
 
 function formIn(card: Card): string {
@@ -58,13 +58,13 @@ describe('parsing words', () => {
     ['secret list media --failing', { namespace: 'media', failing: true }],
     ['vault status', {}],
   ])('/%s', (line, fields) => {
-    expect(given(line)).toEqual(fields);
+    expect(rawArgsOf(line)).toEqual(fields);
   });
 
   test('free text in quotes ends at its quote', () => {
     const words = ['secret', 'rotate', '--reason', 'leaked', 'media/jellyfin'];
-    const reading = dispatcher.parse(words, admin, (index) => index === 3);
-    expect(reading).toMatchObject({ given: { reason: 'leaked', target: 'media/jellyfin' } });
+    const parsed = dispatcher.parse(words, admin, (index) => index === 3);
+    expect(parsed).toMatchObject({ rawArgs: { reason: 'leaked', target: 'media/jellyfin' } });
   });
 
   test.each<[string, string]>([
@@ -103,10 +103,10 @@ describe('parsing words', () => {
   });
 
   test('asks for missing arguments, and keeps the others', () => {
-    const reading = house.read('secret policy home/paperless db-password');
-    expect(reading).toMatchObject({
+    const parsed = house.read('secret policy home/paperless db-password');
+    expect(parsed).toMatchObject({
       kind: 'ask',
-      given: { target: 'home/paperless', properties: ['db-password'] },
+      rawArgs: { target: 'home/paperless', properties: ['db-password'] },
       why: 'Choose: Location.',
       problems: {},
     });
@@ -141,13 +141,13 @@ describe('parsing words', () => {
     const empty = dispatcher.parseFields(fresh, {}, admin);
     expect(empty).toMatchObject({ kind: 'ask', why: 'Choose: Name, Properties.' });
     expect(cardOf('secret new').title).toContain('Name is missing');
-    const given = {
+    const rawArgs = {
       category: 'certificate',
       target: 'home/web',
       dns: ['a.example.org'],
       properties: ['key'],
     };
-    expect(dispatcher.parseFields(fresh, given, admin)).toMatchObject({
+    expect(dispatcher.parseFields(fresh, rawArgs, admin)).toMatchObject({
       problems: { properties: 'has no meaning where Category is certificate' },
     });
   });
@@ -193,12 +193,12 @@ describe('parsing words', () => {
         targetSecret: ResourceName.parse('jellyfin-credentials'),
       }),
     );
-    expect(named.read(`secret rotate ${typed}`)).toMatchObject({ given: { target: 'media/jellyfin' } });
+    expect(named.read(`secret rotate ${typed}`)).toMatchObject({ rawArgs: { target: 'media/jellyfin' } });
   });
 
   test('asks nobody for more who may not do it anyway', () => {
-    const reading = house.read('secret rotate', stranger);
-    expect(reading).toMatchObject({ kind: 'answer', card: { title: 'You may not rotate' } });
+    const parsed = house.read('secret rotate', stranger);
+    expect(parsed).toMatchObject({ kind: 'answer', card: { title: 'You may not rotate' } });
   });
 });
 
@@ -240,13 +240,13 @@ describe('any words', () => {
         fc.array(word, { maxLength: 6 }),
         fc.constantFrom(admin, stranger),
         (start, words, actor) => {
-          const reading = dispatcher.parse([...start, ...words], actor);
-          if (reading.kind === 'ready') return;
-          const { title, lines = [], fields = [] } = reading.card;
+          const parsed = dispatcher.parse([...start, ...words], actor);
+          if (parsed.kind === 'ready') return;
+          const { title, lines = [], fields = [] } = parsed.card;
           const text = [title, ...lines, ...fields.map(({ value }) => value)].map(plainText).join('');
           expect(text).not.toMatch(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u);
           expect(plainText(title).length).toBeLessThan(600);
-          if (reading.kind === 'ask') expect(formIn(reading.card)).toBe(usageOf(reading.command));
+          if (parsed.kind === 'ask') expect(formIn(parsed.card)).toBe(usageOf(parsed.command));
         },
       ),
       { numRuns: 300 },

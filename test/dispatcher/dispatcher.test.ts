@@ -69,7 +69,7 @@ function dispatcherOf(command: Command, deadline?: number) {
 function requestFor(command: Command, more: Partial<DispatchRequest> = {}): DispatchRequest {
   return {
     command,
-    given: {},
+    rawArgs: {},
     actor: admin,
     replyTo: {},
     deliveryId: 'd1',
@@ -107,8 +107,8 @@ describe('the dispatcher', () => {
       ran = true;
       return {};
     });
-    const given = { count: 'many' };
-    const { card } = await dispatcherOf(command).run(requestFor(command, { actor: stranger, given }));
+    const rawArgs = { count: 'many' };
+    const { card } = await dispatcherOf(command).run(requestFor(command, { actor: stranger, rawArgs }));
     expect(card?.title).toBe('You may not look at secrets');
     expect(plainText(card?.lines?.[1] ?? '')).toContain(admin.id);
     expect(ran).toBe(false);
@@ -116,7 +116,7 @@ describe('the dispatcher', () => {
 
   test('rejects invalid arguments, whichever surface collected them', async () => {
     const command = commandThat(async () => ({}));
-    const { card } = await dispatcherOf(command).run(requestFor(command, { given: { count: 'many' } }));
+    const { card } = await dispatcherOf(command).run(requestFor(command, { rawArgs: { count: 'many' } }));
     expect(card).toMatchObject({ state: 'failure', title: 'The test was not run' });
     expect(plainText(card?.lines?.[0] ?? '')).toContain('count must be a whole number');
   });
@@ -275,12 +275,12 @@ describe('the audit record', () => {
 test('a request that another replica took over while it was planned starts nothing', async () => {
   const taken = new AbortController();
   const house = openHouse();
-  const reading = house.read('secret rotate media/jellyfin api-key');
-  if (reading.kind !== 'ready') throw new Error('it was not understood');
-  const { command, given } = reading;
+  const parsed = house.read('secret rotate media/jellyfin api-key');
+  if (parsed.kind !== 'ready') throw new Error('it was not understood');
+  const { command, rawArgs } = parsed;
   const running = house.dispatcher.run({
     command,
-    given,
+    rawArgs,
     actor: admin,
     replyTo: { surface: 'test' },
     deliveryId: 'taken-over',

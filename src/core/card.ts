@@ -1,3 +1,5 @@
+/** Defines cards: the messages that the bot shows, in a form that every surface can render. */
+
 import type { ErrorCode } from './errors.ts';
 import { ChatelaineError, isUserError } from './errors.ts';
 import { quotation } from './message.ts';
@@ -5,36 +7,39 @@ import type { Actor } from './names.ts';
 import type { ResultFacts } from './result.ts';
 
 /**
- * What a person is shown, independent of the surface: Slack renders it as Block Kit, a terminal as text.
- * Plain data, so that another replica can rebuild it from a journal.
+ * A message for a user, independent of the surface: Slack renders it as Block Kit, and a terminal as text. It is
+ * plain data, so that another bot pod can rebuild it from a journal.
  */
 export interface Card {
   readonly state: CardState;
-  /** What happened to what, in at most ten words: whoever reads nothing else knows whether they must act. */
+  /** The outcome in at most ten words. The title alone must tell readers whether they need to act. */
   readonly title: Text;
-  /** Bad news that nobody may overlook, such as a sealed Vault. */
+  /** Highlights bad news that must not be overlooked, such as a sealed Vault. */
   readonly isLoud?: boolean;
-  /** A slip of the person who asked: a line without a sign. */
+  /** Marks a user error, which is shown as a plain line without a status icon. */
   readonly isQuiet?: boolean;
-  /** What it means, and what is still open: one or two. */
+  /** One or two lines that explain the outcome and any remaining work. */
   readonly lines?: readonly Text[];
   readonly fields?: readonly Field[];
   readonly table?: Table;
-  /** Shown while it works. Afterwards they are details. */
+  /** Shown while the operation runs. Afterwards the steps move into the details. */
   readonly steps?: readonly Step[];
-  /** What nobody decides by. Where a surface has buttons, it is behind one. */
+  /** Background that isn't needed for a decision. A surface that has buttons hides it behind a button. */
   readonly details?: readonly Text[];
-  /** The likeliest first. */
+  /** Buttons, with the most likely choice first. */
   readonly actions?: readonly Action[];
   readonly links?: readonly Link[];
   readonly askedBy?: Actor;
-  /** Finds the log lines. */
+  /** Identifies the request in the log. */
   readonly requestId?: string;
 }
 
 /**
- * working: not finished. waiting: for people. success: all confirmed. warning: partly done, or can't be proven.
- * info: an answer.
+ * - working: not finished yet.
+ * - waiting: a person has to act.
+ * - success: everything is verified.
+ * - warning: partly done, or can't be verified.
+ * - info: the answer to a query.
  */
 export type CardState = 'working' | 'waiting' | 'success' | 'warning' | 'failure' | 'info';
 
@@ -55,11 +60,11 @@ export interface Field {
 export interface Step {
   readonly text: Text;
   readonly state: StepState;
-  /** How long it took, or has taken so far, in milliseconds. */
+  /** How long the step took, or has taken so far. */
   readonly tookMs?: number;
 }
 
-/** unsure: it ended, but its result can't be proven. */
+/** `unsure` means that the step ended, but its result can't be verified. */
 export type StepState = 'waiting' | 'working' | 'done' | 'failed' | 'skipped' | 'unsure';
 
 export interface Table {
@@ -69,7 +74,10 @@ export interface Table {
 
 export type Rows = Iterable<readonly string[]> & { readonly length: number; readonly toJSON?: () => unknown };
 
-/** Rows that are built only when they are shown: of ten thousand, Slack shows a few hundred. */
+/**
+ * Returns rows that are built only when they are shown. Slack shows only a few hundred rows of a table of ten
+ * thousand.
+ */
 export function lazyRows<T>(items: readonly T[], rowOf: (item: T) => readonly string[]): Rows {
   return {
     length: items.length,
@@ -80,13 +88,13 @@ export function lazyRows<T>(items: readonly T[], rowOf: (item: T) => readonly st
   };
 }
 
-/** A button. Pressing it is the same as typing the command, with the rights of the person who pressed it. */
+/** A button. Pressing it is the same as typing the command, with the permissions of the user who pressed it. */
 export interface Action {
   readonly label: string;
-  /** A whole command without its slash: `secret status media/jellyfin`. Never a value. */
+  /** A complete command without its slash, such as `secret status media/jellyfin`. It never contains a secret value. */
   readonly command: string;
   readonly style?: 'primary' | 'danger';
-  /** Opens the command's form with all of this filled in, instead of running it. */
+  /** Opens the command's form with these arguments filled in, instead of running the command. */
   readonly opensForm?: boolean;
 }
 
@@ -95,7 +103,7 @@ export interface Link {
   readonly url: string;
 }
 
-/** As plain text: people as @name, times as ISO 8601. */
+/** Renders text without markup: people as @name, and times as ISO 8601. */
 export function plainText(text: Text): string {
   if (typeof text === 'string') return text;
   return text.map(plainInline).join('');
@@ -133,7 +141,7 @@ function slackPerson(id: string): Inline {
   return { person: { id, name: id, surface: 'slack' } };
 }
 
-/** Plain text in which only this actor becomes a mention, and only if it is a Slack user ID. */
+/** Returns plain text in which only this actor becomes a mention, and only if the actor is a Slack user ID. */
 export function mentionActor(actor: string | undefined, text = actor ?? ''): readonly Inline[] {
   if (actor === undefined || userId.exec(actor)?.[0] !== actor) return [text];
   const at = text.lastIndexOf(actor);
@@ -141,28 +149,28 @@ export function mentionActor(actor: string | undefined, text = actor ?? ''): rea
 }
 
 /**
- * The people in advice that was read from a record, which doesn't list its mentions. A word without a digit, such as
- * USERNAME, is not taken for an ID.
+ * Finds the Slack user IDs in advice that was read from a record, because records don't list their mentions. A word
+ * without a digit, such as USERNAME, is not treated as an ID.
  */
 export function storedMentions(text: string): readonly string[] {
   return [...text.matchAll(markup)].flatMap(([, , , id = '']) => (/\d/.test(id) ? [id] : []));
 }
 
-/** An error, or what a record keeps of one. */
+/** An error, or the parts of an error that a record stores. */
 type FaultText = Pick<ChatelaineError, 'wrong' | 'state' | 'next'> & {
   readonly code?: string;
   readonly mentions?: readonly string[];
 };
 
-/** Only these errors say whom to ask. */
+/** Only these errors name people to ask for help. */
 const codesWithMentions: readonly string[] = ['not-permitted', 'frozen'] satisfies ErrorCode[];
 
-/** What to do about an error. */
+/** Formats an error's advice on what to do next. */
 export function adviceLine({ code = '', next, mentions }: FaultText): readonly Inline[] {
   return formatWords(next, mentions ?? (codesWithMentions.includes(code) ? storedMentions(next) : []));
 }
 
-/** For the thread of a card: mentions whoever asked, since an edit of the card notifies nobody. */
+/** Builds the thread reply for a card. It mentions the requester, because editing a card notifies nobody. */
 export function replyFor(asker: Actor, { state, title, lines = [], actions, links }: Card): Card {
   const first = lines.slice(0, 1).flatMap((line) => [' ', line].flat());
   return { state, title, lines: [[{ person: asker }, ...first]], actions, links };
@@ -183,7 +191,7 @@ const marks: Record<CardState, string> = {
   info: '·',
 };
 
-/** For surfaces without emoji. */
+/** Returns the symbol for a state, for surfaces without emoji. */
 export function stateMark(state: CardState): string {
   return marks[state];
 }
@@ -202,8 +210,9 @@ export function stepMark(state: StepState): string {
 }
 
 /**
- * What the person wanted and did not get (`media/jellyfin was not rotated`), then why, what state things are in, and what
- * to do. A refusal speaks for itself, and so does what went wrong before it was clear what they want.
+ * Builds the card for an error. The title says what didn't happen (`media/jellyfin was not rotated`), and the lines
+ * give the cause, the current state and the next step. The cause becomes the title if permission was denied, or if
+ * the error came before the request was understood.
  */
 export function errorCard(error: ChatelaineError, requestId?: string, notDone?: string): Card {
   const { code, wrong, state } = error;
@@ -217,12 +226,12 @@ export function errorCard(error: ChatelaineError, requestId?: string, notDone?: 
   };
 }
 
-/** Why it was not done and what state things are in, then what to do. */
+/** Returns two lines: the cause with the current state, and the next step. */
 export function errorLines(fault: FaultText): readonly Text[] {
   return [formatWords(`${sentence(fault.wrong)} ${fault.state}`), adviceLine(fault)];
 }
 
-/** What people see instead of an unexpected error. The request id finds its log lines. */
+/** Returns the error that users see instead of an unexpected exception. The request ID leads to the log lines. */
 export function internalError(doing: string): ChatelaineError {
   return new ChatelaineError({
     code: 'internal',
@@ -234,22 +243,25 @@ export function internalError(doing: string): ChatelaineError {
   });
 }
 
-/** With a capital letter, unless it begins with a name that has to keep its case: `kv/media/jellyfin`. */
+/**
+ * Capitalises the first letter, unless the text starts with a name that must keep its case, such as
+ * `kv/media/jellyfin`.
+ */
 export function capitalise(text: string): string {
   return /^[a-z]+(?:[’'][a-z]+)?(?![\w/.:@’'-])/.test(text)
     ? text.charAt(0).toUpperCase() + text.slice(1)
     : text;
 }
 
-/** `the API server is down` as a sentence of its own. */
+/** Turns a phrase such as `the API server is down` into a sentence. */
 export function sentence(text: string): string {
   return `${capitalise(text)}${/[.?!]$/.test(text) ? '' : '.'}`;
 }
 
 export interface Answer {
-  /** For the person who asked, and nobody else. */
+  /** Shown only to the requester. */
   readonly card?: Card;
-  /** What the card says if the command was refused before it changed anything. */
+  /** The error behind the card, if the command was refused before it changed anything. */
   readonly refusal?: ChatelaineError;
   /** The last card of an operation. It was already shown where the operation was requested. */
   readonly operationCard?: Card;

@@ -12,7 +12,10 @@ const commandInCode = new RegExp(`^${command.source}`);
 
 const commandInText = new RegExp(`${quotation.source}|(?<![^\\s(\`])${command.source}`, 'g');
 
-/** Leaves quotations alone. Apply it only once: the new name of one command may be the default name of the other. */
+/**
+ * Renames the commands in a text, except inside quotations. Apply it only once, because the new name of one command
+ * may be the default name of the other.
+ */
 export function renameCommands(text: string, names: CommandNames): string {
   return text.replace(commandInText, (found, word?: string) => (word && names[word]) ?? found);
 }
@@ -27,7 +30,10 @@ function renamePart(part: Inline, names: CommandNames): Inline {
   return { code: part.code.replace(commandInCode, (found, word: string) => names[word] ?? found) };
 }
 
-/** Tables hold only data. The command of a button is never shown, and must survive a change of names. */
+/**
+ * Renames the commands in a card. Tables are skipped because they hold only data. A button's command is skipped
+ * because it is never shown, and must still work after the names change.
+ */
 export function renameCommandsInCard(card: Card, names: CommandNames): Card {
   const rename = (text: Text): Text => renameCommandsInText(text, names);
   return {

@@ -1,14 +1,10 @@
-/**
- * The one catalogue of errors. Callers match on codes, never on message text.
- * A `ChatelaineError` is written for people: everything in it may be shown to them and logged.
- * Anything else that is thrown becomes a generic reply with a request id, and a log line.
- */
+/** Defines the bot's error type with its catalogue of codes. */
 
 import type { Wording } from './message.ts';
 import { Message, toMessage } from './message.ts';
 
 export const errorCodes = [
-  // what a person asked for
+  // The user's request
   'bad-argument',
   'unknown-command',
   'no-such-secret',
@@ -43,7 +39,7 @@ export const errorCodes = [
   'kubernetes-unexpected',
   'policy-not-enforced',
   'cache-not-ready',
-  // the Git host
+  // Git host
   'forge-unreachable',
   'forge-denied',
   'forge-missing',
@@ -61,12 +57,12 @@ export const errorCodes = [
   // Slack
   'slack-unreachable',
   'slack-refused',
-  // what a proposal changes in the repository
+  // Manifests that a pull request changes
   'manifest-exists',
   'manifest-missing',
   'manifest-not-editable',
   'manifest-refused',
-  // ourselves
+  // The bot itself
   'deadline-passed',
   'stopping',
   'lease-lost',
@@ -77,23 +73,29 @@ export const errorCodes = [
 
 export type ErrorCode = (typeof errorCodes)[number];
 
-/** What a person needs to know when something went wrong. None of it may ever contain a secret value. */
+/** The information that a user needs about a failure. No field may ever contain a secret value. */
 export interface ErrorDetails {
   readonly code: ErrorCode;
   /** The action in progress, as a gerund: "writing kv/media/jellyfin". */
   readonly doing: string;
   /** What went wrong: "version conflict". */
   readonly wrong: string;
-  /** What state things are in now: "nothing changed". */
+  /** The state after the failure: "nothing changed". */
   readonly state: string;
   /** What the person can do next. Build it with `say` to suggest commands or mention people. */
   readonly next: Wording;
-  /** It may have been done all the same, or still be: the answer was lost, or somebody else goes on with it. */
+  /**
+   * The action may have happened anyway, or may still happen: the response was lost, or another process continues the
+   * work.
+   */
   readonly outcomeUnknown?: boolean;
-  /** For the program, never shown: an HTTP status, the candidates for an ambiguous name. */
+  /**
+   * The HTTP status. Like `candidates` (the matches for an ambiguous name), it is for the code and is not part of the
+   * message.
+   */
   readonly status?: number;
   readonly candidates?: readonly string[];
-  /** Which argument of the command it is about, if not its target: a form says it there. */
+  /** The command argument that caused the error, if it isn't the target. A form shows the error next to that field. */
   readonly argument?: string;
   /** When the request may be retried, in milliseconds since 1970. */
   readonly retryAt?: number;
@@ -143,12 +145,12 @@ export function adviceOf(error: ChatelaineError): Message {
   return new Message(error.next, error);
 }
 
-/** Whether a caught value is ours and has one of the codes. */
+/** Whether a caught value is a `ChatelaineError` and, if any codes are given, has one of them. */
 export function isKnownError(error: unknown, ...codes: readonly ErrorCode[]): error is ChatelaineError {
   return error instanceof ChatelaineError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** A slip of the person who asks: nothing is broken. */
+/** Whether the error is a mistake in the user's request, which means that nothing is broken. */
 export function isUserError(error: unknown): boolean {
   return isKnownError(
     error,
@@ -174,16 +176,16 @@ const transientCodes: readonly ErrorCode[] = [
 ];
 
 /**
- * Whether a fault passes by itself. Every wait and retry checks this, and continues until its own time is up.
- * A write that ended with `vault-no-answer` may have been done: check before you repeat it.
+ * Whether an error is likely to go away by itself. Every wait and retry checks this, and continues until its own
+ * timeout. A write that failed with `vault-no-answer` may have succeeded, so check before you repeat it.
  */
 export function isTransient(error: unknown): error is ChatelaineError {
   return isKnownError(error, ...transientCodes);
 }
 
 /**
- * What may be logged of an error that is not ours: its class and its system code.
- * Never its message or its properties, which can hold a token, a URL or a body.
+ * Describes an unexpected error for the log, using only its class and system code. Its message and properties are
+ * left out, because they can contain a token, a URL or a body.
  */
 export function describeUnknown(error: unknown): string {
   if (error instanceof ChatelaineError) return error.code;
@@ -192,7 +194,7 @@ export function describeUnknown(error: unknown): string {
   return /^[\w ]{1,80}$/.test(error.name + code) ? error.name + code : 'Error';
 }
 
-/** What codes say of a connection that wasn't made, in words that follow the server's name. */
+/** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
 const connectFaults: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
   ENOTFOUND: 'has a name that is not known',
@@ -204,12 +206,12 @@ const connectFaults: Readonly<Record<string, string>> = {
   ERR_SSL_WRONG_VERSION_NUMBER: 'does not speak TLS at this address',
 };
 
-/** These also end a connection that is open, when a route is lost. */
+/** These codes can also end an open connection, if the route is lost. */
 const routeCodes: readonly string[] = ['EHOSTUNREACH', 'ENETUNREACH', 'EACCES'];
 
 /**
- * Codes for certificates that Node rejected, before anything was sent. Other codes of OpenSSL (ERR_SSL_…) come
- * from open connections, too.
+ * Matches the codes for a certificate that Node rejected before anything was sent. Other OpenSSL codes (ERR_SSL_…)
+ * can also come from open connections.
  */
 const certificateCode = /^(?:CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|ERR_TLS_|HOSTNAME_MISMATCH|INVALID_CA)/;
 
@@ -219,12 +221,15 @@ export function isUnsentCode(code: string, syscall: unknown): boolean {
   return Object.hasOwn(connectFaults, code) || certificateCode.test(code);
 }
 
-/** Describes a connection's fault in words that follow the server's name. Reads codes, never a message. */
+/**
+ * Describes a connection error in words that follow the server's name. It reads only the error's code, never its
+ * message.
+ */
 export function describeConnectionFault(error: unknown): {
   readonly isUnsent: boolean;
   readonly why: string;
 } {
-  // All addresses of a name were tried: the first failure stands for all.
+  // Every address of the host name was tried. Report the first failure.
   if (error instanceof AggregateError) return describeConnectionFault(error.errors[0]);
   const code = codeOf(error);
   const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;

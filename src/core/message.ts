@@ -5,7 +5,7 @@
 
 /** Text, with the commands that it suggests and the people that it mentions. */
 export class Message {
-  /** As it is stored in records. */
+  /** The text in the form that records store. */
   readonly text: string;
   /** Complete commands without their slash, each fit for a button: `secret status media/jellyfin`. */
   readonly suggestions: readonly string[];
@@ -52,7 +52,7 @@ export function joinMessages(parts: readonly Wording[], separator: string): Mess
 /** A command under its default name, which may differ from its name in Slack. */
 export type CommandLine = `/${string}`;
 
-/** A command that can run as it stands, so it may become a button. */
+/** Suggests a command that can run as written, so it may become a button. */
 export function suggest(line: CommandLine, { asCode = true } = {}): Message {
   return new Message(asCode ? `\`${line}\`` : line, { suggestions: [line.slice(1)] });
 }

@@ -1,6 +1,6 @@
 /** Lists the kinds of stored records for the doctor. */
 
-import { openHomes } from './dispatcher/home.ts';
+import { openHomes } from './dispatcher/open-homes.ts';
 import type { RecordCheck } from './engine/doctor.ts';
 import { checkOf, checkOfJournals } from './engine/doctor.ts';
 import type { Operation } from './engine/operation.ts';

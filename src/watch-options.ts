@@ -6,7 +6,7 @@ import { maxSnapshotAge, mentionedUsers } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import type { Call } from './core/call.ts';
 import type { Card } from './core/card.ts';
-import { errorCard } from './core/card.ts';
+import { errorCard } from './core/error-card.ts';
 import { isKnownError } from './core/errors.ts';
 import type { Actor } from './core/names.ts';
 import { requestIdOf } from './dispatcher/dispatcher.ts';

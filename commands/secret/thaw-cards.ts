@@ -2,13 +2,19 @@
 
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
+import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
 import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
-import type { Freeze } from '../../src/freeze/state.ts';
+import type { Freeze, FreezeStatus, Thawed } from '../../src/freeze/state.ts';
 import { freezeLine } from '../../src/freeze/status-lines.ts';
 import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
-import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
+import {
+  describeWrites,
+  describeWritesFirst,
+  everything,
+  FreezeScope,
+} from '../../src/permissions/freeze-scope.ts';
 
 /** Whether two freezes may cover the same secret. Every scope starts with a namespace or a namespace pattern. */
 export function overlaps(one: FreezeScope, other: FreezeScope): boolean {
@@ -55,5 +61,26 @@ export function noFreezeCard({ clock }: CommandContext, scope: FreezeScope, othe
       label: `Thaw ${nameOf(each.scope)}`,
       command: thawCommand(each.scope),
     })),
+  };
+}
+
+export function thawedCard({ clock }: CommandContext, { freeze, at }: Thawed, frozen: FreezeStatus): Card {
+  const others = frozen.unreadable === true ? [] : frozen.freezes;
+  const lasted = describeDuration(Date.parse(at) - Date.parse(freeze.since));
+  const overlapping = others.find(({ scope }) => overlaps(scope, freeze.scope));
+  return {
+    state: overlapping === undefined ? 'success' : 'warning',
+    title:
+      overlapping === undefined
+        ? `${describeWritesFirst(freeze.scope)} are allowed again`
+        : `The freeze of ${nameOf(freeze.scope)} has ended, but ${describeWrites(overlapping.scope)} are still frozen`,
+    lines: [
+      ...others.map((each) => freezeLine(each, clock.now())),
+      'If the freeze stopped a command of yours, run that again.',
+    ],
+    ...(overlapping === undefined
+      ? {}
+      : { actions: [{ label: 'Thaw that, too', command: thawCommand(overlapping.scope) }] }),
+    details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: “${freeze.reason}”.`]],
   };
 }

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
-import { quote } from '../../src/core/text.ts';
+import { quote } from '../../src/core/sanitize.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { needsUnsealKeys } from '../../src/incidents/seal-wording.ts';
 import type { Replica } from '../../src/ports/vault.ts';

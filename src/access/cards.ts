@@ -1,7 +1,7 @@
 /** The cards for a request for temporary access. */
 
 import type { Action, Card, Inline, Text } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import type { Actor } from '../core/names.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { AccessState, formatRole } from './state.ts';

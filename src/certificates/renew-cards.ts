@@ -1,7 +1,7 @@
 /** The cards for a certificate renewal. */
 
 import type { Card, Step, Text } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';

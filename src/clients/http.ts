@@ -6,7 +6,8 @@ import { Agent } from 'undici';
 import type { Backoff } from '../core/backoff.ts';
 import { backoff } from '../core/backoff.ts';
 import type { Clock } from '../core/clock.ts';
-import { ChatelaineError, describeConnectionFault, isKnownError } from '../core/errors.ts';
+import { describeConnectionError } from '../core/connection-errors.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 
 /** How a request is sent and retried. */
 export interface ExchangeOptions {
@@ -235,7 +236,7 @@ export async function sendOnce(
     return { status: response.statusCode, ...content, header: (name) => firstOf(response.headers[name]) };
   } catch (error) {
     // Drop the original error, because it contains the token and the secret value.
-    const { isUnsent, why } = describeConnectionFault(error);
+    const { isUnsent, why } = describeConnectionError(error);
     throw new NoResponse(bytes === undefined ? !isUnsent : progress.isSent, why);
   }
 }

@@ -1,7 +1,6 @@
 /** Defines cards: the messages that the bot shows, in a form that every surface can render. */
 
-import type { ErrorCode } from './errors.ts';
-import { ChatelaineError, isUserError } from './errors.ts';
+import { ChatelaineError } from './errors.ts';
 import { quotation } from './message.ts';
 import type { Actor } from './names.ts';
 import type { ResultFacts } from './result.ts';
@@ -156,20 +155,6 @@ export function storedMentions(text: string): readonly string[] {
   return [...text.matchAll(markup)].flatMap(([, , , id = '']) => (/\d/.test(id) ? [id] : []));
 }
 
-/** An error, or the parts of an error that a record stores. */
-type FaultText = Pick<ChatelaineError, 'wrong' | 'state' | 'next'> & {
-  readonly code?: string;
-  readonly mentions?: readonly string[];
-};
-
-/** Only these errors name people to ask for help. */
-const codesWithMentions: readonly string[] = ['not-permitted', 'frozen'] satisfies ErrorCode[];
-
-/** Formats an error's advice on what to do next. */
-export function adviceLine({ code = '', next, mentions }: FaultText): readonly Inline[] {
-  return formatWords(next, mentions ?? (codesWithMentions.includes(code) ? storedMentions(next) : []));
-}
-
 /** Builds the thread reply for a card. It mentions the requester, because editing a card notifies nobody. */
 export function replyFor(asker: Actor, { state, title, lines = [], actions, links }: Card): Card {
   const first = lines.slice(0, 1).flatMap((line) => [' ', line].flat());
@@ -207,40 +192,6 @@ const stepMarks: Record<StepState, string> = {
 
 export function stepMark(state: StepState): string {
   return stepMarks[state];
-}
-
-/**
- * Builds the card for an error. The title says what didn't happen (`media/jellyfin was not rotated`), and the lines
- * give the cause, the current state and the next step. The cause becomes the title if permission was denied, or if
- * the error came before the request was understood.
- */
-export function errorCard(error: ChatelaineError, requestId?: string, notDone?: string): Card {
-  const { code, wrong, state } = error;
-  const title = code === 'not-permitted' ? undefined : notDone;
-  return {
-    state: 'failure',
-    title: title ?? capitalise(wrong),
-    isQuiet: isUserError(error),
-    lines: title === undefined ? [formatWords(state), adviceLine(error)] : errorLines(error),
-    requestId,
-  };
-}
-
-/** Returns two lines: the cause with the current state, and the next step. */
-export function errorLines(fault: FaultText): readonly Text[] {
-  return [formatWords(`${sentence(fault.wrong)} ${fault.state}`), adviceLine(fault)];
-}
-
-/** Returns the error that users see instead of an unexpected exception. The request ID leads to the log lines. */
-export function internalError(doing: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'internal',
-    doing,
-    wrong: 'Chatelaine ran into a bug of its own',
-    state: 'How far it got is on the card or in the log.',
-    next: 'Search the log for the request id: its line names the step.',
-    outcomeUnknown: true,
-  });
 }
 
 /**

@@ -27,11 +27,11 @@ export const StoredActor = z.strictObject({
  *
  * The threats, all seen in practice:
  * - `..` and empty segments escape from a mount, because node-vault sends `kv/data/a/../../sys/policies` unchanged.
- * Vault storage rejects `..` anywhere in a path, even inside a segment.
+ *   Vault storage rejects `..` anywhere in a path, even inside a segment.
  * - `?` and `#` end the path of a URL and start a query that the attacker chooses.
  * - The server decodes `%` a second time. Control characters and line breaks forge log lines.
  * - Look-alike characters (Cyrillic "а", full-width "／", zero-width joiners) make two names look the same. Names are
- * limited to ASCII, as in Kubernetes, so the bot writes exactly the name that a person approved.
+ *   limited to ASCII, as in Kubernetes, so the bot writes exactly the name that a person approved.
  * - Names that are too long are rejected before they reach a label (63), a Lease name (253) or a card.
  */
 

@@ -13,7 +13,7 @@ const retryBackoff: Backoff = { initialMs: 500, maxMs: 5_000 };
 const maxRetryAfterMs = 60_000;
 
 export interface RetryOptions {
-  /** For work that must not be done twice. It isn't retried if its response was lost. */
+  /** Set for work that must not be done twice. Such work isn't retried if its response was lost. */
   readonly onlyOnce?: boolean;
   /** By default retries continue until the call ends. */
   readonly timeoutMs?: number;

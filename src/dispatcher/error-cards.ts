@@ -1,9 +1,9 @@
 /** Builds the card for a command that failed. */
 
 import type { Action, Card } from '../core/card.ts';
-import { errorCard } from '../core/card.ts';
+import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
-import { quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Command } from './command.ts';
 import { isReadOnly } from './command.ts';
 import type { DispatchOptions } from './dispatcher.ts';

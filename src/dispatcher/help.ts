@@ -2,7 +2,7 @@
 
 import type { Card } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
-import { quoteWord } from '../core/text.ts';
+import { quoteWord } from '../core/sanitize.ts';
 import type { Command } from './command.ts';
 import type { FormField } from './fields.ts';
 import { argumentName, fieldsOf } from './fields.ts';

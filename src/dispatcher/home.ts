@@ -1,17 +1,16 @@
 /** Builds each user's home page. */
 
-import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Action, Card, Text } from '../core/card.ts';
-import { errorCard } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
+import { errorCard } from '../core/error-card.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
-import type { RecordKind, RecordListing, RecordStore, Records } from '../engine/records.ts';
+import type { RecordListing, RecordStore } from '../engine/records.ts';
 import type { Freezes } from '../freeze/store.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
 import { describeWritesFirst } from '../permissions/freeze-scope.ts';
@@ -27,6 +26,7 @@ import { activityLine, listActivity, rejectedRecordsNote } from './activity.ts';
 import type { Homes } from './dispatcher-interface.ts';
 import type { Task } from './home-tasks.ts';
 import { overdueTask, reviewTask } from './home-tasks.ts';
+import { OpenHomePages } from './open-homes.ts';
 
 export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
   readonly records: RecordStore;
@@ -38,37 +38,10 @@ export interface HomeOptions extends Pick<Ports, 'vault' | 'secretSync'> {
   readonly clock: Clock;
 }
 
-/** How long a page is kept up to date after it was opened. After that, the page shows when it was built. */
-const openMs = 30 * 60_000;
-
-/**
- * Limits the pages that are kept up to date, so that their updates stay within the Slack limit of about a hundred a
- * minute.
- */
-const maxOpen = 12;
-
-const maxAttempts = 5;
-
-const OpenHomes = z
-  .array(z.strictObject({ person: z.string().max(40), since: z.iso.datetime() }))
-  .max(maxOpen);
-
-type OpenHomes = z.infer<typeof OpenHomes>;
-
-/**
- * The record of recently opened pages. Any bot pod may be told that a page was opened, but the leader updates them
- * all.
- */
-export const openHomes: RecordKind<OpenHomes> = {
-  role: 'open-homes',
-  schema: OpenHomes,
-  replacesUnsigned: true,
-};
-
 /** A home page shows the user's tasks, failing secrets and the Vault status. It includes only what the user may see. */
 export class HomePages implements Homes {
   readonly #options: HomeOptions;
-  readonly #records: Records<OpenHomes>;
+  readonly #openPages: OpenHomePages;
   readonly #replicas: SharedRead<Awaited<ReturnType<Ports['vault']['replicas']>>>;
   readonly #failures: SharedRead<Awaited<ReturnType<Ports['secretSync']['failures']>>>;
   readonly #proposals: SharedRead<RecordListing<ProposalRecord>>;
@@ -76,7 +49,7 @@ export class HomePages implements Homes {
   constructor(options: HomeOptions) {
     const { vault, secretSync, gitops, clock, records } = options;
     this.#options = options;
-    this.#records = records.of(openHomes);
+    this.#openPages = new OpenHomePages(records, clock);
     this.#replicas = shareRead(clock, (call) => vault.replicas(call));
     this.#failures = shareRead(clock, async (call) => {
       const failures = await secretSync.failures(call);
@@ -86,24 +59,12 @@ export class HomePages implements Homes {
     this.#proposals = shareRead(clock, (call) => scanProposals(gitops, call));
   }
 
-  async opened(person: string, call: Call): Promise<void> {
-    const since = new Date(this.#options.clock.now()).toISOString();
-    for (let tries = 0; tries < maxAttempts; tries += 1) {
-      const stored = await this.#records.get(call);
-      // The page is still shown, but the leader won't keep it up to date.
-      if (stored?.rejected?.problem === 'unreadable') return;
-      const others = this.#recent(stored?.record).filter((each) => each.person !== person);
-      const open = [{ person, since }, ...others].slice(0, maxOpen);
-      if ((await this.#records.save(stored, open, call)) !== undefined) return;
-    }
+  opened(person: string, call: Call): Promise<void> {
+    return this.#openPages.add(person, call);
   }
 
-  async recentlyOpened(call: Call): Promise<OpenHomes> {
-    return this.#recent((await this.#records.get(call))?.record);
-  }
-
-  #recent(open: OpenHomes = []): OpenHomes {
-    return open.filter(({ since }) => this.#options.clock.now() - Date.parse(since) < openMs);
+  recentlyOpened(call: Call): ReturnType<Homes['recentlyOpened']> {
+    return this.#openPages.list(call);
   }
 
   async cards(actor: Actor, call: Call): Promise<readonly Card[]> {

@@ -1,6 +1,7 @@
 /** Parses the words of a command line into named arguments. */
 
-import { closestMatch, quote } from '../core/text.ts';
+import { closestMatch } from '../core/closest-match.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Command } from './command.ts';
 import type { FormField } from './fields.ts';
 import { argumentName, fieldsOf } from './fields.ts';

@@ -1,12 +1,13 @@
 /** Resolves typed words or form fields to a command with its arguments. */
 
 import type { Card } from '../core/card.ts';
+import { closestMatch } from '../core/closest-match.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { lowerCase } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
-import { closestMatch, quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import type { FieldNaming } from './check-arguments.ts';
 import { checkArguments } from './check-arguments.ts';

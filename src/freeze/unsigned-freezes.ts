@@ -4,7 +4,7 @@
  */
 
 import { z } from 'zod';
-import { oneLine } from '../core/text.ts';
+import { oneLine } from '../core/sanitize.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 
 const maxShown = 10;

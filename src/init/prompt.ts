@@ -6,8 +6,8 @@ import { Writable } from 'node:stream';
 import { z } from 'zod';
 import { secretSource } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { oneLine } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';
-import { oneLine } from '../core/text.ts';
 import { sanitise } from '../terminal/render-card.ts';
 
 /** One question. `read` validates the input, and the question is repeated until the input is valid. */

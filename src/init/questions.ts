@@ -1,11 +1,13 @@
 /** Defines the questions that `chatelaine init` asks. */
 
 import type { Call } from '../core/call.ts';
+import { closestMatch } from '../core/closest-match.ts';
 import { GitLogin } from '../core/git-names.ts';
 import type { PropertyName } from '../core/names.ts';
 import { Namespace } from '../core/names.ts';
+import { quote } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';
-import { closestMatch, quote, trimEndSlashes } from '../core/text.ts';
+import { trimEndSlashes } from '../core/text.ts';
 import type { VaultStore } from '../ports/survey.ts';
 import type { GitRemote } from './configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';

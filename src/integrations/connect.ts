@@ -13,7 +13,7 @@ import type { Clock } from '../core/clock.ts';
 import { systemClock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
 import type { ObjectName } from '../core/names.ts';
-import { headerSafe } from '../core/text.ts';
+import { headerSafe } from '../core/sanitize.ts';
 import type { Certificates } from '../ports/certificates.ts';
 import type { Cluster, FetchSchema } from '../ports/cluster.ts';
 import type { Databases } from '../ports/databases.ts';

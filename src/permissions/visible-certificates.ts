@@ -5,7 +5,7 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
-import { quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Certificate, Certificates } from '../ports/certificates.ts';
 import type { Permission, Permissions } from './permissions.ts';
 import type { Secret } from './visible-secrets.ts';

@@ -1,10 +1,11 @@
 /** Finds secrets by name, among those that the actor has permission to use. */
 
+import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
-import { closestMatch, quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';

@@ -1,7 +1,8 @@
 /** The cards of the operation that applies a merged proposal. */
 
 import type { Action, Card, Text } from '../core/card.ts';
-import { adviceLine, formatWords, sentence } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
+import { adviceLine } from '../core/error-card.ts';
 import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/sources.ts';

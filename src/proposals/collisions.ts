@@ -10,10 +10,10 @@
  * other.
  */
 
+import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Namespace, ObjectName, ResourceName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
-import { closestMatch } from '../core/text.ts';
 import type {
   Category,
   ManifestKind,

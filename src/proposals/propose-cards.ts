@@ -1,7 +1,7 @@
 /** The cards of the operation that opens a pull request. */
 
 import type { Card } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { approverLines, describeProposed, proposalCard } from './cards.ts';
 import { editCard } from './edit-cards.ts';

@@ -1,7 +1,7 @@
 /** The cards for a requested Vault snapshot. */
 
 import type { Card, Step } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { namespaceOf } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';

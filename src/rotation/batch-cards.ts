@@ -2,7 +2,8 @@
 
 import type { Action, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords, storedMentions } from '../core/card.ts';
-import { count, plural, quoteWord } from '../core/text.ts';
+import { quoteWord } from '../core/sanitize.ts';
+import { count, plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import type { BatchPlan, Rotation } from './batch-state.ts';
 import { BatchState, isRoleItem, ManualStep } from './batch-state.ts';

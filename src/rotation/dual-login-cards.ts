@@ -1,7 +1,8 @@
 /** The card of a dual login's switch. */
 
 import type { Action, Card, Step } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { restartedWords } from '../delivery/cards.ts';

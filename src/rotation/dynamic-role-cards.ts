@@ -1,7 +1,8 @@
 /** The card of a dynamic role's rotation. */
 
 import type { Card, Text } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';

@@ -1,7 +1,7 @@
 /** The card of a static role's rotation. */
 
 import type { Card, Step } from '../core/card.ts';
-import { errorLines } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { partitionByAction, restartedWords } from '../delivery/cards.ts';

@@ -4,7 +4,7 @@ import type { Call } from '../core/call.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
-import { quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { PlanContext } from '../delivery/context.ts';
 import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
 import type { DatabaseSide } from '../delivery/databases.ts';

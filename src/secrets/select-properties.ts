@@ -1,12 +1,13 @@
 /** Decides which properties of a path a command may write. */
 
 import type { Call } from '../core/call.ts';
+import { closestMatch } from '../core/closest-match.ts';
 import type { ErrorDetails } from '../core/errors.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { commandExample, joinMessages, say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
-import { closestMatch, plural } from '../core/text.ts';
+import { plural } from '../core/text.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Vault } from '../ports/vault.ts';

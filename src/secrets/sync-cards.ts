@@ -1,7 +1,8 @@
 /** The cards of `/secret sync`. */
 
 import type { Card } from '../core/card.ts';
-import { adviceLine, formatWords, sentence } from '../core/card.ts';
+import { formatWords, sentence } from '../core/card.ts';
+import { adviceLine } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { nextLines, syncAction } from '../delivery/advice-cards.ts';

@@ -1,7 +1,8 @@
 /** The card of an operation that writes a KV version. */
 
 import type { Card, Step, Text } from '../core/card.ts';
-import { errorLines, sentence } from '../core/card.ts';
+import { sentence } from '../core/card.ts';
+import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { canSync, nextLines, syncAction } from '../delivery/advice-cards.ts';

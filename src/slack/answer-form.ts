@@ -1,7 +1,8 @@
 /** Answers a submitted form. */
 
-import { errorCard, internalError, plainText } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
+import { errorCard, internalError } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import { waitAtMost } from '../core/promises.ts';

@@ -1,6 +1,7 @@
 /** Classifies failed Slack API calls. */
 
-import { ChatelaineError, isUnsentCode } from '../core/errors.ts';
+import { isUnsentCode } from '../core/connection-errors.ts';
+import { ChatelaineError } from '../core/errors.ts';
 
 /** Classifies a library's error by its codes, never by its text. */
 export function toSlackError(error: unknown): SlackError {

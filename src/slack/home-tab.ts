@@ -2,8 +2,8 @@
 
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { errorCard, internalError } from '../core/card.ts';
 import { renameCommandsInCard } from '../core/command-names.ts';
+import { errorCard, internalError } from '../core/error-card.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { Acknowledger } from './acknowledge.ts';

@@ -1,7 +1,8 @@
 /** Replies privately to the user who made a request. */
 
 import type { Card } from '../core/card.ts';
-import { errorCard, internalError, plainText } from '../core/card.ts';
+import { plainText } from '../core/card.ts';
+import { errorCard, internalError } from '../core/error-card.ts';
 import { describeUnknown, isKnownError } from '../core/errors.ts';
 import { waitAtMost } from '../core/promises.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';

@@ -1,8 +1,9 @@
 /** Runs a command from Slack so that another bot pod can take it over. */
 
 import type { Answer, Card } from '../core/card.ts';
-import { errorCard, formatWords, plainText, sentence } from '../core/card.ts';
+import { formatWords, plainText, sentence } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
+import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import { isHandover } from '../core/interruption.ts';
 import type { Actor } from '../core/names.ts';

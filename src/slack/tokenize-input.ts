@@ -1,7 +1,7 @@
 /** Turns the text that a user typed in Slack into the words of a command. */
 
 import { ChatelaineError } from '../core/errors.ts';
-import { doubleQuotes, quoteWord } from '../core/text.ts';
+import { doubleQuotes, quoteWord } from '../core/sanitize.ts';
 
 export type SplitResult =
   | {

@@ -5,17 +5,13 @@
  * https://modelcontextprotocol.io/specification/2026-07-28/basic/versioning
  */
 
-import {
-  type CallToolResult,
-  ProtocolError,
-  ProtocolErrorCode,
-  Server,
-  type Tool,
-} from '@modelcontextprotocol/server';
+import type { CallToolResult, Tool } from '@modelcontextprotocol/server';
+import { ProtocolError, ProtocolErrorCode, Server } from '@modelcontextprotocol/server';
 import { serveStdio } from '@modelcontextprotocol/server/stdio';
 import { z } from 'zod';
-import { quote } from '../core/text.ts';
-import { LineTransport, type Streams } from './mcp-transport.ts';
+import { quote } from '../core/sanitize.ts';
+import type { Streams } from './mcp-transport.ts';
+import { LineTransport } from './mcp-transport.ts';
 
 export interface McpTool {
   readonly definition: Tool;

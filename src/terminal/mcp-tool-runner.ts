@@ -2,10 +2,10 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Card } from '../core/card.ts';
-import { errorCard, internalError } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
+import { errorCard, internalError } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
-import { quote } from '../core/text.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
 import { fieldsOf } from '../dispatcher/fields.ts';

@@ -2,7 +2,7 @@ import { inspect } from 'node:util';
 import { describe, expect, test } from 'vitest';
 import { oneLine as oneLineOfRules } from '../../src/clients/sops/rules.ts';
 import { isSameRepository } from '../../src/core/repository-url.ts';
-import { oneLine, quote } from '../../src/core/text.ts';
+import { oneLine, quote } from '../../src/core/sanitize.ts';
 import { parseDuration } from '../../src/core/time.ts';
 import { readExternalSecret } from '../../src/integrations/external-secrets/external-secret.ts';
 import { viewSecret } from '../../src/integrations/external-secrets/secret-view.ts';

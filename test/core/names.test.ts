@@ -1,15 +1,15 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import type { ObjectName } from '../../src/core/names.ts';
 import {
   formatObjectName,
   Namespace,
-  type ObjectName,
   PropertyName,
   ResourceName,
   VaultMount,
   VaultPath,
 } from '../../src/core/names.ts';
-import { quote } from '../../src/core/text.ts';
+import { quote } from '../../src/core/sanitize.ts';
 import { anyCharacter } from '../support/any-character.ts';
 import { objectName } from '../support/fake-cluster.ts';
 

@@ -1,9 +1,9 @@
 import fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { internalError } from '../../src/core/card.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { systemClock } from '../../src/core/clock.ts';
+import { internalError } from '../../src/core/error-card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { RawArguments } from '../../src/dispatcher/raw-arguments.ts';
 import { buildForm } from '../../src/slack/build-form.ts';

@@ -1,13 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import {
-  type Card,
-  type CardState,
-  errorCard,
-  type Inline,
-  type StepState,
-  type Text,
-} from '../../src/core/card.ts';
+import type { Card, CardState, Inline, StepState, Text } from '../../src/core/card.ts';
+import { errorCard } from '../../src/core/error-card.ts';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import { mention, say } from '../../src/core/message.ts';
 import { formatDuration, renderCard, renderFallback } from '../../src/slack/render.ts';

@@ -1,7 +1,7 @@
 /** Schemas for the fields that many Kubernetes objects share, with limits on their size. */
 
 import { z } from 'zod';
-import { oneLine } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 
 /** Conditions of a custom resource's status, as External Secrets writes them. */

@@ -4,7 +4,7 @@ import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
-import { headerSafe } from '../../core/text.ts';
+import { headerSafe } from '../../core/sanitize.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { exchange, sendOnce } from '../http.ts';
 import type { Connection } from './connection.ts';

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { Log } from '../../core/log.ts';
-import { headerSafe } from '../../core/text.ts';
+import { headerSafe } from '../../core/sanitize.ts';
 import type { HttpResponse } from '../http.ts';
 import type { RequestInfo } from './errors.ts';
 import type { ApiRequest, VaultConnection } from './request.ts';

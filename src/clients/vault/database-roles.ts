@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
-import { oneLine } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { DynamicRole, DynamicRoleStatus, StaticRole, StaticRoleStatus } from '../../ports/vault.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import type { RequestInfo } from './errors.ts';

@@ -8,7 +8,7 @@ import { Conditions, listOf, omitNullish, readyCondition } from '../../clients/k
 import type { Call } from '../../core/call.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
-import { oneLine } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { Certificate, IssuanceRequest, Issuer } from '../../ports/certificates.ts';
 
 const Time = z.iso.datetime({ offset: true }).nullish();

@@ -1,5 +1,6 @@
 /** Finds the parts of an ExternalSecret that produce a different value on every sync. */
-import { oneLine, templateActions } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
+import { templateActions } from '../../core/text.ts';
 import { dayMs, parseDuration } from '../../core/time.ts';
 import type { GeneratedValue } from '../../ports/secret-sync.ts';
 

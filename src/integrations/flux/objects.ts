@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { boundedText, Conditions, listOf, omitNullish } from '../../clients/kubernetes/fields.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { CommitId, Namespace, ResourceName } from '../../core/names.ts';
-import { oneLine } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { AppliedObject } from '../../ports/deployer.ts';
 import type { ReadyCondition } from '../../ports/secret-sync.ts';
 import { safeReadyCondition } from './explain-failure.ts';

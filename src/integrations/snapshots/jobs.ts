@@ -9,7 +9,7 @@ import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
-import { oneLine } from '../../core/text.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { SnapshotRun, SnapshotStatus } from '../../ports/snapshots.ts';
 
 export interface SnapshotContext {

@@ -1,6 +1,6 @@
 /** Builds a new cert-manager Certificate object. */
 
-import { quote } from '../../core/text.ts';
+import { quote } from '../../core/sanitize.ts';
 import { planRefused } from './errors.ts';
 import type { IssuerReference } from './manifests.ts';
 

@@ -3,7 +3,7 @@
  * same syntax, and Helm silently renders `{{ .KEY }}` as an empty string unless it is escaped.
  */
 
-import { quote } from '../../core/text.ts';
+import { quote } from '../../core/sanitize.ts';
 import { notEditable } from './errors.ts';
 import type { RepositoryView } from './manifests.ts';
 import { isRecord, plainDocuments } from './yaml.ts';

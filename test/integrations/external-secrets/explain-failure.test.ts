@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { oneLine } from '../../../src/core/text.ts';
+import { oneLine } from '../../../src/core/sanitize.ts';
 import { explainFailure } from '../../../src/integrations/external-secrets/explain-failure.ts';
 import { newerFailure } from '../../../src/integrations/external-secrets/sync-outcome.ts';
 import { data, secretSummary } from '../manifests.ts';

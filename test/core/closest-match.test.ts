@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { closestMatch } from '../../src/core/text.ts';
+import { closestMatch } from '../../src/core/closest-match.ts';
 
 const names = ['media/jellyfin', 'media/sonarr', 'home/plex', 'api-key', 'tls'];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeConnectionFault } from '../../src/core/errors.ts';
+import { describeConnectionError } from '../../src/core/connection-errors.ts';
 
 test.each([
   ['ECONNREFUSED', 'connect', true],
@@ -13,6 +13,6 @@ test.each([
   ['ERR_SSL_DECRYPTION_FAILED_OR_BAD_RECORD_MAC', undefined, false],
 ])('%s at %s: nothing was sent is %s', (code, syscall, isUnsent) => {
   const error = Object.assign(new Error('x'), { code, syscall });
-  expect(describeConnectionFault(error).isUnsent).toBe(isUnsent);
-  expect(describeConnectionFault(new AggregateError([error])).isUnsent).toBe(isUnsent);
+  expect(describeConnectionError(error).isUnsent).toBe(isUnsent);
+  expect(describeConnectionError(new AggregateError([error])).isUnsent).toBe(isUnsent);
 });

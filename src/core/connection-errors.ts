@@ -1,0 +1,60 @@
+/** Interprets the error codes of failed network connections. */
+
+/** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
+const connectErrors: Readonly<Record<string, string>> = {
+  ECONNREFUSED: 'refused the connection',
+  ENOTFOUND: 'has a name that is not known',
+  EAI_AGAIN: 'has a name that could not be looked up',
+  EHOSTUNREACH: 'can not be reached from here',
+  ENETUNREACH: 'can not be reached from here',
+  EACCES: 'can not be reached from here',
+  UND_ERR_CONNECT_TIMEOUT: 'did not take the connection in time',
+  ERR_SSL_WRONG_VERSION_NUMBER: 'does not speak TLS at this address',
+};
+
+/** These codes can also end an open connection, if the route is lost. */
+const routeCodes: readonly string[] = ['EHOSTUNREACH', 'ENETUNREACH', 'EACCES'];
+
+/**
+ * Matches the codes for a certificate that Node rejected before anything was sent. Other OpenSSL codes (ERR_SSL_…)
+ * can also come from open connections.
+ */
+const certificateCode = /^(?:CERT_|DEPTH_ZERO|SELF_SIGNED|UNABLE_TO_|ERR_TLS_|HOSTNAME_MISMATCH|INVALID_CA)/;
+
+/** Whether an error with this code means that no connection was made, so that nothing was sent. */
+export function isUnsentCode(code: string, syscall: unknown): boolean {
+  if (routeCodes.includes(code)) return syscall === 'connect';
+  return Object.hasOwn(connectErrors, code) || certificateCode.test(code);
+}
+
+/**
+ * Describes a connection error in words that follow the server's name. It reads only the error's code, never its
+ * message.
+ */
+export function describeConnectionError(error: unknown): {
+  readonly isUnsent: boolean;
+  readonly why: string;
+} {
+  // Every address of the host name was tried. Report the first failure.
+  if (error instanceof AggregateError) return describeConnectionError(error.errors[0]);
+  const code = codeOf(error);
+  const syscall = error instanceof Error && 'syscall' in error ? error.syscall : undefined;
+  return { isUnsent: code !== undefined && isUnsentCode(code, syscall), why: describeCode(code) };
+}
+
+function codeOf(error: unknown): string | undefined {
+  if (!(error instanceof Error) || error.name === 'AbortError' || error.name === 'TimeoutError')
+    return undefined;
+  if (!('code' in error) || typeof error.code !== 'string') return undefined;
+  return /^[A-Z0-9_]{2,60}$/.test(error.code) && !error.code.startsWith('UND_ERR_ABORT')
+    ? error.code
+    : undefined;
+}
+
+function describeCode(code: string | undefined): string {
+  if (code === undefined) return 'gave no answer in time';
+  const known = connectErrors[code];
+  if (known !== undefined) return known;
+  if (certificateCode.test(code)) return `has a certificate that is not trusted (${code})`;
+  return code.endsWith('_TIMEOUT') ? 'gave no answer in time' : 'cut the connection without an answer';
+}

@@ -1,0 +1,48 @@
+/** Makes untrusted text safe to use in a card, a header or a command line. */
+
+/**
+ * The quotation marks that the command-line tokenizer accepts. Phones and non-English keyboards produce the curly and
+ * angled ones.
+ */
+export const doubleQuotes = '"“”„‟«»';
+
+/**
+ * Quotes a word so that the tokenizer reads it back as one argument, whatever it contains.
+ * Threat: a reason that injects additional arguments.
+ */
+export function quoteWord(word: string): string {
+  if (/^[\p{L}\p{N}][^\s\u200b\\]*$/u.test(word)) return word;
+  if (/^--?[\p{L}\p{N}-]*$/u.test(word)) return word;
+  return `"${word.replace(new RegExp(`[\\\\${doubleQuotes}]`, 'gu'), '\\$&')}"`;
+}
+
+/**
+ * Makes another program's text safe for one line of a card: control characters, invisible characters and line
+ * breaks become one space, and text beyond `maxLength` is cut with a visible mark.
+ * Threat: a message that forges lines, or hides what follows it.
+ */
+export function oneLine(text: string, maxLength = 300): string {
+  const line = text
+    .replace(/[^\x20-\x7e\u00a1-\u00ac\u00ae-\u017f]+/gu, ' ')
+    .replace(/ {2,}/g, ' ')
+    .trim();
+  return line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line;
+}
+
+/** Makes text safe for a header. Threat: a name with a line break that adds a header. */
+export function headerSafe(text: string): string {
+  return text.replace(/[^\w.:@-]+/g, '_').slice(0, 64);
+}
+
+/**
+ * Makes user input safe to echo: control and invisible characters become escapes, and the text is cut to 40
+ * characters.
+ * Threat: hostile arguments that forge lines or disguise their content.
+ */
+export function quote(text: string): string {
+  const visible = text.replace(/[^\x20-\x7e\u00a1-\u00ac\u00ae-\u017f]/gu, (character) => {
+    const point = character.codePointAt(0) ?? 0;
+    return `\\u{${point.toString(16)}}`;
+  });
+  return visible.length > 40 ? `“${visible.slice(0, 39)}…”` : `“${visible}”`;
+}

@@ -83,12 +83,19 @@ export class LineTransport implements Transport {
     } else if (isJSONRPCNotification(message) && message.method === 'notifications/cancelled') {
       this.#pending.delete(message.params?.['requestId']);
     }
-    this.onmessage?.(message);
+    this.onmessage?.(withHandshakeDefaults(message));
   }
 
   #sendError(code: ProtocolErrorCode, message: string, id?: RequestId): void {
     this.#streams.write(serializeMessage({ jsonrpc: '2.0', id, error: { code, message } }));
   }
+}
+
+/** The library requires these two parameters, but clients that were written against a release may omit them. */
+function withHandshakeDefaults(message: JSONRPCMessage): JSONRPCMessage {
+  if (!isJSONRPCRequest(message) || message.method !== 'initialize') return message;
+  const defaults = { capabilities: {}, clientInfo: { name: 'unknown', version: 'unknown' } };
+  return { ...message, params: { ...defaults, ...message.params } };
 }
 
 /** The size limit for one message. No tool call needs this much. */

@@ -224,8 +224,6 @@ describe('the protocol', () => {
       const client = connect(openHouse());
       const { result } = await client.ask('initialize', {
         protocolVersion: asked,
-        capabilities: {},
-        clientInfo: { name: 'test', version: '1' },
         _meta: undefined,
       });
       expect(result).toMatchObject({ protocolVersion: by, serverInfo: { name: 'chatelaine' } });

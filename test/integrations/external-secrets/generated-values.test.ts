@@ -107,8 +107,8 @@ test('a key that a template renames to an encryption key is suspected', () => {
   const secret = view(
     template({ data: { N8N_ENCRYPTION_KEY: '{{ .k0 | quote }}', URL: '{{ .host }}:{{ .port }}' } }),
   );
-  const cluster = { readersOf: () => [secret], workloadsUsing: () => [] };
-  expect(findSuspectedEncryptionKeys(cluster, 'forum/app', ['token', 'host'])).toEqual(['token']);
+  const ports = { secretSync: { readersOf: () => [secret] }, workloads: { workloadsUsing: () => [] } };
+  expect(findSuspectedEncryptionKeys(ports, 'forum/app', ['token', 'host'])).toEqual(['token']);
 });
 
 describe('a forced sync', () => {

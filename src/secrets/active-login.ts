@@ -23,23 +23,25 @@ import {
 } from './login-metadata.ts';
 
 /*
- * Two users of one database take turns, so that a new password works before the old one ends: Vault sets it for the user that no
- * app has, then the apps go over to that one. Which one they have is said in a path's custom_metadata, and External Secrets makes
- * the Secret from it.
+ * A dual login alternates between two users of one database, so that a new password works before the old one is
+ * revoked. Vault sets the new password on the idle user, and then the apps switch to that user. A KV path's
+ * custom_metadata names the active user, and External Secrets builds the Secret accordingly.
  */
 
 export interface ActiveLogin {
   readonly path: VaultPath;
-  /** The one in the Secret. */
+  /** The login that the Secret contains. */
   readonly active: DualLoginSide;
   readonly idle: DualLoginSide;
-  /** Absent if no command has ever switched, or seen all apps have the same one. */
+  /** Absent if no command has ever switched logins or verified that all apps use the same login. */
   readonly record: LoginRecord | undefined;
-  /** Whether Vault may hand out a password of the idle one that its database doesn't take. */
+  /** Whether Vault may return a password for the idle login that the database rejects. */
   readonly isIdleUnsure: boolean;
 }
 
-/** Undefined if a secret has no two logins, or if it can't be told which one it has. Throws what Vault throws. */
+/**
+ * Returns undefined if the secret has no dual login, or if the metadata names neither login. Vault errors propagate.
+ */
 export async function readActiveLogin(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   { dualLogin }: Pick<SyncedSecret, 'dualLogin'>,
@@ -58,12 +60,12 @@ export async function readActiveLogin(
   const found = [one, other].find((each) => each.key === key);
   if (found === undefined) return undefined;
   const idle = found === one ? other : one;
-  // A name that matches neither role may still mean the idle one.
+  // A name that matches neither role may still refer to the idle login.
   const isIdleUnsure = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
   return { path, active: found, idle, record: readLoginRecord(custom), isIdleUnsure };
 }
 
-/** Throws not-rotatable, with what is missing, if the secret has no two logins that can take turns. */
+/** Like `readActiveLogin`, but throws not-rotatable, naming what is missing, if the secret has no usable dual login. */
 export async function requireActiveLogin(
   context: Pick<PlanContext, 'vault' | 'call' | 'secretSync'>,
   { name, target }: Pick<Secret, 'name' | 'target'>,
@@ -95,7 +97,10 @@ export async function requireActiveLogin(
   });
 }
 
-/** Threat: who reads one of the passwords in another way is locked out when that one changes. */
+/**
+ * Threat: an app whose ExternalSecret reads one of the passwords differently is locked out when that password
+ * changes.
+ */
 function assertReadAlike(
   { secretSync }: Pick<PlanContext, 'secretSync'>,
   target: string,
@@ -122,14 +127,14 @@ function describeTurns(dualLogin: DualLogin | undefined): string {
   return [dualLogin?.path, ...logins.toSorted()].join();
 }
 
-/** Whether every app was seen to have the active login, and nobody has switched since. */
+/** Whether every app was verified to use the active login, and no one has switched logins since. */
 export function isTurnProven({ active, record }: Pick<ActiveLogin, 'active' | 'record'>): boolean {
   return record?.key === active.key && record.isProven;
 }
 
 /**
- * Throws not-rotatable if an app may still have the idle login: its password must not change then. Threat: a switch that was
- * interrupted, or made by hand, with pods that go on as they were.
+ * Throws not-rotatable if an app may still use the idle login, because its password must not change then. Threat:
+ * after an interrupted or manual switch, pods keep running with the previous login.
  */
 export function assertIdle(target: string, turn: ActiveLogin): void {
   if (isTurnProven(turn)) return;
@@ -140,7 +145,10 @@ export function assertIdle(target: string, turn: ActiveLogin): void {
   });
 }
 
-/** Threat: somebody has switched since this was planned, and apps have the login whose password would change. */
+/**
+ * Repeats the idle check just before the change. Threat: someone switched logins after planning, so apps now use the
+ * login whose password would change.
+ */
 export async function assertStillIdle(
   { vault, clock, call }: Omit<RecordContext, 'log'>,
   { target, user, path, inUse }: IdleLogin,
@@ -159,7 +167,7 @@ export async function assertStillIdle(
 interface IdleLogin {
   readonly target: string;
   readonly user: string;
-  /** Absent if it takes no turns. */
+  /** Absent if the user is not part of a dual login. */
   readonly path?: VaultPath | undefined;
   readonly inUse?: string | undefined;
 }
@@ -174,7 +182,10 @@ type RecordContext = Pick<StepContext<never>, 'vault' | 'clock' | 'call' | 'log'
 /** How long Vault may be unavailable. */
 const patienceMs = 60_000;
 
-/** Has the Secret take a login from its next sync on (`isSwitch`), or notes that every app has it. Safe to repeat. */
+/**
+ * With `isSwitch`, makes this login the active one from the next sync on. Otherwise, records that every app uses it.
+ * Safe to repeat.
+ */
 export async function recordLogin(
   { vault, clock, call }: RecordContext,
   { path, role, key, operation }: RecordedLogin,
@@ -189,7 +200,7 @@ export async function recordLogin(
   await retryWhileUnavailable(clock, call, write, { timeoutMs: patienceMs });
 }
 
-/** A failure is only logged: the next rotation then asks for a sync first. */
+/** Records that every app uses this login. A failure is only logged: the next rotation then asks for a sync first. */
 export async function recordProvenLogin(context: RecordContext, login: RecordedLogin): Promise<void> {
   try {
     await recordLogin(context, login, { isSwitch: false });
@@ -201,8 +212,9 @@ export async function recordProvenLogin(context: RecordContext, login: RecordedL
 }
 
 /**
- * Notes in the path's metadata that the idle login's password changes, or that it has. Threat: OpenBao 2.4 was seen to forget it on
- * the way, and to hand out the one before, which is dead: nobody may go back to that login.
+ * Records in the path's metadata that the password of `role` is changing, or clears that record if `role` is
+ * undefined. Threat: OpenBao 2.4 was seen to lose the new password mid-rotation and return the previous, invalid one.
+ * Apps must not switch back to that login.
  */
 export async function noteChange(
   { vault, clock, call }: Omit<RecordContext, 'log'>,
@@ -214,8 +226,9 @@ export async function noteChange(
 }
 
 /**
- * Whose turn it is where a role's password can change without any app noticing, since they have another login. Undefined for one
- * that takes no turns. Throws not-rotatable if apps have it right now, whoever asks for it.
+ * Returns the state of the dual login in which this role is the idle side, so that its password can change without
+ * affecting any app. Returns undefined if the role is not part of a dual login. Throws not-rotatable if apps
+ * currently use the role, no matter who asks.
  */
 export async function findIdleTurn(
   context: Pick<PlanContext, 'vault' | 'call' | 'secretSync'>,

@@ -5,12 +5,12 @@ import { nestedPatchCommand } from './nested-patch-command.ts';
 import { SetState } from './set-state.ts';
 
 /**
- * The command that changes some properties and leaves their siblings alone, or creates the path if `before`
- * is 0. It names the version that it follows, since the mount requires that for every write, and changes
- * nothing if somebody else has written since. It asks for the values without showing them, and passes them
- * through pipes: arguments could be read in the list of processes and in the shell's history. All values make
- * one version. Names contain no character that is special in a shell, except `~`, which matters only at a
- * word's beginning.
+ * Returns a command that changes the given keys and leaves the others alone, or creates the path if `before` is 0.
+ *
+ * The command uses check-and-set, which the mount requires for every write, so it changes nothing if someone else has
+ * written since. It prompts for the values without echoing them and passes them through pipes, because arguments are
+ * visible in the process list and the shell history. All values go into one version. Names need no quoting: their
+ * only special shell character is `~`, which matters only at the start of a word.
  */
 export function commandByHand(
   {
@@ -26,12 +26,12 @@ export function commandByHand(
   return typed(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, properties);
 }
 
-/** The command that makes a new version with what an earlier one had. */
+/** Returns a command that creates a new version with the contents of an earlier version. */
 export function restoreCommand({ mount, path }: Pick<SetState, 'mount' | 'path'>, version: number): string {
   return `bao kv rollback -mount=${mount} -version=${version} ${path}`;
 }
 
-/** One value goes through standard input. Several have to be told apart, so each has a pipe of its own. */
+/** A single value is passed on standard input. With several values, each gets its own pipe. */
 function typed(command: string, properties: readonly PropertyName[]): string {
   const [only, ...more] = properties;
   if (more.length === 0) return `(IFS= read -rs V && printf %s "$V" | bao kv ${command} ${only}=-)`;

@@ -20,8 +20,8 @@ export interface KeyDecoding {
 }
 
 /**
- * How each reader decodes a key. `find` and reads of a whole secret or object get JSON, in which a value is never
- * decoded. Without `tree`, the key is a top-level one.
+ * Lists how each ExternalSecret decodes a key. `find` and reads of a whole secret or object yield JSON, in which
+ * values are never decoded. Without `tree`, the key is assumed to be top-level.
  */
 export function decodingsOf(
   readers: readonly SyncedSecret[],
@@ -92,7 +92,7 @@ const stopDecoding = 'set `decodingStrategy: None` in Git';
 /** A WireGuard key is base64, and so is the 32-character password of an htpasswd pair. */
 const pairsThatLookEncoded: readonly KeyPairKind[] = ['wireguard', 'htpasswd'];
 
-/** Throws not-rotatable if a reader would decode half of a key pair. */
+/** Throws not-rotatable if an ExternalSecret would decode either half of a key pair. */
 export function assertKeyPairArrives(
   kind: KeyPairKind,
   decodings: readonly KeyDecoding[],
@@ -104,7 +104,9 @@ export function assertKeyPairArrives(
   if (found !== undefined) throw notIntact(doing, found, `To store this key pair, ${stopDecoding}.`);
 }
 
-/** Throws not-rotatable if a reader would fail on a value that a person entered, or turn it into something else. */
+/**
+ * Throws not-rotatable if an ExternalSecret would fail to decode a value that a person entered, or would corrupt it.
+ */
 export function assertValueArrives(
   value: SecretValue,
   decodings: readonly KeyDecoding[],
@@ -137,7 +139,10 @@ export function decodingWarnings(decodings: readonly KeyDecoding[]): readonly st
   return [...new Set(warnings)];
 }
 
-/** Throws not-rotatable if a reader decodes a password that Vault generates, since the bot can't choose its format. */
+/**
+ * Throws not-rotatable if an ExternalSecret decodes a password that Vault generates, since the bot can't choose its
+ * format.
+ */
 export function assertPasswordArrives(readers: readonly SyncedSecret[], doing: string): void {
   const reader = readers.find(({ decodesPassword }) => decodesPassword === true);
   if (reader === undefined) return;

@@ -5,7 +5,7 @@ import type { Ports } from '../engine/operation.ts';
 interface Rule {
   /** Matched against the name in upper snake case. */
   readonly name: RegExp;
-  /** For names that are too common to mean anything on their own. */
+  /** Limits the rule to workloads with this image. Used for names that are too common to mean anything on their own. */
   readonly image?: RegExp;
 }
 
@@ -34,7 +34,7 @@ const rules: readonly Rule[] = [
   },
 ];
 
-/** Those of these keys that look like encryption keys, under their names in Vault or in a Secret. */
+/** Returns the keys that look like encryption keys, judging by their names in Vault and in the synced Secrets. */
 export function findSuspectedEncryptionKeys(
   { secretSync, workloads }: Pick<Ports, 'secretSync' | 'workloads'>,
   path: VaultPath,

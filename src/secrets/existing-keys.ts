@@ -7,7 +7,7 @@ import { VaultPath } from '../core/names.ts';
 import type { KeyTree, Vault } from '../ports/vault.ts';
 import { readKeyTree } from './nested-keys.ts';
 
-/** The properties of a path's newest version; none if there is no path, or if that version was deleted. */
+/** The top-level keys of a path's newest version. Empty if the path doesn't exist or that version was deleted. */
 export async function existingProperties(
   vault: Pick<Vault, 'properties'>,
   path: VaultPath,

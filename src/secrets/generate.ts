@@ -17,7 +17,10 @@ export const valueKinds = ['password', 'hex', 'base64', 'base64url', 'digits', '
 
 export type Alphabet = (typeof alphabets)[number];
 
-/** For passwords. `url-safe` needs no escaping in URLs, `symbols` none in double quotes (YAML, shell). */
+/**
+ * Character sets for passwords. `url-safe` needs no escaping in URLs. `symbols` needs no escaping inside double
+ * quotes (YAML, shell).
+ */
 export const alphabets = ['alphanumeric', 'url-safe', 'symbols'] as const;
 
 /** Every value that fits the recipe is equally likely. Throws if the random source returns unusable bytes. */
@@ -134,7 +137,7 @@ function unusableOption(
 /** Threat: values with less entropy can be guessed offline. */
 const minBits = 64;
 
-/** Why a recipe can't be used: decoders would reject its values, or they could be guessed. */
+/** Returns the reason why a recipe is unusable: decoders would reject its values, or they could be guessed. */
 export function recipeProblem(recipe: Recipe): string | undefined {
   if (recipe.kind === 'base64' && recipe.length % 4 !== 0)
     return 'base64 comes in fours: the length must be a multiple of 4';

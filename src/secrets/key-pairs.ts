@@ -13,25 +13,25 @@ import { charactersFor, createRecipe, drawBytes, drawCharacters } from './genera
 
 export interface KeyPairRecipe {
   readonly kind: KeyPairKind;
-  /** ssh only: the end of the public key's line. */
+  /** ssh only: the comment at the end of the public key. */
   readonly comment: string;
-  /** htpasswd only: who logs in. */
+  /** htpasswd only: the username. */
   readonly user: string;
 }
 
 export type KeyPairKind = (typeof keyPairKinds)[number];
 
-/** Properties that belong together and are written by one request. */
+/** Two Vault keys that belong together and are written in one request. */
 export interface KeyPair {
-  /** Including the public ones. */
+  /** Both halves, including a public one. */
   readonly values: ReadonlyMap<PropertyName, SecretValue>;
-  /** Those that may be shown to people. */
+  /** The halves that may be shown to people. */
   readonly publicTexts: ReadonlyMap<PropertyName, string>;
-  /** What must not leak: the unique part of each secret property, without its headers and names. */
+  /** The text that leak checks search for: the unique part of each secret half, without headers and names. */
   readonly secretParts: ReadonlyMap<PropertyName, SecretValue>;
 }
 
-/** Not in `valueKinds`: one half can't be replaced without breaking the other. */
+/** These are separate from `valueKinds` because replacing one half would break the other. */
 export const keyPairKinds = [
   'ssh',
   'age',
@@ -46,7 +46,7 @@ export const keyPairRecipeKey = 'chatelaine-key-pairs';
 
 const sshAlgorithm = 'ssh-ed25519';
 
-/** Where ssh-keygen breaks the lines of a private key. */
+/** The line length that ssh-keygen uses for a private key. */
 const keyLineLength = 70;
 
 /** The private section is padded to a multiple of this if it isn't encrypted. */
@@ -56,7 +56,7 @@ const agePrefix = 'age-secret-key-';
 
 const generateNodeKeyPair = promisify(generateByNode);
 
-/** As a power of two. The password is random, so a higher cost would only slow down each login. */
+/** The log2 of the number of rounds. The password is random, so a higher cost would only slow down each login. */
 const bcryptCost = 10;
 
 /** The DER header of a 32-byte private key (RFC 8410). */
@@ -108,9 +108,9 @@ export interface SshKeyTexts {
 }
 
 /**
- * The Ed25519 private key in OpenSSH's own format, without a passphrase
- * (https://github.com/openssh/openssh-portable/blob/master/PROTOCOL.key), and the public key's line by RFC
- * 4253 and RFC 8709.
+ * Formats an Ed25519 key. The private key is in OpenSSH's own format, without a passphrase
+ * (https://github.com/openssh/openssh-portable/blob/master/PROTOCOL.key). The public key line follows RFC 4253 and
+ * RFC 8709.
  */
 export function formatSshKey(
   key: { readonly seed: Uint8Array; readonly publicKey: Uint8Array; readonly check: Uint8Array },
@@ -178,7 +178,7 @@ function generateAge(_: KeyPairRecipe, random: Random): Halves {
   };
 }
 
-/** What `wg genkey` and `wg pubkey` print, without the newline. */
+/** The output of `wg genkey` and `wg pubkey`, without the newline. */
 function generateWireguard(_: KeyPairRecipe, random: Random): Halves {
   const scalar = drawBytes(random, 32);
   // Clamped (RFC 7748), as wg does: some programs compare keys as text.
@@ -221,8 +221,8 @@ async function generateHtpasswd({ user }: KeyPairRecipe, random: Random): Promis
 }
 
 /**
- * RSA and EC keys use the system's randomness, all others `random`. Throws bad-argument if the name is too
- * long for the properties' suffixes.
+ * RSA and EC keys use the system's random source; all other kinds use `random`. Throws bad-argument if the name is
+ * too long once the suffixes are added.
  */
 export async function generateKeyPair(
   recipe: KeyPairRecipe,
@@ -244,7 +244,7 @@ export async function generateKeyPair(
   };
 }
 
-/** Added to the requested name; the secret property first. */
+/** The suffixes that are appended to the requested name. The private half comes first. */
 const propertySuffixes: Record<KeyPairKind, readonly [string, string]> = {
   // Flux reads a deploy key from `identity` and `identity.pub`.
   ssh: ['', '.pub'],
@@ -257,7 +257,7 @@ const propertySuffixes: Record<KeyPairKind, readonly [string, string]> = {
   htpasswd: ['', '.htpasswd'],
 };
 
-/** The secret property first. Throws bad-argument if one isn't a valid name. */
+/** The Vault key names of both halves, the private half first. Throws bad-argument if either name is invalid. */
 export function keyPairNames(kind: KeyPairKind, name: PropertyName): readonly [PropertyName, PropertyName] {
   const [first, second] = propertySuffixes[kind].map((ending) => PropertyName.safeParse(`${name}${ending}`));
   if (first?.success && second?.success) return [first.data, second.data];

@@ -2,7 +2,10 @@
 import { PropertyName } from '../core/names.ts';
 import { type CustomMetadata, listPatch, type MetadataPatch, readList, splitEntry } from './metadata.ts';
 
-/** The answers that `secret rotate` accepts and journals store. Older releases can't read any others there. */
+/**
+ * The locations that `secret rotate` accepts and journals store. Older releases can't read a journal with any other
+ * location.
+ */
 export const rotationLocations = ['vault-only', 'shared', 'external'] as const;
 
 export type RotationLocation = (typeof rotationLocations)[number];
@@ -42,7 +45,7 @@ const currentList: LocationList = {
   words: { 'vault-only': 'vault-only', shared: 'shared', external: 'external', 'encryption-key': 'external' },
 };
 
-/** Written by early releases. Its entries are kept up to date, but none are added. */
+/** Early releases wrote this list. Existing entries are kept up to date, but none are added. */
 const legacyList: LocationList = {
   key: 'chatelaine-natures',
   words: {
@@ -59,7 +62,7 @@ const encryptionKeysKey = 'chatelaine-encryption-keys';
 const byRestriction: readonly StoredLocation[] = [...rotationLocations, 'unreadable', 'encryption-key'];
 
 /**
- * The locations of these keys. A key that is missing from the map has not been answered for.
+ * Returns the locations of these keys. A key with no stored location is missing from the map.
  *
  * If entries disagree, the most restrictive one wins: a release that ignored the legacy list may have stored
  * `vault-only` for a key that is `external` there.
@@ -77,7 +80,8 @@ export function readLocations(
     names.flatMap((name): [string, StoredLocation][] => {
       const own = entries.filter((entry) => entry.name === name);
       const inherited = entries.filter((entry) => mayCover(entry, name));
-      // An answer for a nested key doesn't outweigh an object that is marked as an encryption key, unless it is confirmed.
+      // If an object is marked as an encryption key, the mark overrides a nested key's own location, unless that key
+      // is confirmed as rotatable.
       const marks = inherited.filter(({ location }) => location === 'encryption-key');
       const isExempt = marks.length > 0 && isConfirmedRotatable(custom, name);
       const relevant = own.length === 0 ? inherited : [...own, ...(isExempt ? [] : marks)];

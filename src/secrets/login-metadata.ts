@@ -2,16 +2,19 @@
 
 import type { CustomMetadata, MetadataPatch } from './metadata.ts';
 
-/** Since when apps have one of two logins that take turns. */
+/** Records which side of a dual login the apps use, and since when. */
 export interface LoginRecord {
-  /** As in `active`. Somebody else has switched if that says something else. */
+  /**
+   * The value of the `active` metadata key when this record was written. If `active` differs now, someone else has
+   * switched logins.
+   */
   readonly key: string;
   readonly operation: string;
   /** ISO 8601 */
   readonly at: string;
-  /** When Vault had set its password. */
+  /** When Vault had last set this login's password. */
   readonly lastRotation: string;
-  /** Whether every app was seen to have it, so that nobody uses the other one. */
+  /** Whether every app was verified to use this login, so that the other login is unused. */
   readonly isProven: boolean;
 }
 
@@ -30,7 +33,7 @@ export function loginRecordPatch(record: LoginRecord): Record<string, string> {
   return { [loginKey]: text };
 }
 
-/** Whose password is being changed while apps have the other login. It stays there if Vault never says that it is done. */
+/** Names the idle role whose password is being changed. The entry remains if Vault never confirms the change. */
 const changingKey = 'chatelaine-login-changing';
 
 export function readChangingLogin(custom: CustomMetadata): string | undefined {

@@ -29,7 +29,7 @@ function partsOf(custom: CustomMetadata, key: string): readonly number[] {
     .toSorted((a, b) => a - b);
 }
 
-/** An item's name and text. An item that isn't `name=text` is returned whole, without a text. */
+/** Splits an item into name and text. An item that isn't `name=text` is returned whole, as the name. */
 export function splitEntry(item: string): readonly [name: string, text?: string] {
   const at = item.indexOf('=');
   return at > 0 ? [item.slice(0, at).trim(), item.slice(at + 1).trim()] : [item];

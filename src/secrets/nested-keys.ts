@@ -41,7 +41,10 @@ function toTree<Leaf>(leaves: readonly (readonly [KeyPath, Leaf])[]): Tree<Leaf>
 export interface Leaves {
   /** Every key that isn't an object, sorted. Nested ones are named like `smtp.password`. */
   readonly names: readonly PropertyName[];
-  /** How many have no usable name: it has unsupported characters, or it resolves to a different key. */
+  /**
+   * The number of keys without a usable name, because the name has unsupported characters or resolves to a different
+   * key.
+   */
   readonly unnamed: number;
 }
 
@@ -77,7 +80,7 @@ export function hasKey(tree: KeyTree, name: string): boolean {
   return lookUp(tree, name) !== undefined;
 }
 
-/** An object's keys, null for any other value, undefined if there is no such key. */
+/** Returns the subtree for an object, null for any other value, and undefined if there is no such key. */
 function lookUp(tree: KeyTree, name: string): KeyTree | null | undefined {
   let found: KeyTree | null | undefined = tree;
   for (const segment of segmentsOf(tree, name)) found = found?.get(segment);
@@ -171,7 +174,10 @@ function selectsPartOf(tree: KeyTree, { how, property, selector }: SecretRead, n
   return !isOwnKey && (selected.startsWith(`${name}.`) || selected.startsWith(`${name}|`));
 }
 
-/** Objects often mix settings with secrets (`smtp.host`), so an answer for many keys at once doesn't cover them. */
+/**
+ * Refuses a nested key that has no stored location. Objects often mix settings with secrets (`smtp.host`), so a
+ * location given for many keys at once doesn't cover nested keys.
+ */
 export function unansweredNestedKey(target: string, name: PropertyName): Protection {
   return {
     code: 'not-rotatable',

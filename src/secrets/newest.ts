@@ -13,27 +13,30 @@ import type { ActiveLogin } from './active-login.ts';
 import { isTurnProven } from './active-login.ts';
 import { readProvenVersion, readSeenSecrets, readVersionRecords } from './version-metadata.ts';
 
-/** The newest value of a path or of a database's role, and what is known of its delivery. */
+/** The newest value of a KV path or a database role, with the known facts about its delivery. */
 export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
   isReadBy(reader: SyncedSecret): boolean;
-  /** ISO 8601; empty if nobody knows. */
+  /** ISO 8601; empty if unknown. */
   readonly writtenAt: string;
-  /** Whether the Secrets had it at that time, too. */
+  /** Whether the value was already in the Kubernetes Secrets at `writtenAt`. */
   readonly isInSecret?: true;
-  /** Whether an operation of the bot wrote it, and nothing but its restart brings it to the pods. */
+  /**
+   * Whether one of the bot's operations wrote the value, so that only that operation's restart delivers it to the
+   * pods.
+   */
   readonly isOurs: boolean;
-  /** What a workload is marked with that was restarted for it. */
+  /** The restart annotation of a workload that was restarted for this value. */
   readonly mark?: string | undefined;
   /** Whether the path has never had another version. */
   readonly isFirst?: boolean;
-  /** Whether it was seen to run everywhere. */
+  /** Whether the value was verified in every workload. */
   readonly isProven: boolean;
 }
 
 export interface NewestVersion extends Newest {
   readonly path: VaultPath;
   readonly version: number;
-  /** By the database's user: the version of its Secret before this one was written. */
+  /** For each database user, the version that its Secret had before this KV version was written. */
   readonly seenBefore: ReadonlyMap<string, string>;
 }
 
@@ -56,8 +59,9 @@ export function newestVersion(
 }
 
 /**
- * Vault sets it by itself, too, and keeps no record of who asked. Undefined if nobody can say when it last did. `turn`: of two
- * logins, since when apps have this one.
+ * Describes the current password of a static role. Vault also rotates it automatically, and doesn't record who
+ * requested a rotation. `lastRotation` is undefined if the time is unknown. For a dual login, `login` tells since
+ * when the apps have used this role.
  */
 export function newestPassword(
   role: StaticRole,
@@ -69,7 +73,7 @@ export function newestPassword(
     staticRoles.some((each) => credentialsPath(each) === path);
   const record = turn?.record;
   const base = { isReadBy, isProven: false, isOtherLogin: turn !== undefined && !isTurnProven(turn) };
-  // Somebody has switched by hand, and nobody knows when.
+  // Someone switched logins manually, at an unknown time.
   if (record?.key !== turn?.active.key) return { ...base, writtenAt: '', isOurs: false };
   if (record === undefined || record.lastRotation !== lastRotation)
     return { ...base, writtenAt: lastRotation ?? '', isOurs: false, mark: lastRotation };
@@ -77,7 +81,7 @@ export function newestPassword(
   return { ...base, writtenAt, isOurs: true, mark, isProven };
 }
 
-/** The last user that Vault has made for an ExternalSecret, which makes one at each refresh. */
+/** Describes the latest dynamic credentials of an ExternalSecret. Vault creates a new user at each refresh. */
 export function newestUser({ namespace, name, refreshTime = '' }: SyncedSecret): Newest {
   return {
     isReadBy: (reader) => reader.namespace === namespace && reader.name === name,
@@ -88,12 +92,15 @@ export function newestUser({ namespace, name, refreshTime = '' }: SyncedSecret):
   };
 }
 
-/** Whether a workload's pods have a version. If they keep values until a restart, their last start tells. */
+/**
+ * Whether a workload's pods have the newest value. For pods that only read values at startup, the last start time
+ * decides.
+ */
 function hasVersion(consumer: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
   const { workload } = consumer;
   const { isOurs, mark, isProven } = newest;
   if (isProven || !keepsPreviousValue(workload, newest)) return 'yes';
-  // Only the restart for it is known to have come after the Secret changed.
+  // Only a restart that was made for this value is known to have happened after the Secret changed.
   if (mark !== undefined && firstMark(workload) === mark) return 'yes';
   if (isOurs && isRestartedByHand(consumer)) return 'unknown';
   const isLeftToUs = workload.restartedBy.who !== 'reloader' && !isReconciled(workload.kind);
@@ -109,12 +116,15 @@ function isCreatedAfterOnlyVersion({ workload, reader }: Consumer, { isFirst, wr
   return isFirst === true && createdAfterMs > parseDuration(reader.refreshInterval);
 }
 
-/** Of a workload that was restarted again with the value that it had: its mark without the time of that. */
+/**
+ * The workload's restart annotation, without the `~TIME` suffix that is added when it is restarted again with the
+ * same value.
+ */
 export function firstMark({ restartMark }: Consumer['workload']): string | undefined {
   return restartMark?.split('~', 1)[0];
 }
 
-/** Such as Dragonfly: whoever restarts it leaves no mark. */
+/** Whether only a person can restart the workload, as with Dragonfly. Such a restart leaves no annotation. */
 export function isRestartedByHand({ workload }: Consumer): boolean {
   return workload.restartedBy.who === 'no' && !isReconciled(workload.kind) && keepsPreviousValue(workload);
 }
@@ -122,19 +132,20 @@ export function isRestartedByHand({ workload }: Consumer): boolean {
 function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
   if (isCreatedAfterOnlyVersion({ workload, reader }, newest)) return 'yes';
   const { writtenAt, isOurs, isInSecret } = newest;
-  // Not a number if nobody knows when it started.
+  // NaN if the start time is unknown.
   const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);
   if (startedAfterMs > (startsForIt(workload, newest) ? 0 : parseDuration(reader.refreshInterval)))
     return 'yes';
   if (startedAfterMs > 0) return 'unknown';
-  // External Secrets writes whole seconds, too: both may have been in the same one.
+  // External Secrets also reports whole seconds, so equal times don't tell which came first.
   const isBefore = isInSecret === true ? startedAfterMs < 0 : startedAfterMs <= 0;
   return isBefore || isOurs ? 'no' : 'unknown';
 }
 
 /**
- * Reloader restarts a workload as soon as the Secret changes, and Flux upgrades a release only for what has changed. Any other
- * restart may have come before the value was in the Secret.
+ * Whether a start after the write implies that the pods have the value. Reloader restarts a workload as soon as the
+ * Secret changes, and Flux upgrades a release only when its values have changed. Any other restart may have happened
+ * before the value reached the Secret.
  */
 function startsForIt({ kind, restartedBy }: Consumer['workload'], { isOurs, isInSecret }: Newest): boolean {
   return (

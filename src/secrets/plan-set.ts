@@ -29,7 +29,7 @@ export interface SetOptions {
   readonly regenerate?: boolean | undefined;
   /** The path that the person was shown: no other path may be written. */
   readonly path?: VaultPath;
-  /** What the person has entered. */
+  /** The values that the person entered. */
   readonly values?: SecretValues;
   /** Whether the person has asked to replace a key that is marked as an encryption key. */
   readonly replaceEncryptionKey?: true | undefined;
@@ -41,22 +41,22 @@ export interface SetContext extends VersionContext {
   approved(call: Call): Promise<readonly ApprovedProperties[]>;
 }
 
-/** Properties of a merged proposal that still need values from a person. */
+/** Keys of a merged proposal that still need values from a person. */
 export interface ApprovedProperties {
   /** `media/jellyfin` */
   readonly target: string;
   readonly path: VaultPath;
   readonly names: readonly PropertyName[];
-  /** Throws value-leaks if the merged files contain one of the values: others know it then. */
+  /** Throws value-leaks if the merged files contain one of the values, since it is then no longer secret. */
   assertNotPublished(values: SecretValues, call: Call): Promise<void>;
 }
 
 const planWords = { verb: 'set', doing: 'setting', done: 'changed', newFlags: ' --kind typed' } as const;
 
 /**
- * Finds everything that a new value will touch, or throws the reason for refusing; checks the actor's right.
- * Changes nothing. Runs when a value is requested and again when it has been entered: readers and version may
- * have changed in between.
+ * Checks the actor's permission and finds everything that a new value will affect, or throws the reason for refusing.
+ * Changes nothing. Runs when a value is requested and again after it is entered, because the ExternalSecrets and the
+ * version may have changed in between.
  */
 export async function planSet(context: SetContext, options: SetOptions): Promise<SetState> {
   const { target, properties: named } = options;
@@ -121,7 +121,7 @@ function encryptionWarnings(
   });
 }
 
-/** Threat: whoever may write the ExternalSecret points it elsewhere while a person types the value. */
+/** Threat: someone who can edit the ExternalSecret points it at another path while a person is typing the value. */
 function pathChanged(target: string, shown: VaultPath, path: VaultPath): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
@@ -132,7 +132,10 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
   });
 }
 
-/** Approved properties have a path of their own: the cluster may not read it yet. */
+/**
+ * Chooses the path to write. Keys of a merged proposal use the proposal's path, because the cluster may not read that
+ * path yet.
+ */
 function resolvePath(
   { vault, actor, permissions }: PlanContext,
   {
@@ -173,7 +176,7 @@ function warningsFor(
   ];
 }
 
-/** One grant has to cover both the secret's namespace and the path. */
+/** Checks the `set` permission. A single grant must cover both the secret's namespace and the path. */
 export function checkSet({
   state,
   permissions,

@@ -29,16 +29,16 @@ import { readProvenVersion } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 
 export interface VersionContext extends PlanContext {
-  /** Throws if the first values of these properties wait for somebody else's approval. */
+  /** Throws if the first values of these keys are still waiting for someone else's approval. */
   assertApproved(path: VaultPath, names: readonly PropertyName[], call: Call): Promise<void>;
 }
 
 export interface VersionRequest {
   readonly secret: Secret;
   readonly path: VaultPath;
-  /** If empty, the only one that there is. */
+  /** The keys to write. If empty, the path must have exactly one key, and that key is written. */
   readonly properties: readonly PropertyName[];
-  /** Properties of a merged proposal, which nothing in the cluster may read yet. */
+  /** Keys of a merged proposal. They may be written even if nothing in the cluster reads them yet. */
   readonly approved?: readonly PropertyName[];
   readonly mode: RestartMode;
   readonly reason?: string | undefined;
@@ -51,7 +51,7 @@ export interface VersionRequest {
 export interface VersionPlan {
   readonly state: Omit<VersionState, 'properties'>;
   readonly properties: readonly PropertyName[];
-  /** Properties that Vault has. */
+  /** The keys that already exist in Vault. */
   readonly existing: readonly PropertyName[];
   readonly tree: KeyTree;
   readonly custom: SecretMetadata['custom'];
@@ -59,8 +59,8 @@ export interface VersionPlan {
 }
 
 /**
- * Finds everything that new values of one path will touch, or throws the reason for refusing. Changes
- * nothing. A property that Vault lacks is fine if an ExternalSecret reads it: only its value is missing.
+ * Finds everything that new values for one path will affect, or throws the reason for refusing. Changes nothing. A
+ * key that is missing from Vault is accepted if an ExternalSecret reads it.
  */
 export async function planVersion(context: VersionContext, request: VersionRequest): Promise<VersionPlan> {
   const { vault, secretSync, settings, clock } = context;
@@ -82,7 +82,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
   ].filter((name) => !existing.includes(name) && !hasKey(tree, name));
   const where = `${vault.mount}/${path}`;
   const properties = chooseProperties({ ...request, existing, expected, where });
-  // If no key was named, one has only just been chosen.
+  // Check again: if the request named no key, `chooseProperties` has only just selected it.
   assertPlain(properties);
   const created = properties.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
@@ -101,7 +101,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     assertAcceptable(plan) {
       if (!properties.some((name) => isSetInDatabase(name, databases))) return;
       assertAllFollow({ target, doing: words.doing }, plan, mode !== 'none');
-      // A first or entered value may be what repairs them.
+      // Only a rotation is refused for failing workloads: a first or entered value may be the fix.
       if (words.verb === 'rotate' && created.length === 0)
         assertNoneFails(target, affected, databases.carriers.users);
     },
@@ -146,7 +146,7 @@ interface Refusal {
   readonly words: Pick<VersionPlanWords, 'doing'>;
 }
 
-/** Throws not-rotatable if a new property would be overwritten, or never reach the Secret. */
+/** Throws not-rotatable if a new key would be overwritten by another writer, or would never reach the Secret. */
 export async function assertCanAdd(
   context: Pick<PlanContext, 'vault' | 'call'>,
   reader: SyncedSecret,
@@ -162,7 +162,10 @@ export async function assertCanAdd(
   assertEditKeepsValues(reader, `adding to ${refusal.target}`);
 }
 
-/** A PushSecret marks what it writes, and writes it again at its next interval. */
+/**
+ * Throws not-rotatable if another tool writes the path. A PushSecret sets `managed-by` on its paths, and overwrites
+ * them at its next interval.
+ */
 function assertNotManagedElsewhere({
   target,
   where,
@@ -183,7 +186,7 @@ function assertNotManagedElsewhere({
   });
 }
 
-/** Throws not-rotatable if nobody would take a new value. */
+/** Throws not-rotatable if none of the ExternalSecrets would sync a new value. */
 function assertSomeReaderUpdates(
   { target, words }: Pick<Refusal, 'target' | 'words'>,
   reasons: readonly { readonly reader: SyncedSecret; readonly updateBlocker: UpdateBlocker | undefined }[],

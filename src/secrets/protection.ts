@@ -10,7 +10,7 @@ import { isConfirmedRotatable, locations, readLocations } from './locations.ts';
 import type { CustomMetadata } from './metadata.ts';
 import { hasUnreadableRecipe } from './recipe-metadata.ts';
 
-/** Why a key is left alone, and what to do about it. */
+/** The reason why a key must not be replaced, with advice for the user. */
 export type Protection = Pick<ErrorDetails, 'code' | 'wrong' | 'next'>;
 
 export interface ProtectionQuery {
@@ -21,7 +21,7 @@ export interface ProtectionQuery {
   readonly properties: readonly PropertyName[];
   /** The keys that Vault has. Default: all of `properties`. */
   readonly existing?: readonly PropertyName[];
-  /** Whether the request says what to generate, so that the stored format isn't needed. */
+  /** Whether the request specifies a format, so that the stored recipe isn't needed. */
   readonly hasFormat?: boolean;
 }
 
@@ -35,9 +35,10 @@ export function findProtections(
     const location = stored.get(name);
     if (location === 'encryption-key') return encryptionKey(target, name);
     if (location === 'unreadable') return unreadableLocation(target, name);
-    // An external key is never rotated anyway, and its own refusal says more.
+    // An external key is never rotated anyway, and the refusal for external keys is more helpful.
     if (location === 'external') return undefined;
-    // A stored `vault-only` is not enough: it is the honest answer for a key that only the app has.
+    // A stored `vault-only` doesn't clear the suspicion: users truthfully give that answer for an encryption key that
+    // only the app has.
     if (suspected.includes(name) && !isConfirmedRotatable(custom, name)) return suspectedKey(target, name);
     return !hasFormat && hasUnreadableRecipe(custom, name) ? unreadableRecipe(name) : undefined;
   };
@@ -49,7 +50,7 @@ export function findProtections(
   );
 }
 
-/** Throws the first of these protections. */
+/** Throws an error for the first protected key, if there is one. */
 export function assertUnprotected(doing: string, protections: ReadonlyMap<PropertyName, Protection>): void {
   for (const [name, protection] of protections) {
     const candidates = protection.code === 'location-unknown' ? { candidates: [name] } : {};

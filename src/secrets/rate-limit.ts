@@ -7,7 +7,10 @@ import type { SecretMetadata } from '../ports/vault.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
 import { readProvenVersion, readWriteTimes } from './version-metadata.ts';
 
-/** `rotate`, `rotating`, `rotated`, and the flags for `/secret new` to propose a property that nothing reads yet. */
+/**
+ * The wording of a plan's errors, such as `rotate`, `rotating` and `rotated`. `newFlags` is appended to the suggested
+ * `/secret new` command for a key that nothing reads yet.
+ */
 export interface VersionPlanWords {
   readonly verb: 'rotate' | 'set';
   readonly doing: string;
@@ -21,10 +24,11 @@ export type PathMetadata = Pick<
 >;
 
 /**
- * Threat: KV v2 keeps `max_versions` versions (10 by default) and drops the oldest, so anyone who may write
- * could destroy the last good value by writing often, without any right to delete. Throws limit-reached well
- * before that: after `rotationsPerDay` in 24 hours, or half of `max_versions`; and during the pause after the
- * last write.
+ * Throws limit-reached during the pause after the last write, and once the writes of the last 24 hours reach
+ * `rotationsPerDay` or half of `max_versions`.
+ *
+ * Threat: KV v2 keeps `max_versions` versions (10 by default) and drops the oldest. Anyone who can write could
+ * therefore destroy the last good value by writing often, without permission to delete.
  */
 export function assertWithinLimits(check: {
   readonly target: string;
@@ -36,7 +40,7 @@ export function assertWithinLimits(check: {
   const { metadata, settings, now } = check;
   const recent = readWriteTimes(metadata)
     .map((record) => ({ ...record, ageMs: now - Date.parse(record.at) }))
-    // A record from a clock that was ahead counts too, but its age isn't known.
+    // A record dated in the future, by a clock that was ahead, also counts, although its age is unknown.
     .filter(({ ageMs }) => Math.abs(ageMs) < dayMs);
   const [last] = recent;
   if (last !== undefined && last.ageMs >= 0 && last.ageMs < settings.pauseSeconds * 1000) {

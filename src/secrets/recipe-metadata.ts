@@ -9,7 +9,7 @@ import type { CustomMetadata, MetadataPatch } from './metadata.ts';
 import { entriesPatch, readEntries, readList, splitEntry } from './metadata.ts';
 
 /**
- * The key pair that a property is half of, if any. If a pair's kind is not recognised, its suffixes aren't known
+ * Returns the key pair that a key belongs to, if any. If a pair's kind is not recognised, its suffixes aren't known
  * either, so its name matches with any suffix.
  */
 export function findKeyPair(
@@ -29,7 +29,9 @@ export function findKeyPair(
   return undefined;
 }
 
-/** `pairs` has the requested names; each pair's properties are named after that, with suffixes. */
+/**
+ * Records the kind of each key pair. `pairs` is keyed by the requested name, without the suffixes of the two halves.
+ */
 export function keyPairsPatch(
   custom: CustomMetadata,
   pairs: ReadonlyMap<PropertyName, KeyPairKind>,
@@ -41,7 +43,7 @@ export function keyPairsPatch(
   );
 }
 
-/** The recipe of the last generated value, so that a rotation keeps the format that readers expect. */
+/** The recipe of the last generated value, so that a rotation keeps the format that the apps expect. */
 export function readRecipe(custom: CustomMetadata, property: PropertyName): Recipe | undefined {
   const stored = readEntries(custom, recipeKey).get(property) ?? '';
   const [kindText, lengthText, alphabetText, ...unknown] = stored.split(':');

@@ -18,13 +18,13 @@ export interface AuthorRequest {
   readonly path: VaultPath;
   readonly write: WriteProgress;
   readonly properties: readonly PropertyName[];
-  /** More to remember about them, given what custom_metadata has now. */
+  /** Returns additional changes to store in the same request, given the current custom_metadata. */
   readonly more?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
 }
 
 /**
- * Records in custom_metadata who had a version written. Safe to repeat. If that fails, returns the reason for
- * the card, and the operation continues: the value is already in Vault.
+ * Records in custom_metadata who requested a version. Safe to repeat. On failure, it returns the reason for the card
+ * instead of throwing, because the value is already in Vault and delivery must continue.
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
@@ -55,7 +55,7 @@ export async function recordAuthor(
   }
 }
 
-/** Records that everything in this cluster has a version. A failure is only logged. */
+/** Records that a version was verified everywhere in this cluster. A failure is only logged. */
 export async function recordProven(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
   path: VaultPath,

@@ -8,12 +8,15 @@ import { entriesPatch, readEntries } from './metadata.ts';
 import type { VersionRecord } from './version-metadata.ts';
 import { readVersionRecords } from './version-metadata.ts';
 
-/** How often a property must be rotated, or with `*` the whole secret, for which any new version counts. */
+/**
+ * Lists how often each key must be rotated. The name `*` means the whole secret, for which any new version counts as
+ * a rotation.
+ */
 const policyKey = 'chatelaine-every';
 
 const rotatedKey = 'chatelaine-rotated';
 
-/** Not a valid name of a property. */
+/** This can't collide with a key, because it is not a valid key name. */
 const wholeSecret = '*';
 
 export const maxDays = 3650;
@@ -25,15 +28,15 @@ export interface RotationPolicy {
   readonly days: number;
   /** The last known rotation, ISO 8601. */
   readonly last: string;
-  /** Who did it, an actor's id; absent if unknown. */
+  /** The ID of the actor who last rotated it; absent if unknown. */
   readonly by?: string;
   /** ISO 8601. */
   readonly due: string;
-  /** If it is rotated by itself: with whose rights, an actor's id. */
+  /** The ID of the actor whose permissions automatic rotation uses; absent if rotation is manual. */
   readonly autoBy?: string | undefined;
 }
 
-/** `90d`, `12w` as days; undefined for anything else. */
+/** Converts `90d` or `12w` to days. Returns undefined for anything else. */
 export function parseDays(text: string): number | undefined {
   const match = /^(\d{1,4})([dw])$/.exec(text);
   const days = Number(match?.[1]) * (match?.[2] === 'w' ? 7 : 1);
@@ -41,8 +44,8 @@ export function parseDays(text: string): number | undefined {
 }
 
 /**
- * Sets the policy of these properties (none: of the whole secret), or removes it if `days` is undefined. `autoBy`: who has
- * them rotated by themselves, an actor's id.
+ * Sets the policy of these keys, or of the whole secret if `properties` is empty. Removes the policy if `days` is
+ * undefined. `autoBy` is the ID of the actor who enables automatic rotation.
  */
 export function rotationPolicyPatch(
   metadata: SecretMetadata,
@@ -76,9 +79,9 @@ export function lastRotationPatch(
 }
 
 /**
- * The recorded rotations. Properties with a policy and without a record get the date that counts for them now:
- * read from the versions each time, it would move as Vault drops old ones, and somebody who rotates a sibling
- * every week would never be reminded.
+ * Returns the recorded rotations, and adds the currently estimated date for each key that has a policy but no record.
+ * If that date were derived from the versions each time, it would advance as Vault drops old versions. A key whose
+ * sibling is rotated every week would then never become due.
  */
 function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>): Map<string, string> {
   const entries = readEntries(metadata.custom, rotatedKey);
@@ -101,7 +104,7 @@ export function readRotationPolicies(metadata: SecretMetadata): readonly Rotatio
     if (days === undefined || last === undefined || Number.isNaN(Date.parse(last.last))) return [];
     const due = new Date(Date.parse(last.last) + days * dayMs).toISOString();
     if (name === wholeSecret) return [{ days, ...last, due }];
-    // Malformed, it is still a policy: only nobody's rights are there to rotate it with.
+    // With a malformed actor ID the policy still applies, but automatic rotation has no permissions to run with.
     const autoBy = /^[UW][A-Z0-9]{2,30}$/.test(by) ? by : undefined;
     return [{ property: name, days, ...last, due, autoBy }];
   });
@@ -122,9 +125,10 @@ function lastRotationOfSecret({
 }
 
 /**
- * As recorded. If nobody is known to have rotated it: the newest version that isn't ours, since it may have
- * changed the property, or else what was recorded with the policy, or the oldest version that Vault still has.
- * So a reminder may come early. It may also come late, if others wrote versions.
+ * Returns a key's recorded rotation, if its author is known. Otherwise, estimates the date. The estimate is the
+ * newest version that the bot didn't write, since that version may have changed the key. It is never earlier than the
+ * date recorded with the policy or, without that date, the oldest version in Vault. A reminder may therefore come
+ * early, or late if others wrote versions.
  */
 function lastRotationOf({ versions, custom }: SecretMetadata, property: string): LastRotation | undefined {
   const recorded = recordedRotation(custom, property);

@@ -1,4 +1,4 @@
-/** Decides which properties of a path a command may write. */
+/** Decides which keys of a path a command may write. */
 
 import type { Call } from '../core/call.ts';
 import { closestMatch } from '../core/closest-match.ts';
@@ -14,9 +14,9 @@ import type { Vault } from '../ports/vault.ts';
 import type { VersionPlanWords } from './rate-limit.ts';
 
 /**
- * The properties of a path that ExternalSecrets refer to by name, so they may be created. Any other name
- * would be a mistake, or would reach readers that nobody approved. `smtp.password` may be read from the JSON
- * in `smtp`: then it isn't a property.
+ * The keys of a path that ExternalSecrets refer to by name. Only these may be created: any other name would be a
+ * mistake, or would reach apps without approval. `smtp.password` is left out if the key `smtp` exists, because it may
+ * be read from the JSON in `smtp`.
  */
 export function propertiesNamedByReaders(
   readers: readonly SyncedSecret[],
@@ -32,8 +32,8 @@ export function propertiesNamedByReaders(
 }
 
 /**
- * The properties that an ExternalSecret reads by name and that Vault lacks, of the first path that lacks any. Throws
- * what reading Vault throws.
+ * Finds the keys that an ExternalSecret reads by name but that are missing from Vault. Stops at the first path with
+ * missing keys. Vault errors propagate.
  */
 export async function findMissingProperties(
   secret: SyncedSecret,
@@ -54,8 +54,8 @@ export async function findMissingProperties(
 }
 
 /**
- * The names that templates use if an ExternalSecret reads the whole path. Some of them may be other literals,
- * so this only confirms a name that somebody requested.
+ * The names used in the templates of ExternalSecrets that extract the whole path. Some may be unrelated string
+ * literals, so use the result only to confirm a name that a user requested.
  */
 export function propertiesUsedByTemplates(
   readers: readonly SyncedSecret[],
@@ -70,9 +70,9 @@ export function propertiesUsedByTemplates(
 interface PropertyChoice {
   readonly secret: Secret;
   readonly properties: readonly PropertyName[];
-  /** Properties that the path has. */
+  /** The keys that exist in the path. */
   readonly existing: readonly PropertyName[];
-  /** Properties that the path doesn't have yet, and that may be written too. */
+  /** Keys that don't exist yet but may also be written. */
   readonly expected?: readonly PropertyName[];
   /** `kv/media/jellyfin` */
   readonly where: string;
@@ -80,8 +80,8 @@ interface PropertyChoice {
 }
 
 /**
- * Returns the named properties; if none were named, the only one that exists or is expected. Throws
- * no-such-property, with all of these as candidates.
+ * Returns the requested keys or, if none were named, the only key that exists or is expected. Otherwise throws
+ * no-such-property, with all existing and expected keys as candidates.
  */
 export function chooseProperties(choice: PropertyChoice): readonly PropertyName[] {
   const { properties, existing, expected = [], secret, words } = choice;

@@ -24,12 +24,12 @@ import { isWriteFinished } from './write.ts';
 /** Milliseconds between two reads of the path's metadata. */
 const pollMs = 5_000;
 
-/** How long other work on the same path may take. */
+/** How long to wait for another operation to release the path's lock. */
 const lockTimeoutMs = 15 * 60_000;
 
 /**
- * Waits, without a lock, for a version that somebody writes with Vault's own program. Once there is one,
- * takes the lock, delivers the version and proves it.
+ * Waits, without holding a lock, for someone to write a version with the Vault CLI. Then takes the lock, delivers the
+ * version and verifies it.
  */
 export const setByHand = defineOperation({
   kind: 'set-by-hand',
@@ -43,9 +43,9 @@ export const setByHand = defineOperation({
 });
 
 /**
- * Ignores versions that other operations of the bot write meanwhile, such as a rotation of a sibling. Those
- * record their versions before they release the lock. The command is updated to follow them, since Vault
- * would refuse it otherwise.
+ * Waits for the person's version. Versions that the bot's other operations write meanwhile, such as a rotation of a
+ * sibling key, are ignored; those operations record their versions before they release the lock. The displayed
+ * command is then updated to the new version number, since its check-and-set would otherwise fail.
  */
 async function wait(context: StepContext<SetByHandState>): Promise<void> {
   if (isWriteFinished(context.state.write)) return;
@@ -68,7 +68,7 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
   }
 }
 
-/** Whoever went back now would take back what was rotated since. */
+/** Restoring now would also undo a rotation that happened in the meantime. */
 function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-conflict',
@@ -90,11 +90,12 @@ function nobodyWrote({ mount, path, before, target, ...state }: SetByHandState):
 }
 
 /**
- * Waits for a version newer than `before`, even while Vault is unavailable. Returns false once `until` has
- * passed. Safe to repeat.
+ * Waits for a version newer than `before`, even while Vault is unavailable. Returns false once `until` has passed.
+ * Safe to repeat.
  *
- * External Secrets may take the version before we see it, and Reloader restart what uses it. So the rollout
- * that counts is the first one after Vault was last seen without the version. The same goes for what databases have seen.
+ * External Secrets may sync the version, and Reloader may restart its workloads, before the bot notices it. The
+ * rollout baselines are therefore taken at the last poll that didn't find the version. The same applies to the Secret
+ * versions that database operators have seen.
  */
 async function awaitVersion(context: StepContext<SetByHandState>): Promise<boolean> {
   const { path, before, until } = context.state;

@@ -17,7 +17,10 @@ export function setCard(state: SetState, status: OperationStatus): Card {
   });
 }
 
-/** The card of `set` while the person writes the value themselves: the command to type, and what was seen. */
+/**
+ * The card of `set` when the person writes the value with the Vault CLI. It shows the command to run, and then the
+ * progress.
+ */
 export function setByHandCard(state: SetByHandState, standing: OperationStatus): Card {
   const { mount, path, before, write, restores } = state;
   const where = `${mount}/${path}`;
@@ -49,7 +52,7 @@ export function setByHandCard(state: SetByHandState, standing: OperationStatus):
   });
 }
 
-/** What a person should know about the command. */
+/** Explains how the command behaves and what it requires. */
 function typingLine(properties: readonly KeyChoice[]): Text {
   return [
     `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes. With HashiCorp’s program it is `,

@@ -9,7 +9,7 @@ import { versionFacts, versionFields } from './version-state.ts';
 export const SetState = z.strictObject({
   ...versionFields,
   properties: z.array(KeyChoice),
-  /** What the person should know about these properties. */
+  /** Warnings about these keys, for the card. */
   warnings: z.array(z.string()),
 });
 
@@ -17,16 +17,16 @@ export type SetState = z.infer<typeof SetState>;
 
 export const setType: OperationType<typeof SetState> = { kind: 'set', state: SetState, facts: versionFacts };
 
-/** The state of `set` while a person writes the value with Vault's own program. */
+/** The state of `set` when a person writes the value with the Vault CLI. */
 export const SetByHandState = z.strictObject({
   ...SetState.shape,
   /** The command that the person has to type. */
   command: z.string(),
-  /** ISO 8601 */
+  /** When to stop waiting, in ISO 8601. */
   until: z.iso.datetime(),
-  /** Key of the lock, which is taken once there is something to do. */
+  /** The lock key. The lock is only taken once a new version appears. */
   lock: z.string(),
-  /** The version that the command brings back, if it undoes later ones. */
+  /** For an undo, the version that the command restores. */
   restores: z.int().optional(),
 });
 

@@ -42,7 +42,10 @@ export interface SetValuesOptions extends Omit<SetContext, 'actor' | 'call' | 's
   readonly operations: Operations;
 }
 
-/** What `secret set` stores until the value is entered. Threat: whoever has a signing key can forge one. */
+/**
+ * The request that `secret set` stores until the value is entered. Threat: anyone with a signing key can forge a
+ * request.
+ */
 export const SetRequest = z.strictObject({
   target: z.string(),
   properties: z.array(PropertyName),
@@ -50,16 +53,16 @@ export const SetRequest = z.strictObject({
   reason: z.string().optional(),
   regenerate: z.literal(true).optional(),
   path: VaultPath,
-  /** Absent unless it was given: older releases reject a request with this field. */
+  /** Absent unless the flag was given, because older releases reject a request with this field. */
   replaceEncryptionKey: z.literal(true).optional(),
 });
 
 export type SetRequest = z.infer<typeof SetRequest>;
 
 /**
- * Handles the values that a person entered for `secret set`: plans again, based on the current version,
- * starts the operation that writes and delivers them, and answers as soon as the write has finished. Checks
- * the right again.
+ * Handles the values that a person entered for `secret set`. It checks the permission again, plans again from the
+ * current version, and starts the operation that writes and delivers the values. It responds as soon as the write has
+ * finished.
  */
 export function handleSetValues(options: SetValuesOptions): ValueHandler {
   const { pendingValues, operations, secretSync, workloads, permissions, vault } = options;

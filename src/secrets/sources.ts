@@ -12,14 +12,14 @@ import { createKeyPairRecipe, generateKeyPair, keyPairKinds, keyPairNames } from
 import type { MetadataPatch } from './metadata.ts';
 import { keyPairsPatch, recipesPatch } from './recipe-metadata.ts';
 
-/** Where the value of a requested property comes from. Stored in journals, so it has no value in it. */
+/** Where the value of a requested key comes from. Journals store this, so it never contains a value. */
 export const ValueSource = z.discriminatedUnion('by', [
   z.strictObject({
     by: z.literal('recipe'),
     name: PropertyName,
     recipe: z.strictObject({ kind: z.enum(valueKinds), length: z.int(), alphabet: z.enum(alphabets) }),
   }),
-  /** Two properties that belong together, see key-pairs.ts. */
+  /** Two keys that belong together; see key-pairs.ts. */
   z.strictObject({
     by: z.literal('pair'),
     name: PropertyName,
@@ -36,13 +36,13 @@ export interface ValueSourceOptions {
   readonly alphabet?: Alphabet | undefined;
   readonly comment?: string | undefined;
   readonly user?: string | undefined;
-  /** Properties that a person enters, whatever the kind of the others. */
+  /** Keys whose values a person enters, regardless of `kind`. */
   readonly typed?: readonly PropertyName[] | undefined;
 }
 
 export type ValueSourceKind = (typeof valueSourceKinds)[number];
 
-/** What a proposal can store, and what fits on a card. */
+/** The most keys that a proposal can store and a card can show. */
 const maxProperties = 50;
 
 /** Throws bad-argument for values that are too easy to guess, and for names that collide. */
@@ -91,7 +91,7 @@ function isKeyPairKind(kind: ValueKind | KeyPairKind): kind is KeyPairKind {
   return keyPairKinds.some((each) => each === kind);
 }
 
-/** In order; a key pair has two. Throws bad-argument if a name is too long for a suffix. */
+/** The names of all keys, in order; a key pair has two. Throws bad-argument if a name is too long for a suffix. */
 export function propertyNames(sources: readonly ValueSource[]): readonly PropertyName[] {
   return sources.flatMap((each) =>
     each.by === 'pair' ? keyPairNames(each.recipe.kind, each.name) : [each.name],
@@ -110,29 +110,32 @@ function tooMany(count: number): ChatelaineError {
 }
 
 export interface NewValues {
-  /** Including public keys. */
+  /** All values, including public keys. */
   readonly values: SecretValues;
-  /** What must not leak to the Git host; public keys may go there. */
+  /** The parts that must not leak to the Git host. Public keys are not included. */
   readonly secretParts: ReadonlyMap<PropertyName, SecretValue>;
-  /** Those that people need next, for the card. */
+  /** The public keys that people need to copy from the card. */
   readonly publicKeys: readonly PublicKey[];
 }
 
 export interface PublicKey {
   readonly name: PropertyName;
   readonly text: string;
-  /** Where it belongs. */
+  /** Tells the user where to install the key. */
   readonly usage: string;
 }
 
-/** Only for kinds whose public key is short. Others have many lines, and nobody copies those from a card. */
+/** Lists only the kinds with a short public key. The others span many lines, and no one copies those from a card. */
 const publicKeyUsages: Partial<Record<KeyPairKind, string>> = {
   ssh: 'goes to the other side: a deploy key of the repository, or authorized_keys of the server',
   age: 'goes to .sops.yaml, or wherever something is encrypted for this key',
   wireguard: 'goes to the configuration of the other peer, as PublicKey',
 };
 
-/** Generates new values on each call, and adds those that a person entered. Throws if one is missing. */
+/**
+ * Generates new values on each call, and adds the values that a person entered. Throws if an entered value is
+ * missing.
+ */
 export async function createValues(
   sources: readonly ValueSource[],
   random: Random,

@@ -7,9 +7,9 @@ import { deliveryFields } from '../delivery/state.ts';
 export const SyncState = z.strictObject({
   target: z.string(),
   ...deliveryFields,
-  /** The versions that count as proven once they run everywhere. */
+  /** The versions to record as verified once every workload has them. */
   versions: z.array(z.strictObject({ path: VaultPath, version: z.int() })),
-  /** Of two that take turns, the one that counts as proven then. */
+  /** For a dual login, the login to record as verified at the same time. */
   login: z
     .strictObject({
       path: VaultPath,
@@ -18,9 +18,9 @@ export const SyncState = z.strictObject({
       operation: z.string().optional(),
     })
     .optional(),
-  /** Workloads whose version nobody knows. */
+  /** Workloads for which the bot can't tell which version they run. */
   unknown: z.array(z.string()),
-  /** Whether the bot can restart any of these, and the actor may have it do so. */
+  /** Whether the bot can restart some of the `unknown` workloads, and the actor has permission to restart those. */
   mayRestart: z.boolean(),
 });
 

@@ -1,4 +1,4 @@
-/** The operation that finishes the delivery of what Vault holds now. */
+/** The operation that finishes delivering the current values in Vault. */
 
 import { isRecoverable } from '../core/interruption.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
@@ -25,7 +25,7 @@ import { syncCard } from './sync-cards.ts';
 import { SyncState } from './sync-state.ts';
 import { databaseUserKey } from './version-metadata.ts';
 
-/** Finds what has to read a secret again, and what has to restart for its newest version. Changes nothing. */
+/** Finds the ExternalSecrets to sync and the workloads to restart for a secret's newest version. Changes nothing. */
 export async function planSync(
   context: PlanContext,
   secret: Secret,
@@ -75,7 +75,8 @@ export async function planSync(
     if (found === undefined) return undefined;
     const lacked = versionFor(found, 'no') ?? versionFor(found, 'unknown');
     if (lacked !== undefined) return lacked.mark;
-    // Whoever has it already is only restarted again under a new mark, which has to go on telling what it has.
+    // A workload that already has the value only restarts again if its annotation changes. The new annotation must
+    // still identify the value.
     const known = firstMark(found.workload);
     const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
     return isMark ? `${known}~${clock.now()}` : undefined;
@@ -106,13 +107,13 @@ function getsNewValues({ reader, workload }: Consumer): boolean {
   return (reader.dynamicRoles ?? reader.generated) !== undefined && keepsPreviousValue(workload);
 }
 
-/** Undefined if every app was seen to have it. */
+/** Returns the active login, or undefined if every app is already verified to use it. */
 function unprovenLogin({ path, active: { key, role }, record }: ActiveLogin): SyncState['login'] {
   const known = record?.key === key ? record : undefined;
   return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
 }
 
-/** The databases that may lack a version that was never seen to run everywhere. */
+/** Lists the database users that may be missing a version that was never verified. */
 async function planDatabases(
   context: PlanContext,
   { readers }: Secret,
@@ -138,8 +139,8 @@ async function planDatabases(
 }
 
 /**
- * Has External Secrets read a secret again, and finishes what a rotation left undone: restarts what still has
- * an older version, and waits for the proof. Safe to repeat.
+ * Forces a sync and finishes an incomplete rotation: restarts the workloads that still have an older version, then
+ * verifies the result. Safe to repeat.
  */
 export const sync = defineOperation({
   kind: 'sync',
@@ -172,7 +173,7 @@ async function recordVerified(context: StepContext<SyncState>): Promise<void> {
     await recordProvenLogin(context, { ...login, operation: login.operation ?? context.id });
 }
 
-/** Checks the right in every namespace where a sync is still to be done. */
+/** Checks the `sync` permission in every namespace that still has an ExternalSecret to sync. */
 function check({ state, permissions, actor }: StepContext<SyncState>): void {
   for (const reader of state.readers.filter(isUnfinished)) {
     permissions.require(actor, 'sync', { namespace: reader.namespace });

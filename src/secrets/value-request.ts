@@ -11,11 +11,11 @@ import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { WriteProgress } from './write.ts';
 
-/** Asks a person for values by a one-time page. */
+/** Asks a person for values through a one-time page. */
 export interface ValueRequests {
   /**
-   * Stores the request for all replicas, and creates the link to its page. The link is a credential: show it
-   * only to that person, and store it nowhere. Not safe to repeat: each call creates another link.
+   * Stores the request where all bot pods can read it, and creates the link to its page. The link is a credential:
+   * show it only to that person, and never store it. Not safe to repeat: each call creates another link.
    */
   ask(request: ValueRequest, call: Call): Promise<ValueLink>;
 }
@@ -24,26 +24,26 @@ export interface ValueRequest {
   /** Selects the handler of the values. */
   readonly kind: string;
   readonly subject: ValueSubject;
-  /** The requested properties, in the order of the page. */
+  /** The requested keys, in the order in which the page shows them. */
   readonly fields: readonly PropertyName[];
   readonly actor: Actor;
-  /** Where the operation that the values start shows its card. */
+  /** Where to show the card of the operation that writes the values. */
   readonly replyTo: ReplyTarget;
   readonly requestId: string;
   /** For the handler. Plain data, never a value. */
   readonly state: Readonly<Record<string, unknown>>;
 }
 
-/** What the page says about the request. */
+/** The description of the request that the page shows. */
 export interface ValueSubject {
   /** `api-key of media/jellyfin` */
   readonly what: string;
   /** `kv/media/jellyfin` */
   readonly where: string;
-  /** git: an encrypted file. Vault by default. */
+  /** The destination: Vault (the default), or an encrypted file in Git. */
   readonly into?: 'vault' | 'git';
   readonly fields: readonly { readonly label: string; readonly value: string }[];
-  /** What the person should know before they enter a value. */
+  /** Warnings to show before the person enters a value. */
   readonly warnings: readonly string[];
 }
 
@@ -51,7 +51,7 @@ export interface ValueLink {
   readonly url: string;
   /** ISO 8601 */
   readonly expires: string;
-  /** The page shows it too. If both are the same, the page is ours. */
+  /** A code that both the card and the page show, so that the person can check that the page is genuine. */
   readonly check: string;
 }
 
@@ -60,26 +60,32 @@ export interface EnteredValues {
   readonly values: SecretValues;
 }
 
-/** How the write went, for the page; the card reports the rest. Must not contain any part of a value. */
+/**
+ * The outcome of the write, as the page shows it; the card reports the delivery. Must not contain any part of a
+ * value.
+ */
 export interface ValueOutcome {
-  /** unknown: it may have been written, or not. */
+  /** unknown: the value may or may not have been written. */
   readonly state: 'written' | 'refused' | 'unknown';
   readonly title: string;
   readonly lines: readonly string[];
 }
 
-/** Handles the values of one kind of request, at most once for each. The page shows its coded errors. */
+/**
+ * Handles the values for one kind of request, at most once per request. If it throws a `ChatelaineError`, the page
+ * shows that error.
+ */
 export type ValueHandler = (entered: EnteredValues, call: Call) => Promise<ValueOutcome>;
 
 /**
- * The id of the operation that writes what was entered. The request's own id is taken: its journal ended with
- * the link, and is kept so that the same request doesn't run twice.
+ * The ID of the operation that writes the entered values. The request's own ID is already in use: its journal
+ * finished when the link was created, and is kept so that the same request doesn't run twice.
  */
 export function writingId({ requestId }: Pick<ValueRequest, 'requestId'>): string {
   return `${requestId}b`;
 }
 
-/** Only for the person who is asked. */
+/** The card with the one-time link. Show it only to the person who is asked for the value. */
 export function valueLinkCard(subject: ValueSubject, { url, expires, check }: ValueLink): Card {
   return {
     state: 'info',
@@ -121,8 +127,8 @@ interface PendingEntry {
 }
 
 /**
- * Entered values that an operation hasn't written yet, by the operation's id. They exist only in this
- * process: a replica that takes over the operation finds none, and reports that.
+ * Holds entered values, by operation ID, until the operation has written them. They exist only in this process: a bot
+ * pod that takes over the operation finds no values, and reports that.
  */
 export class PendingValues {
   readonly #entries = new Map<string, PendingEntry>();
@@ -147,7 +153,7 @@ export class PendingValues {
   }
 }
 
-/** A request whose values were entered, for the page. */
+/** A request whose values were entered, with the names that the page needs to report the outcome. */
 export interface AnsweredRequest {
   /** `api-key of media/jellyfin` */
   readonly subject: string;
@@ -156,7 +162,7 @@ export interface AnsweredRequest {
   readonly request: ValueRequest;
 }
 
-/** What the page says once the write has finished. */
+/** The page's outcome once the write has finished. */
 export function outcomeOfWrite(result: WriteResult, answered: AnsweredRequest): ValueOutcome {
   if (result.state === 'refused') return refusedOutcome(result.fault);
   return result.state === 'unknown'
@@ -164,7 +170,7 @@ export function outcomeOfWrite(result: WriteResult, answered: AnsweredRequest): 
     : writtenOutcome(`${answered.subject} was written as v${result.version}`, answered);
 }
 
-/** What the page says if the operation ended without a write, or another replica runs it. */
+/** The page's outcome if the operation ended without a write, or runs in another bot pod. */
 export function outcomeOfCard(card: Card | undefined, answered: AnsweredRequest): ValueOutcome {
   if (card?.state !== 'failure') return unknownOutcome(answered);
   return { state: 'refused', title: plainText(card.title), lines: (card.lines ?? []).map(plainText) };
@@ -189,7 +195,7 @@ function followUpLine({ replyTo }: ValueRequest): string {
     : 'The rest goes on by itself: /secret status shows how far it came.';
 }
 
-/** Rethrows errors without a code. */
+/** The page's outcome for a `ChatelaineError`. Any other error is rethrown. */
 export function refusedOutcome(error: unknown): ValueOutcome {
   if (!isKnownError(error)) throw error;
   const { wrong, state, next }: ChatelaineError = error;

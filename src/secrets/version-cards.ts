@@ -15,7 +15,7 @@ import type { OperationStatus } from '../engine/operation.ts';
 import type { VersionState } from './version-state.ts';
 import { describeProperties, describeSubject } from './version-state.ts';
 
-/** What differs between the operations that write a version. */
+/** The wording that differs between the operations that write a version. */
 export interface VersionWords {
   /** `Rotating` */
   readonly doing: string;
@@ -25,11 +25,14 @@ export interface VersionWords {
   readonly retryVerb: string;
   /** Where the value comes from: `generated: a password of 32 characters`. */
   readonly value: string;
-  /** Replaces the write's step, if somebody else writes. */
+  /** Replaces the write step if someone other than the bot writes the version. */
   readonly write?: Step;
-  /** Whether no warning is needed that somebody else may have written it. Default: if Vault answered us. */
+  /**
+   * Suppresses the warning that someone else may have written the version. By default, the warning appears if Vault's
+   * response was lost.
+   */
   readonly isWriterKnown?: boolean;
-  /** What the person should know, before and after. */
+  /** Notes to show both during and after the operation. */
   readonly lines?: readonly Text[];
 }
 
@@ -76,7 +79,7 @@ function detailsOf(
   ];
 }
 
-/** How it goes, for who sees that a database is part of it. */
+/** Explains the order of events if a database has to apply the new password. */
 function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Text[] {
   const [first] = databaseUsers;
   if (first === undefined) return [];
@@ -112,7 +115,7 @@ function versionName({ write, before }: VersionState): string {
   return `v${write.version ?? before + 1}`;
 }
 
-/** What matters most after an error is whether Vault has a new version. */
+/** Describes a stopped operation. After an error, the most important fact is whether Vault has a new version. */
 function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords): Conclusion {
   const subject = describeSubject(state);
   const status = { label: 'Status', command: `secret status ${state.target}` };
@@ -145,7 +148,7 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
   };
 }
 
-/** What a stop left undone after the write. */
+/** Names the part of the delivery that was incomplete when the operation stopped. */
 function missingDelivery({ readers, consumers }: VersionState): string {
   const updated = readers.filter(isUpToDate).length;
   if (updated < readers.length) return updated === 0 ? 'not delivered' : 'not delivered everywhere';

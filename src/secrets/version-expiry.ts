@@ -1,4 +1,4 @@
-/* Tells users that Vault's `delete_version_after` setting will delete the newest version of a secret. */
+/** Tells users that Vault's `delete_version_after` setting will delete the newest version of a secret. */
 
 import type { Text } from '../core/card.ts';
 import { describeDuration } from '../core/time.ts';

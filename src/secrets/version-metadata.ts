@@ -7,8 +7,8 @@ import type { CustomMetadata, MetadataPatch } from './metadata.ts';
 import { entriesPatch, readEntries, readList, splitEntry } from './metadata.ts';
 
 /**
- * KV v2 versions have no author. So custom_metadata records who wrote the latest versions, and which version
- * was the last to be proven in the cluster.
+ * KV v2 versions have no author, so custom_metadata records who wrote the latest versions. It also records the last
+ * version that was verified in the cluster.
  */
 export interface VersionRecord {
   readonly version: number;
@@ -23,7 +23,7 @@ const versionKey = 'chatelaine-versions';
 
 const provenKey = 'chatelaine-proven';
 
-/** Enough to enforce any limit of rotations a day; about 2.5 KB of custom_metadata. */
+/** Enough to enforce any daily rotation limit; about 2.5 KB of custom_metadata. */
 export const maxVersionRecords = 50;
 
 /** Newest first. */
@@ -38,7 +38,10 @@ export function readVersionRecords(custom: CustomMetadata): readonly VersionReco
   return records.toSorted((a, b) => b.version - a.version);
 }
 
-/** Adds a record and drops the oldest. Another operation's record of the version stays. Safe to repeat. */
+/**
+ * Adds a record and drops the oldest. Changes nothing if another operation has already recorded this version. Safe to
+ * repeat.
+ */
 export function versionRecordPatch(custom: CustomMetadata, record: VersionRecord): MetadataPatch {
   const known = readVersionRecords(custom);
   if (known.some(({ version, operation }) => version === record.version && operation !== record.operation))
@@ -74,7 +77,7 @@ function formatRecord({ actor, operation, at }: VersionRecord): string {
   return `${actor.replace(/[^\w?-]/g, '_')}|${operation}|${at}`;
 }
 
-/** The last version that was seen live in every reader. */
+/** The last version that was verified in every ExternalSecret. */
 export function readProvenVersion(custom: CustomMetadata): number | undefined {
   const version = /^v(\d{1,9})$/.exec(custom[provenKey] ?? '')?.[1];
   return version === undefined ? undefined : Number(version);
@@ -82,7 +85,7 @@ export function readProvenVersion(custom: CustomMetadata): number | undefined {
 
 const provenBeforeKey = 'chatelaine-proven-before';
 
-/** The one that was proven before the last: where an undo leads. */
+/** The verified version before the last one. An undo restores it. */
 export function readProvenBefore(custom: CustomMetadata): number | undefined {
   const version = /^v(\d{1,9})$/.exec(custom[provenBeforeKey] ?? '')?.[1];
   return version === undefined ? undefined : Number(version);
@@ -95,16 +98,21 @@ export function provenVersionPatch(version: number, before?: number): Record<str
   };
 }
 
-/** The version of its Secret that a database's user had before the last write, so that a later sync can tell. */
+/**
+ * Lists, for each database user, the version that its Secret had before the last write. A later sync uses it to tell
+ * whether the database has applied the new password.
+ */
 const databasesKey = 'chatelaine-databases';
 
-/** An entry's name: short, since custom_metadata has little room. */
+/** The name of a database user's entry. It is a short hash, because custom_metadata has little room. */
 export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserName): string {
   const text = JSON.stringify([kind, namespace, name, user]);
   return createHash('sha256').update(text).digest('hex').slice(0, 16);
 }
 
-/** None if they were noted with another version. */
+/**
+ * The recorded Secret versions, by `databaseUserKey`. Entries that were recorded for another KV version are ignored.
+ */
 export function readSeenSecrets(custom: CustomMetadata, version: number): ReadonlyMap<string, string> {
   const prefix = `v${version}|`;
   const noted = [...readEntries(custom, databasesKey)].filter(([, text]) => text.startsWith(prefix));

@@ -25,7 +25,7 @@ export interface VersionState extends DeliveryState {
   readonly unrecorded?: string | undefined;
 }
 
-/** The schema of `VersionState`. No value, and nothing that a value could be derived from. */
+/** The schema of `VersionState`. It contains no value, and nothing from which a value could be derived. */
 export const versionFields = {
   /** `media/jellyfin` */
   target: z.string(),
@@ -37,11 +37,11 @@ export const versionFields = {
   before: z.int(),
   write: WriteProgress,
   ...deliveryFields,
-  /** The last version that was proven before. */
+  /** The last verified version when the operation was planned. */
   lastProvenVersion: z.int().optional(),
-  /** Whether custom_metadata says who wrote this version. */
+  /** Whether the author of this version is recorded in custom_metadata. */
   recorded: z.boolean().optional(),
-  /** Why custom_metadata doesn't say who wrote it, for the card. */
+  /** The reason why the author could not be recorded, for the card. */
   unrecorded: z.string().optional(),
 };
 
@@ -58,7 +58,7 @@ export function describeProperties({ properties }: Pick<VersionState, 'propertie
   );
 }
 
-/** For freezes. */
+/** Everything that the operation changes, so that it can be checked against freezes. */
 export function touchedByVersion(state: VersionState): Touched {
   return [...touchedByDelivery(state), state.path];
 }

@@ -21,7 +21,7 @@ export function versionSteps<State extends VersionState>(
   });
 }
 
-/** Writes the version that such an operation is about; see `writeValues`. */
+/** Writes the version that the operation's state describes; see `writeValues`. */
 export function writeVersion(
   context: StepContext<VersionState>,
   values: SecretValues | undefined,

@@ -14,8 +14,8 @@ import type { KeyChoice } from './nested-keys.ts';
 import { isNestedKey, nestValues } from './nested-keys.ts';
 
 /**
- * intended: a request may have been sent, and may have succeeded. unknown: there is a new version, and we
- * don't know whether it is ours.
+ * The progress of a write. intended: a request may have been sent, and may have succeeded. unknown: a new version
+ * exists, but someone else may have written it.
  */
 export const WriteProgress = z.strictObject({
   state: z.enum(['waiting', 'intended', 'written', 'unknown']),
@@ -31,20 +31,19 @@ export function isWriteFinished({ state }: WriteProgress): boolean {
 }
 
 export interface WriteOptions {
-  /** `media/jellyfin`, for people. */
+  /** The secret's name in messages, such as `media/jellyfin`. */
   readonly target: string;
   readonly path: VaultPath;
   /**
-   * The version that this change was planned on, 0 for a path without any: after a newer one nothing is
-   * written. Absent for new properties: they are added to whatever is there, unless somebody else has written
-   * them.
+   * The version on which this change was planned, or 0 for a new path. Nothing is written if a newer version exists.
+   * Absent when adding new keys: they are added to the current version, unless someone else has already written them.
    */
   readonly expected?: number;
-  /** Says which of the values are nested. By default all are top-level keys. */
+  /** Identifies the nested keys among the values. By default all keys are top-level. */
   readonly keys?: readonly KeyChoice[];
-  /** How long Vault may be unavailable before anything is sent. By default as long as an election takes. */
+  /** How long Vault may be unavailable before anything is sent. Default: the duration of a Vault leader election. */
   readonly patienceMs?: number;
-  /** Further changes of the state, saved together with the outcome. */
+  /** Returns additional state changes, which are saved together with the outcome. */
   readonly withOutcome?: (outcome: Outcome) => object;
 }
 
@@ -55,14 +54,14 @@ type WriteContext = Pick<
 >;
 
 /**
- * Writes values to Vault as one new version. Uses check-and-set, so that nobody else's write is lost, and
- * PATCH, so that the path's other properties are never read. The values are in no journal: after a crash this
- * runs again with newly generated ones, or with none (undefined) if a person had entered them.
+ * Writes values to Vault as one new version. Uses check-and-set, so that no one else's write is lost, and PATCH, so
+ * that the path's other keys are never read. Journals never contain values. After a crash, this function runs again
+ * with newly generated values, or with undefined if a person had entered them.
  *
- * A version that appears while an answer is lost, or while a replica dies, may be ours or somebody else's: KV
- * v2 stores no author, and we can't read values to compare them. With `expected`, that version is left as it
- * is, and its author is reported as unknown, never guessed: no request makes two versions. New properties are
- * written once more, so that what goes live is what was approved.
+ * If a response is lost or a bot pod dies, a version that appears may be the bot's or someone else's: KV v2 stores no
+ * author, and the bot can't read values to compare them. With `expected`, that version is left as it is and its
+ * author is reported as unknown, never guessed, so one user request never creates two versions. Without `expected`,
+ * the new keys are written again, so that the values that go live are the approved ones.
  */
 export async function writeValues(
   context: WriteContext,
@@ -85,9 +84,9 @@ function progressOf({ state }: WriteContext): WriteProgress {
 }
 
 /**
- * How many requests to send while their answers are lost. Check-and-set ensures that only one can succeed.
- * The pauses between them double, and add up to the length of an election, or to eight minutes with more
- * patience: standbys may answer every read meanwhile, so that only the writes fail.
+ * The number of requests to send while responses are lost. Check-and-set ensures that only one can succeed. The
+ * pauses between requests double. They add up to the duration of an election, or to eight minutes if `timeoutMs` is
+ * set: standby nodes may answer every read during an outage, so that only the writes fail.
  */
 function maxRequests({ patienceMs }: WriteOptions): number {
   return patienceMs === undefined ? 5 : 10;
@@ -100,7 +99,7 @@ interface Outcome {
   readonly version: number;
 }
 
-/** Returns undefined if it has to be tried again. */
+/** Makes one attempt. Returns undefined if the write must be retried. */
 async function tryToWrite(
   context: WriteContext,
   values: SecretValues | undefined,
@@ -119,13 +118,16 @@ async function tryToWrite(
   return send(context, values, options, newest);
 }
 
-/** A lost answer may mean that an election is under way. */
+/** Backs off before a retry, because a lost response may mean that a leader election is in progress. */
 async function pauseBefore(context: WriteContext, requests: number): Promise<void> {
   if (requests === 0 || progressOf(context).state !== 'intended') return;
   await context.clock.sleep(backoff({ initialMs: initialPauseMs }, requests - 1), context.call.signal);
 }
 
-/** Returns undefined if no answer came, or if somebody else wrote something besides what we add. */
+/**
+ * Sends the write. Returns undefined if the response was lost, or after a version conflict that the next attempt can
+ * resolve.
+ */
 async function send(
   context: WriteContext,
   values: SecretValues,
@@ -134,7 +136,7 @@ async function send(
 ): Promise<Outcome | undefined> {
   const { vault, call } = context;
   const mayBeWritten = progressOf(context).state === 'intended';
-  // The intent is saved before the write. Once it is saved, we know that no other replica has taken over.
+  // Save the intent before writing. A successful save also confirms that no other bot pod has taken over.
   await context.save({ write: { state: 'intended' } });
   const write = (): Promise<{ readonly version: number }> =>
     newest === 0
@@ -155,7 +157,10 @@ async function send(
   }
 }
 
-/** Without an answer, people would have to find out by themselves whether there is a new version. */
+/**
+ * How long to wait for Vault after a write with an unknown outcome. It is long because giving up leaves people to
+ * check for a new version themselves.
+ */
 const unsurePatienceMs = 10 * 60_000;
 
 /** The newest version; 0 for a path that has none. */
@@ -175,7 +180,7 @@ async function readNewest(
   }
 }
 
-/** Throws vault-conflict if somebody else has written one of these properties. */
+/** Throws vault-conflict if someone else has already written one of these keys. */
 async function assertNew(
   context: WriteContext,
   { path, patienceMs, target }: WriteOptions,

@@ -7,7 +7,7 @@ import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { PlanContext } from './context.ts';
 
-/** Whether the admission policy is in force for ExternalSecrets, and for the kinds of these workloads. */
+/** Fetches the admission policy's status for ExternalSecrets and for the kinds of these workloads. */
 export async function fetchPolicyStatuses(
   { cluster, call }: Pick<PlanContext, 'cluster' | 'call'>,
   consumers: readonly Consumer[],
@@ -25,7 +25,10 @@ export function isGuarded(kind: WorkloadKind): kind is WorkloadKind & GuardedKin
   return kind !== 'CronJob' && reconcilerOf(kind)?.updates !== 'on-change';
 }
 
-/** Why nothing may be changed. A transient problem doesn't count: it is checked again before the change. */
+/**
+ * Returns why the policy status forbids changes, or undefined. A transient problem is ignored, because the policy is
+ * checked again before each change.
+ */
 export function policyProblem(status: PolicyStatus): string | undefined {
   return status.state === 'enforced' || ('isTransient' in status && status.isTransient)
     ? undefined

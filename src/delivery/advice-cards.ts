@@ -6,7 +6,7 @@ import { partitionByAction } from './cards.ts';
 import type { ConsumerProgress, DeliveryState } from './state.ts';
 import { isUnfinished, isUpToDate } from './state.ts';
 
-/** What a person can do; each step says what is wrong with it. */
+/** Lists what the user can do next. The card's steps already explain each problem. */
 export function nextLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some((each) => each.state === 'failed' || each.state === 'late');
@@ -39,7 +39,7 @@ export function nextLines(state: DeliveryState, target: string, isFrozen = false
   ];
 }
 
-/** Explains how to update an object that the bot can only read. Empty for other kinds. */
+/** Explains how to update an object that the bot has read-only access to. Returns no lines for other kinds. */
 function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
   const reconciler = reconcilerOf(consumer.kind);
   if (reconciler?.manualUpdate === undefined) return [];
@@ -55,7 +55,7 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
   ];
 }
 
-/** Whether another sync could help. What was skipped for a reason would only be skipped again. */
+/** Whether another sync could help. Skipped items don't count, because they would be skipped again. */
 export function canSync({ readers, databaseUsers, consumers }: DeliveryState): boolean {
   return (
     databaseUsers.some(({ state }) => state === 'late' || state === 'failed') ||

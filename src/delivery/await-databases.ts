@@ -15,7 +15,11 @@ const noSecretSeen = 'none';
 /** How long an unreachable API server may delay the write. */
 const lookMs = 20_000;
 
-/** Without it nothing is written: nobody could tell when the database has the new password. `anew`: those noted before, too. */
+/**
+ * Records the version of its Secret that each database operator has seen. This must succeed before the write: without
+ * it, the bot can't tell when a database has the new password. By default, a version that is already recorded is
+ * kept.
+ */
 export async function noteSeenSecrets(
   context: StepContext<DatabasesState>,
   anew: 'anew' | 'missing' = 'missing',
@@ -33,8 +37,9 @@ export async function noteSeenSecrets(
 }
 
 /**
- * Waits until the databases have the new password: an app that restarts earlier couldn't log in. Safe to repeat: the
- * operators set it by themselves. `updated`: the readers whose Secrets have it.
+ * Waits until the databases have the new password, because an app that restarts earlier couldn't log in. Safe to
+ * repeat: the operators set the password, and the bot only watches. `updated` names the ExternalSecrets that have
+ * synced the new password.
  */
 export async function awaitDatabases(
   context: StepContext<DatabasesState>,
@@ -60,7 +65,10 @@ export async function awaitDatabases(
   );
 }
 
-/** The operators were seen to notice a changed Secret within a tenth of a second. */
+/**
+ * How long to wait for an operator that may have set the password already. In measurements, operators noticed a
+ * changed Secret within 0.1 seconds.
+ */
 const unchangedMs = 5_000;
 
 async function awaitPassword(
@@ -84,7 +92,7 @@ function maybeSetBefore({ operator }: DatabaseUserProgress): Pick<DatabaseUserPr
   return { state: 'unprovable', why: `${operator} saw no new password, so it may have been set before` };
 }
 
-/** Whether pods that start now can log in, as far as can be told. */
+/** Whether pods that start now can log in to their databases, as far as the bot can tell. */
 export function canLogIn({ databaseUsers }: Pick<DatabasesState, 'databaseUsers'>): boolean {
   return databaseUsers.every(({ state }) => state === 'set' || state === 'unprovable');
 }

@@ -7,7 +7,7 @@ import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
 import { formatWorkload } from './state.ts';
 
-/** ` media/jellyfin was restarted.` */
+/** Returns a sentence with a leading space, such as ` media/jellyfin was restarted.` */
 export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'>): string {
   const done = consumers.filter(({ by, state }) => by !== 'nobody' && state === 'ready');
   const { restarted, reconciled } = partitionByAction(done);
@@ -23,7 +23,7 @@ export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'read
 
 type Consumers = readonly ConsumerProgress[];
 
-/** Pods restart; Flux reconciles what it has filled a value into. */
+/** Separates workloads whose pods restart from objects that a deployer, such as Flux, reconciles with the new value. */
 export function partitionByAction(consumers: Consumers): {
   readonly restarted: Consumers;
   readonly reconciled: Consumers;
@@ -34,19 +34,22 @@ export function partitionByAction(consumers: Consumers): {
   };
 }
 
-/** Names the deployers that reconcile these consumers: `Flux`. */
+/** Names the deployers that reconcile these consumers, such as `Flux`. */
 export function nameDeployers(consumers: Consumers): string {
   return [...new Set(consumers.flatMap(({ kind }) => reconcilerOf(kind)?.deployer ?? []))].join(' and ');
 }
 
-/** `Deployment media/sonarr and Deployment media/radarr`, `5 workloads`, `40 Kustomizations`. */
+/**
+ * Names or counts the consumers: `Deployment media/sonarr and Deployment media/radarr`, `5 workloads` or `40
+ * Kustomizations`.
+ */
 export function nameWorkloads(consumers: Consumers): string {
   const [kind, another] = new Set(consumers.map((each) => each.kind));
   const isOneReconciledKind = kind !== undefined && another === undefined && isReconciled(kind);
   return nameOrCount(consumers.map(formatWorkload), isOneReconciledKind ? kind : 'workload');
 }
 
-/** Who is concerned by a new value, for whoever is about to enter it. */
+/** Lists the ExternalSecrets and workloads that a new value affects, for the user who is about to enter it. */
 export function touchedFields(
   readers: readonly ReaderProgress[],
   consumers: readonly ConsumerProgress[],

@@ -1,4 +1,4 @@
-/** What planning a delivery needs from the request. */
+/** The part of the request context that is needed to plan a delivery. */
 
 import type { RequestContext } from '../engine/operation.ts';
 

@@ -12,7 +12,10 @@ import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { DatabaseSide } from './databases.ts';
 
-/** Throws not-rotatable, with what to do instead, if `locksOut` is true for one of the properties. `existing`: what Vault has. */
+/**
+ * Throws not-rotatable, with advice, if a generated value for one of the keys would lock apps out (see `locksOut`).
+ * `existing` lists the keys that already have a value in Vault.
+ */
 export function assertNotLockedOut(
   target: string,
   { users, atStart }: DatabaseSide,
@@ -51,7 +54,8 @@ export function assertNotLockedOut(
       say`Change it in PostgreSQL first, then enter it: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
-  // The first value is what a new database waits for. Another one locks out mariadb-operator, too, if it is root's.
+  // A first value is allowed, because a new database is waiting for it. Replacing the root password would lock out
+  // mariadb-operator as well as the apps.
   const once = atStart.takenOnce.find((name) => existing.includes(name));
   if (once !== undefined) {
     throw refuse(
@@ -61,7 +65,10 @@ export function assertNotLockedOut(
   }
 }
 
-/** Throws bad-value: the init container writes the value between quotes, so the app would no longer start. */
+/**
+ * Throws bad-argument if a password contains a single quote. The app's init container puts the password between
+ * single quotes, so the app would no longer start.
+ */
 export function assertNoQuotes(target: string, { atStart }: DatabaseSide, values: SecretValues): void {
   const quoted = atStart.ofApps.find((name) => values.get(name)?.includes("'") === true);
   if (quoted === undefined) return;
@@ -78,7 +85,7 @@ interface Left extends ObjectName {
   readonly why?: string | undefined;
 }
 
-/** Who would go on with a password that its database no longer takes. */
+/** The parts of a delivery plan that show whether anything would keep the old password. */
 interface Delivery {
   readonly readers: readonly (Left & { readonly state: string })[];
   readonly consumers: readonly (Left & {
@@ -88,8 +95,8 @@ interface Delivery {
 }
 
 /**
- * Throws not-rotatable if an ExternalSecret or an operator fails already: then only one of the app and its database would get
- * the new password.
+ * Throws not-rotatable if an ExternalSecret or a database operator is already failing. The new password would then
+ * reach either the app or its database, but not both.
  */
 export function assertNoneFails(
   target: string,
@@ -118,7 +125,10 @@ export function assertNoneFails(
   });
 }
 
-/** Throws not-rotatable if somebody would keep the old password, which the database refuses from then on. */
+/**
+ * Throws not-rotatable if an ExternalSecret or a workload would keep the old password, which the database will
+ * reject.
+ */
 export function assertAllFollow(
   { doing, target }: { readonly doing: string; readonly target: string },
   { readers, consumers }: Delivery,
@@ -132,7 +142,7 @@ export function assertAllFollow(
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${doing} ${target}`,
-    // A workload may be the database itself.
+    // The workload may be the database itself, so its message doesn't say which side rejects the login.
     wrong: `${name} would keep the old password, ${consumer === left ? 'so logins would fail' : 'which the database then refuses'}: ${left.why ?? 'it can’t be updated'}`,
     state: 'Nothing changed.',
     next: nextFor(target, consumer === left ? consumer.kind : undefined),

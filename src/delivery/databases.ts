@@ -1,4 +1,4 @@
-/** Finds the databases that have a changed value as a password. */
+/** Finds the databases that use a changed value as a password. */
 
 import type { Call } from '../core/call.ts';
 import type { PropertyName } from '../core/names.ts';
@@ -8,21 +8,24 @@ import type { DatabaseUser, PasswordsSetAtStart, ValueChange } from '../ports/da
 import type { SecretSync } from '../ports/secret-sync.ts';
 import { DatabaseUserProgress } from './state.ts';
 
-/** What databases have to do with these properties. */
+/** How databases use the changed keys. */
 export interface DatabaseSide extends Carriers {
-  /** Those that are trusted to bring new values to their databases. */
+  /** The same information, limited to the ExternalSecrets that are trusted to pass a new value to a database. */
   readonly carriers: Carriers;
 }
 
 interface Carriers {
-  /** Whose passwords or names the properties are, where an operator sets them. */
+  /** The operator-managed database users whose password or username is one of the keys. */
   readonly users: readonly DatabaseUser[];
   readonly atStart: PasswordsSetAtStart;
 }
 
 /**
- * Threat: somebody who may write to one namespace declares a database there for a path that others read, and the next rotation
- * locks those out. So with readers in several namespaces, only those that Flux applied from Git are trusted.
+ * Returns the ExternalSecrets that are trusted to pass a new value to a database.
+ *
+ * Threat: someone with write access to one namespace declares a database there for a path that other namespaces read,
+ * and the next rotation locks their apps out. So if several namespaces read the path, only ExternalSecrets that Flux
+ * applied from Git are trusted.
  */
 export function readersForDatabases(
   secretSync: Pick<SecretSync, 'readersOf' | 'sourceNamespaces'>,
@@ -32,7 +35,10 @@ export function readersForDatabases(
   return readers.filter((reader) => namespaces.size === 1 || secretSync.sourceNamespaces(reader).length > 0);
 }
 
-/** Any reader can be a reason to refuse; only the trusted ones carry a value. */
+/**
+ * Finds the databases that use the changed keys. Any ExternalSecret can cause a refusal, but only trusted ones count
+ * as setting the password.
+ */
 export async function findDatabaseSide(
   { secretSync, databases }: Pick<Ports, 'secretSync' | 'databases'>,
   change: ValueChange,
@@ -50,7 +56,7 @@ export async function findDatabaseSide(
   return { ...all, carriers: trusted.length === change.readers.length ? all : await find(trusted) };
 }
 
-/** Whether something sets a new value of the property in its database. */
+/** Whether a new value for this key also gets set in its database. */
 export function isSetInDatabase(
   name: PropertyName,
   { carriers: { users, atStart } }: Pick<DatabaseSide, 'carriers'>,
@@ -62,7 +68,7 @@ export function isSetInDatabase(
   );
 }
 
-/** Whether a new value of our own making would lock apps out, wherever else the property is. */
+/** Whether a generated value for this key would lock apps out, regardless of the key's declared location. */
 export function locksOut(name: PropertyName, { users, atStart }: DatabaseSide): boolean {
   return (
     [...atStart.byHand, ...atStart.ofSuperuser, ...atStart.takenOnce].includes(name) ||
@@ -74,8 +80,9 @@ export function locksOut(name: PropertyName, { users, atStart }: DatabaseSide): 
 }
 
 /**
- * Those whose operator wouldn't notice, or fails already, are listed, too, as skipped, and hold up the restarts; but not if
- * somebody asks for these: then the database has the password.
+ * Plans the database users to wait for. If an operator wouldn't notice the change or is already failing, its user is
+ * listed as skipped, which blocks the restarts. With `--restart` that user is left out, because the requester asserts
+ * that the database has the password.
  */
 export function planDatabaseUsers(
   { carriers }: Pick<DatabaseSide, 'carriers'>,

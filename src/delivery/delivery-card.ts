@@ -20,12 +20,12 @@ export interface DeliveryWording {
   readonly working: Pick<Card, 'title' | 'lines'>;
   /** The steps that come before the sync. */
   readonly writeSteps?: readonly Step[];
-  /** What each ExternalSecret should get, such as `v8` or `the new password`. */
+  /** Describes the value that each ExternalSecret should get, such as `v8` or `the new password`. */
   readonly newValue: string;
   /** Completes "still has the old …", such as `api-key` or `password`. */
   readonly noun: string;
   readonly details?: readonly Text[];
-  /** Whether the operation ended before it changed anything. Its last card then lists no steps. */
+  /** Whether the operation ended before it changed anything. If so, its final card lists no steps. */
   readonly isUnchanged?: boolean;
   /** If present, this is the conclusion, whatever the state of the delivery. */
   readonly failure: Conclusion | undefined;
@@ -36,11 +36,11 @@ export interface DeliveryWording {
 
 /** The wording for a value that exists but has not reached everything. */
 interface IncompleteWording {
-  /** The first line, given the reason as one or more sentences. */
+  /** Builds the first line from the reason, which is one or more sentences. */
   explain(reason: string): string;
   /** The title if an error stopped the operation and no ExternalSecret, database or workload has a problem. */
   readonly stoppedTitle?: string;
-  /** These follow the advice and the sync button. */
+  /** Extra lines and buttons, shown after the advice and the sync button. */
   readonly lines?: readonly Text[];
   readonly actions?: readonly Action[];
   /** Labels the button "Sync" even if a freeze stopped the operation. */
@@ -94,7 +94,7 @@ function stopProblem(
   return { title: stoppedTitle ?? `${target} was only partly synced`, why: sentence(error.wrong) };
 }
 
-/** The detail with the reason that the user gave, if any. */
+/** Returns a detail line with the reason that the user gave, if any. */
 export function reasonLines({ reason }: { readonly reason?: string | undefined }): readonly Text[] {
   return reason === undefined ? [] : [`Reason: ${reason}`];
 }

@@ -43,7 +43,7 @@ export function deliverySteps<State extends DeliveryState>(
     await restartConsumers(context);
   };
 
-  // A value that nothing reads is never verified: there is no evidence that it works.
+  // A value that no ExternalSecret reads is never verified, because there is no evidence that it works.
   const verify: Work<State> = async (context) => {
     if (context.state.readers.length > 0 && runsEverywhere(context.state)) await onVerified?.(context);
   };

@@ -16,12 +16,18 @@ import { planConsumers } from './restart-decision.ts';
 import type { DeliveryState, ReaderProgress } from './state.ts';
 
 export interface DeliveryRules extends RestartRules {
-  /** ExternalSecrets in other namespaces are listed as skipped. By default, all may be synced. */
+  /**
+   * Whether ExternalSecrets in this namespace may be synced. If not, they are listed as skipped. By default, all may
+   * be synced.
+   */
   readonly maySync?: (namespace: Namespace) => boolean;
 }
 
 export interface DeliveryRequest extends DeliveryRules, RegenerationRequest {
-  /** Throws if the operation must refuse this plan. It runs first, so that nobody confirms a plan that is then refused. */
+  /**
+   * Throws if the operation must refuse this plan. It runs before the check for generated values, so that the user
+   * never confirms a plan that is then refused.
+   */
   readonly assertAcceptable?: (plan: DeliveryState) => void;
 }
 
@@ -36,7 +42,10 @@ export async function planDelivery(
   return { ...plan, readers: confirmRegeneration(context, plan.readers, request) };
 }
 
-/** What a delivery would do. The result must not be run: nobody has confirmed the loss of generated values. */
+/**
+ * Returns what a delivery would do. The result must not be run, because the user has not confirmed the loss of
+ * generated values.
+ */
 export async function previewDelivery(
   context: PlanContext,
   { readers, consumers, databases, updateBlockerOf }: Recipients,

@@ -16,8 +16,9 @@ export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): Rol
 const ticketTimeoutMs = 20_000;
 
 /**
- * Records what could not be told from the change afterwards: how every workload is now that Reloader will restart, or Flux
- * will reconcile, and the version of the Secret that each database has. Must run before a Secret changes; safe to repeat.
+ * Records the baselines that are needed to detect the change later: the state of each workload that Reloader will
+ * restart or Flux will reconcile, and the Secret version that each database operator has seen. Must run before a
+ * Secret changes. Safe to repeat.
  */
 export async function prepareDelivery(context: StepContext<DeliveryState>): Promise<void> {
   if (context.state.databaseUsers.some(({ before }) => before === undefined))
@@ -28,14 +29,14 @@ export async function prepareDelivery(context: StepContext<DeliveryState>): Prom
   if (isOpen) await context.save({ consumers: await recordRolloutBaselines(context) });
 }
 
-/** Whether others do it as soon as the Secret changes. */
+/** Whether Reloader or Flux updates the workload as soon as its Secret changes, so that the bot only watches. */
 function isOnlyWatched({ by }: ConsumerProgress): boolean {
   return by === 'reloader' || by === 'flux';
 }
 
 /**
- * The workloads with new tickets. What can't be watched is skipped: others restart it, and the bot must not do
- * so beside them.
+ * Returns the consumers with new rollout baselines. A workload that can't be watched is skipped: Reloader or Flux
+ * will restart it, so the bot must not restart it as well.
  */
 export async function recordRolloutBaselines(
   context: StepContext<DeliveryState>,
@@ -59,8 +60,8 @@ export async function recordRolloutBaselines(
 }
 
 /**
- * Has the bot restart what Reloader hasn't begun to restart. Reloader does nothing if the Secret already had
- * the new value: whatever kept it from a restart back then, the pods still have the old value.
+ * Assigns to the bot every restart that Reloader hasn't started. Reloader does nothing if the Secret already had the
+ * new value. If it missed the earlier change for any reason, the pods still have the old value.
  */
 export async function takeOverFromReloader(context: StepContext<DeliveryState>): Promise<void> {
   const call = context.within(ticketTimeoutMs);

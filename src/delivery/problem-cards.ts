@@ -1,4 +1,4 @@
-/** Describes the worst problem that a delivery has left. */
+/** Describes the most serious problem that remains after a delivery. */
 
 import { capitalise } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
@@ -12,7 +12,10 @@ export interface DeliveryProblem {
   readonly why: string;
 }
 
-/** The worst that is left after a delivery. `value`: `api-key`. Undefined if everything runs with the new version. */
+/**
+ * Returns the most serious problem, or undefined if everything uses the new version. `value` names the value in the
+ * title, such as `api-key`.
+ */
 export function findProblem(
   { readers, databaseUsers, consumers }: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>,
   value: string,
@@ -78,7 +81,7 @@ function databaseProblem(
   };
 }
 
-/** The first few, each once; the steps have all of them. */
+/** Returns the first two distinct reasons. The card's steps show all of them. */
 function reasons<T extends { readonly why?: string | undefined }>(
   all: readonly T[],
   nameOf: (each: T) => string,

@@ -17,7 +17,7 @@ const readerStates: Record<ReaderProgress['state'], StepState> = {
   skipped: 'skipped',
 };
 
-/** One step per reader; `version` is the one that it should get (`v8`). */
+/** Returns one step per ExternalSecret. `version` describes the value that it should get, such as `v8`. */
 export function readerSteps(readers: readonly ReaderProgress[], version: string): readonly Step[] {
   return readers.map((reader) => ({
     state: readerStates[reader.state],

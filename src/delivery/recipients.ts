@@ -8,13 +8,13 @@ import { extractedAs } from '../ports/secret-sync.ts';
 import type { PlanContext } from './context.ts';
 import type { DatabaseSide } from './databases.ts';
 
-/** Everything that a new value has to get to. */
+/** Everything that must receive a new value. */
 export interface Recipients {
   readonly readers: readonly SyncedSecret[];
   readonly consumers: readonly Consumer[];
   /** The databases whose operators set the value as a password. */
   readonly databases?: DatabaseSide;
-  /** Why a reader never takes the new value; undefined if it does. */
+  /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */
   readonly updateBlockerOf?: (reader: SyncedSecret) => UpdateBlocker | undefined;
 }
 
@@ -24,7 +24,7 @@ interface KeyChange {
   readonly databases: DatabaseSide;
 }
 
-/** The recipients of new values for some properties of a KV path. */
+/** Finds the recipients of new values for some keys of a KV path. */
 export function recipientsOfKeys(
   { secretSync, secrets }: Pick<PlanContext, 'secretSync' | 'secrets'>,
   { path, properties, databases }: KeyChange,
@@ -50,7 +50,7 @@ export function recipientsOfCredentials(
   };
 }
 
-/** Whether an ExternalSecret reads one of these properties. */
+/** Whether an ExternalSecret reads one of these keys. */
 export function isAffected(
   reader: SyncedSecret,
   path: VaultPath,
@@ -75,7 +75,7 @@ function readsOf(
   });
 }
 
-/** Whether one of these properties can be in the keys of the Secret that a workload takes. */
+/** Whether one of these Vault keys can end up in the Secret keys that a workload uses. */
 function mayConsume(
   { workload: { keys }, reader }: Consumer,
   path: VaultPath,
@@ -92,7 +92,10 @@ function mayConsume(
   });
 }
 
-/** Why a reader never takes new values of these properties, and the fix in Git; undefined if it does. */
+/**
+ * Returns why an ExternalSecret will never sync new values of these keys, and how to fix that in Git. Returns
+ * undefined if it will sync them.
+ */
 export function reasonForNoUpdates(
   reader: SyncedSecret,
   path: VaultPath,

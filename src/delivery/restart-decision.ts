@@ -11,7 +11,7 @@ import { isGuarded, policyProblem } from './admission.ts';
 import { skippedLabel } from './restart.ts';
 import type { ConsumerProgress } from './state.ts';
 
-/** needed: workloads that wouldn't get the new value otherwise. */
+/** `needed` restarts only the workloads that wouldn't get the new value without a restart. */
 export type RestartMode = 'needed' | 'all' | 'none';
 
 /** The mode for `--restart` (true), `--no-restart` (false), or neither flag. */
@@ -22,17 +22,23 @@ export function restartModeOf(flag: boolean | undefined): RestartMode {
 
 export interface RestartRules {
   readonly mode: RestartMode;
-  /** Threat: an app that read its login from a file when it started, and is locked out once that one ends. */
+  /**
+   * Whether the apps switch to another database user. If so, workloads that mount the Secret as a file restart too.
+   * Threat: an app reads its login from the file only at startup, and is locked out when that login is revoked.
+   */
   readonly isOtherLogin?: boolean;
 }
 
 export interface ConsumerRules extends RestartRules {
-  /** Whether the actor may have workloads of this namespace restarted. */
+  /** Whether the actor has permission to restart workloads in this namespace. */
   readonly allowed: (namespace: Namespace) => boolean;
   readonly policyStatusOf: (kind: GuardedKind) => PolicyStatus;
 }
 
-/** Lists each workload once, however many of the Secrets it uses. */
+/**
+ * Decides for each workload whether it is restarted, and by whom. A workload that uses several of the Secrets is
+ * listed once.
+ */
 export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRules): ConsumerProgress[] {
   const planned = new Map<string, ConsumerProgress>();
   for (const { workload, reader } of consumers) {
@@ -74,7 +80,10 @@ function reasonNotToRestart(
   return problem === undefined ? undefined : `${skippedLabel(workload)}: ${problem}`;
 }
 
-/** Environment variables and subPath mounts never change in a running pod, nor does what Flux has applied. */
+/**
+ * Environment variables and subPath mounts never change in a running pod. An object that Flux has filled a value into
+ * doesn't change until it is reconciled.
+ */
 function needsRestart({ kind, uses }: Workload): boolean {
   return isReconciled(kind) || uses.includes('env') || uses.includes('subPath');
 }
@@ -86,8 +95,8 @@ function describeUse({ uses }: Workload): string {
 }
 
 /**
- * Whether running pods keep the previous value until a restart, or what Flux has applied until it reconciles. Pods that
- * start later read the new one.
+ * Whether the workload keeps the previous value until it is restarted or reconciled. Pods that start later read the
+ * new value.
  */
 export function keepsPreviousValue(
   workload: Workload,

@@ -21,9 +21,9 @@ import { retryOnConflict } from './sync.ts';
 const maxConcurrentRestarts = 8;
 
 /**
- * Restarts the workloads whose readers have the new version, once their databases have it, too, and waits until they are
- * ready; those that Reloader restarts are only watched. Flux's objects are reconciled instead. Safe to repeat: the mark is the operation's id, so no second
- * rollout starts.
+ * Restarts each workload once its Secrets and databases have the new value, and waits until it is ready. Workloads
+ * that Reloader restarts are only watched, and Flux objects are reconciled instead. Safe to repeat: the restart
+ * annotation gets the same value each time (by default the operation ID), so no second rollout starts.
  */
 export async function restartConsumers(context: StepContext<DeliveryState>): Promise<void> {
   const updated = new Set(context.state.readers.filter(isUpToDate).map(formatObjectName));
@@ -53,7 +53,7 @@ export async function restartConsumers(context: StepContext<DeliveryState>): Pro
   context.show({ consumers });
 }
 
-/** Checks the right in the workload's namespace again: it may have been revoked since. */
+/** Checks the permission for the workload's namespace again, because it may have been revoked since planning. */
 function skipIfForbidden(
   { permissions, actor }: StepContext<DeliveryState>,
   consumer: ConsumerProgress,
@@ -67,12 +67,12 @@ function skipIfForbidden(
   };
 }
 
-/** What is said of a workload that nothing is done with. */
+/** The label for a workload that the delivery skips. */
 export function skippedLabel({ kind }: Pick<WorkloadName, 'kind'>): string {
   return isReconciled(kind) ? 'not reconciled' : 'not restarted';
 }
 
-/** Whoever may write a new version may restart the workloads that wouldn't see it otherwise. */
+/** Anyone with permission to write a new version may also restart the workloads that need it. */
 export function mayRestart(permissions: Permissions, actor: Actor, namespace: Namespace): boolean {
   return (
     permissions.allows(actor, 'rotate', { namespace }) || permissions.allows(actor, 'set', { namespace })
@@ -82,7 +82,7 @@ export function mayRestart(permissions: Permissions, actor: Actor, namespace: Na
 /** A restart before the Secret has the new value would only load the old one again. */
 function skipIfSecretIsStale(consumer: ConsumerProgress, updated: ReadonlySet<string>): ConsumerProgress {
   if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
-  // It would pick up a new value without a restart, but its Secret has none.
+  // This workload needs no restart to pick up a new value, but its Secret was not updated.
   if (consumer.by === 'nobody' && consumer.outdated !== true) {
     return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
   }
@@ -105,7 +105,7 @@ async function restartOne(
   context: StepContext<DeliveryState>,
   consumer: ConsumerProgress,
 ): Promise<ConsumerProgress> {
-  // For each its own: those that hang must not use up the time of those that wait for their turn.
+  // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
   const call = context.within(context.state.rolloutMs);
   const started = context.clock.monotonic();
   const took = (): number => Math.round(context.clock.monotonic() - started);

@@ -9,7 +9,7 @@ const objectName = { namespace: Namespace, name: ResourceName };
 
 const workload = { ...objectName, kind: z.enum(workloadKinds) };
 
-/** The progress of a workload that uses a reader's Secret. */
+/** The progress of a consumer: a workload that uses the Secret of one of the ExternalSecrets. */
 export const ConsumerProgress = z.strictObject({
   ...workload,
   uses: z.array(z.enum(secretUses)),
@@ -19,11 +19,14 @@ export const ConsumerProgress = z.strictObject({
   state: z.enum(['waiting', 'working', 'ready', 'failed', 'late', 'gone', 'skipped']),
   why: z.string().optional(),
   tookMs: z.number().optional(),
-  /** It needs a restart to get the new value, and isn't restarted. */
+  /** Whether the workload needs a restart to get the new value, but is not restarted. */
   outdated: z.boolean().optional(),
-  /** The restart's mark, if not this operation's id. An earlier operation's prevents a second restart. */
+  /**
+   * The value for the restart annotation (default: this operation's ID). Reusing an earlier operation's value
+   * prevents a second restart.
+   */
   mark: z.string().optional(),
-  /** For a rollout that Reloader or Flux starts; taken before the Secret changes. */
+  /** The baseline for a rollout that Reloader or Flux starts. It is recorded before the Secret changes. */
   ticket: z
     .strictObject({
       workload: z.strictObject(workload),
@@ -36,7 +39,7 @@ export const ConsumerProgress = z.strictObject({
 
 export type ConsumerProgress = z.infer<typeof ConsumerProgress>;
 
-/** The progress of an ExternalSecret that reads the path. */
+/** The progress of a reader: an ExternalSecret that reads the path. */
 export const ReaderProgress = z.strictObject({
   ...objectName,
   state: z.enum(['waiting', 'working', 'live', 'unprovable', 'failed', 'late', 'gone', 'skipped']),
@@ -48,12 +51,14 @@ export const ReaderProgress = z.strictObject({
 
 export type ReaderProgress = z.infer<typeof ReaderProgress>;
 
-/** Whether a reader has the new version, as far as we can tell. */
+/** Whether an ExternalSecret has the new version, as far as the bot can tell. */
 export function isUpToDate({ state }: ReaderProgress): boolean {
   return state === 'live' || state === 'unprovable';
 }
 
-/** Whether every reader is proven to have the new version, and no running pod has an older one. */
+/**
+ * Whether every ExternalSecret and database is verified to have the new version, and no running pod has an older one.
+ */
 export function runsEverywhere({
   readers,
   databaseUsers,
@@ -66,41 +71,50 @@ export function runsEverywhere({
   );
 }
 
-/** From the write to the proof that everything runs with the new version; undefined without that proof. */
+/**
+ * Returns the time from the write until everything was verified to use the new version, or undefined if that was not
+ * verified.
+ */
 export function provenMs({ readers, databaseUsers, consumers }: DeliveryState): number | undefined {
   if (readers.length === 0 || !runsEverywhere({ readers, databaseUsers, consumers })) return undefined;
   const longest = (all: readonly { readonly tookMs?: number | undefined }[]): number =>
     Math.max(0, ...all.map(({ tookMs = 0 }) => tookMs));
-  // Restarts begin when every reader has it.
+  // The phases run in sequence: restarts start only after every ExternalSecret has synced.
   return longest(readers) + longest(databaseUsers) + longest(consumers);
 }
 
-/** `Deployment media/jellyfin`. */
+/** Formats a workload as `Deployment media/jellyfin`. */
 export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace' | 'name'>): string {
   return `${each.kind} ${formatObjectName(each)}`;
 }
 
-/** The namespaces and secrets that a delivery changes, for freezes; skipped ones are left out. */
+/**
+ * Lists the namespaces and secrets that a delivery changes, to check them against freezes. Skipped items are left
+ * out.
+ */
 export function touchedByDelivery({ target, readers, consumers }: TargetedDelivery): readonly string[] {
   const names = readers.filter(({ state }) => state !== 'skipped').map(formatObjectName);
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(({ namespace }) => namespace);
   return [...new Set([target, namespaceOf(target), ...names, ...names.map(namespaceOf), ...restarted])];
 }
 
-/** The progress of a database's user whose password an operator sets from a reader's Secret. */
+/** The progress of a database user whose password an operator sets from a synced Secret. */
 export const DatabaseUserProgress = z.strictObject({
   namespace: Namespace,
   name: ResourceName,
   kind: z.enum(databaseKinds),
   user: z.string(),
-  /** `CloudNativePG` */
+  /** The operator's name, such as `CloudNativePG`. */
   operator: z.string(),
-  /** `PostgreSQL` */
+  /** The database product, such as `PostgreSQL`. */
   server: z.string(),
   reader: z.string(),
-  /** The version of the Secret that the operator had seen before it changed; `none` if it had seen none. */
+  /** The Secret version that the operator had seen before the change, or `none` if it had not seen the Secret. */
   before: z.string().optional(),
-  /** Whether the Secret may have changed before anybody looked: then no change is no proof. */
+  /**
+   * Whether the Secret may have changed before `before` was recorded. If so, an unchanged version doesn't mean that
+   * the database has the old password.
+   */
   mayBeSet: z.boolean().optional(),
   state: z.enum(['waiting', 'working', 'set', 'unprovable', 'failed', 'late', 'gone', 'skipped']),
   why: z.string().optional(),
@@ -109,7 +123,7 @@ export const DatabaseUserProgress = z.strictObject({
 
 export type DatabaseUserProgress = z.infer<typeof DatabaseUserProgress>;
 
-/** Whether there is still something to do. */
+/** Whether an item is still waiting or in progress. */
 export function isUnfinished({ state }: { readonly state: string }): boolean {
   return state === 'waiting' || state === 'working';
 }

@@ -14,20 +14,20 @@ import type { DeliveryState } from './state.ts';
 import { isUnfinished, ReaderProgress } from './state.ts';
 
 /**
- * Retries conflicts: another secret of the same app may be delivered at the same moment. What its mark
- * triggers may have begun before our value was there, so our mark has to follow. By then, a replica that was
- * paused has learned that another one has taken over.
+ * Retries on conflicts, because another secret of the same app may be delivered at the same moment. The sync or
+ * restart that the other operation triggered may have started before our value was written, so our annotation must
+ * still be set after it. By the time of the retry, a bot pod that was paused has learned that another pod took over.
  */
 export const retryOnConflict = { also: ['kubernetes-conflict'] } as const;
 
 type SyncedState = Pick<DeliveryState, 'readers' | 'syncMs'>;
 
-/** Limits the calls to the API server; External Secrets itself works on only a few at once. */
+/** Limits the load on the API server. External Secrets itself processes only a few syncs at a time. */
 const maxConcurrentSyncs = 16;
 
 /**
- * Has External Secrets sync every unfinished reader, and waits for the proof. Safe to repeat: the mark is the
- * operation's id, so a sync that was requested before is only watched.
+ * Forces a sync of every unfinished ExternalSecret, and waits until the result is verified. Safe to repeat: the sync
+ * annotation is set to the operation ID, so a sync that was already requested is only watched.
  */
 export async function syncReaders(context: StepContext<SyncedState>): Promise<void> {
   const limit = pLimit(maxConcurrentSyncs);

@@ -7,15 +7,15 @@ import type { Lock, Operations, OperationType, RequestContext } from './operatio
 
 export interface StartContext extends Pick<RequestContext, 'actor' | 'requestId' | 'replyTo'> {
   readonly operations: Pick<Operations, 'start'>;
-  /** The operation's ID, if it is not the request's. A request that is delivered twice must have the same one. */
+  /** The operation ID (default: the request ID). A request that is delivered twice must produce the same ID. */
   readonly operationId?: string;
-  /** An earlier operation whose card this one's replaces, and that card's message if it is known. */
+  /** An earlier operation whose card this operation replaces, with that card's message if it is known. */
   readonly replaces?: { readonly id: string; readonly messageRef: MessageRef | undefined };
 }
 
 /**
- * Runs the operation to its end and returns its last card, or undefined if another replica already has this
- * request. Throws already-at-work if another operation holds one of the locks.
+ * Runs the operation to completion and returns its final card, or undefined if another bot pod is already handling
+ * this request. Throws already-at-work if another operation holds one of the locks.
  */
 export function start<Schema extends z.ZodObject>(
   { operations, actor, requestId, replyTo, operationId: id = requestId, replaces }: StartContext,

@@ -12,7 +12,7 @@ export function describePassword(target: string): string {
   return `the database password of ${target}`;
 }
 
-/** `more`: further flags. */
+/** Builds the command that runs this batch again, with any extra flags. */
 function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: readonly string[]): string {
   const scopes = scope.split(', ');
   const flags = location === undefined ? more : ['--location', location, ...more];
@@ -55,7 +55,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
   };
 }
 
-/** The details have all of them. */
+/** Lists the first few names. The card's details list all of them. */
 function listSome(names: readonly string[]): string {
   const more = names.length - maxNamed;
   return `${names.slice(0, maxNamed).join('; ')}${more > 0 ? ` and ${more} more` : ''}`;

@@ -13,7 +13,10 @@ import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';
 import type { BatchResult, RotationRequest } from './kind.ts';
 import { batchKinds, kindFor } from './kinds.ts';
 
-/** Whether the newest value was written since and runs everywhere. After a leak nobody may read an older one, either. */
+/**
+ * Whether the newest version was written at or after `since` and is verified everywhere. After a leak, older versions
+ * must also be unreadable.
+ */
 export function isReplaced(
   { custom, versions, currentVersion }: SecretMetadata,
   { since, isLeak }: { readonly since: string; readonly isLeak: boolean },
@@ -32,7 +35,7 @@ export type BatchItem = Pick<PathRotation, 'path' | 'target' | 'properties'> | P
 
 export type BatchOptions = Pick<BatchState, 'isLeak' | 'reason' | 'location'>;
 
-/** Returns the first state of the item's rotation, or throws the reason for refusing. Changes nothing. */
+/** Returns the initial state of the item's rotation, or throws if the rotation is refused. Changes nothing. */
 export async function planItem(
   context: PlanContext,
   item: BatchItem,
@@ -59,15 +62,15 @@ async function requestFor(
   item: BatchItem,
   { isLeak, reason, location }: BatchOptions,
 ): Promise<RotationRequest> {
-  // After a leak everything restarts: an app that mounts the value may have read the old one at its start.
+  // After a leak every workload restarts, because an app that mounts the value may have read it only at startup.
   const common = { mode: isLeak ? 'all' : 'needed', reason } as const;
   if (!isRoleItem(item)) {
     const { target, path, properties } = item;
-    // Without its roles, so that a key that is named like a role is still rotated as a key.
+    // The roles are left out, so that a key with the same name as a role is still rotated as a key.
     const secret = { ...context.secrets.find(target, 'rotate', properties), paths: [path], staticRoles: [] };
     return { ...common, secret, properties, location };
   }
-  // Rotating a role takes the permission for that role, whatever else the secret reads.
+  // Rotating a role requires permission for that role only, regardless of what else the secret reads.
   const secret = context.secrets.find(item.target, 'read');
   // If the apps use this role of a dual login, they switch to the other one first.
   const login = await readActiveLogin(context, secret.target);
@@ -92,7 +95,7 @@ export async function findEarlierResult(
   };
 }
 
-/** Whether Vault has set one since, and everything runs with that. */
+/** Whether Vault has set a new password at or after `since`, and every ExternalSecret and workload uses it. */
 export async function isPasswordReplaced(
   { vault, secretSync, secrets, call }: Pick<PlanContext, 'vault' | 'secretSync' | 'secrets' | 'call'>,
   role: StaticRole,

@@ -13,7 +13,9 @@ import { propertiesNamedByReaders } from '../secrets/select-properties.ts';
 import type { PlannedPath, SelectedSecret } from './batch-selection.ts';
 import { ManualStep } from './batch-state.ts';
 
-/** Users that Vault makes: the old ones live on until somebody ends them. */
+/**
+ * Dynamic credentials need a manual step, because the old database users stay valid until they expire or are revoked.
+ */
 export function madeByVault(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const roles = all.flatMap(({ secret }) =>
     (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
@@ -24,7 +26,7 @@ export function madeByVault(all: readonly SelectedSecret[]): readonly ManualStep
   }));
 }
 
-/** Such an ExternalSecret names no path, so what it reads is only known to External Secrets. */
+/** An ExternalSecret that uses `find` names no path, so only External Secrets knows what it reads. */
 export function foundBySearch(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const names = all
     .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
@@ -44,7 +46,7 @@ export function droppedKeys(
   const existing = findLeaves(tree).names;
   const where = `${vault.mount}/${path}`;
   const inUse = secretSync.readersOf(path).flatMap((reader) => {
-    // A reader that has never synced is waiting for a first value, so it has no leaked one.
+    // An ExternalSecret that has never synced is waiting for a first value, so it has no leaked one.
     if (reader.refreshTime === undefined) return [];
     const name = formatObjectName(reader);
     return [...new Set(propertiesNamedByReaders([reader], path, existing))]
@@ -59,7 +61,7 @@ export function droppedKeys(
   return [{ what: target, next }];
 }
 
-/** Why one secret can't be rotated. Throws what stops all of them. */
+/** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
 export function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error: unknown): string {
   const isOutage: boolean = isTransient(error);
   if (isOutage || !isRecoverable(error, call)) throw error;
@@ -81,7 +83,7 @@ export function nextFor(target: string, name: PropertyName, location: StoredLoca
   }
 }
 
-/** For who may not do it themselves. */
+/** Returns advice on whom to ask if the actor lacks permission for the manual step, or else an empty string. */
 export function whomToAsk(
   { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
   { path, target }: PlannedPath,

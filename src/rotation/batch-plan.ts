@@ -31,16 +31,16 @@ import { findReplaceable } from './kv-eligibility.ts';
 
 export interface ManyRequest extends BatchOptions {
   readonly scopes: readonly FreezeScope[];
-  /** Leaves out what has run everywhere with a newer value than this, ISO 8601. */
+  /** Skips values that were replaced at or after this time (ISO 8601) and are verified everywhere. */
   readonly before?: string | undefined;
 }
 
-/** The code is never stored: earlier releases would reject the journal. */
+/** `code` is never stored, because earlier releases would reject the journal. */
 type PlannedManualStep = ManualStep & { readonly code?: 'location-unknown' };
 
 const maxConcurrentPlans = 8;
 
-/** Finds out what happens to each value in the scope. Changes nothing. */
+/** Decides what happens to each value in the scopes. Changes nothing. */
 export async function planMany(context: RequestContext, request: ManyRequest): Promise<BatchPlan> {
   const { scopes, isLeak, reason, location, before } = request;
   const meant = secretsIn(context, scopes);
@@ -157,7 +157,10 @@ async function planPath(
   }
 }
 
-/** What `rotate` says to it: the answer depends on what sets the password. */
+/**
+ * Returns why a single rotation of the item would be refused, or undefined. The reason depends on what sets the
+ * password.
+ */
 async function whyRefused(
   context: RequestContext,
   item: BatchItem,

@@ -12,7 +12,7 @@ import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { PathRotation, RoleRotation } from './batch-state.ts';
 
-/** A secret, and those of its paths and roles that are meant. */
+/** A secret, with those of its paths and roles that the scopes select. */
 export interface SelectedSecret {
   readonly secret: SyncedSecret;
   readonly paths: readonly VaultPath[];
@@ -23,7 +23,10 @@ function allOf(secret: SyncedSecret): SelectedSecret {
   return { secret, paths: pathsOf(secret), roles: secret.staticRoles ?? [] };
 }
 
-/** A scope is a namespace, a secret, a path, a workload, a pattern of these, or a person: all that their grants reach. */
+/**
+ * Finds the secrets in the scopes. A scope is a namespace, secret, path or workload, a pattern for these, or a user.
+ * A user selects everything that their grants cover.
+ */
 export function secretsIn(
   context: RequestContext,
   scopes: readonly FreezeScope[],
@@ -62,7 +65,7 @@ export function secretsIn(
   });
 }
 
-/** Each path once, by the secret that it is named after, if there is one. */
+/** Maps each path to one secret that reads it, preferring the secret with the same name as the path. */
 export function targetsByPath(all: readonly SelectedSecret[]): ReadonlyMap<VaultPath, string> {
   const targets = new Map<VaultPath, string>();
   for (const { secret, paths } of all) {
@@ -72,7 +75,7 @@ export function targetsByPath(all: readonly SelectedSecret[]): ReadonlyMap<Vault
   return targets;
 }
 
-/** Each role once, by the first secret that reads it. */
+/** Lists each role once, with the first secret that reads it. */
 export function targetsByRole(all: readonly SelectedSecret[]): readonly PlannedRole[] {
   const targets = new Map<string, PlannedRole>();
   for (const { secret, roles } of all) {

@@ -7,15 +7,15 @@ import { credentialsPath } from '../ports/vault.ts';
 import { batchKinds } from './kinds.ts';
 import { StaticRoleState } from './static-role.ts';
 
-/** More than a homelab has; a journal holds them all. */
+/** The maximum size of a batch. It is more than a homelab needs, and still fits in one journal. */
 export const maxPaths = 300;
 
 const progress = {
-  /** `media/jellyfin` */
+  /** The secret's name, such as `media/jellyfin`. */
   target: z.string(),
   state: z.enum(['waiting', 'rotated', 'unproven', 'failed']),
   why: z.string().optional(),
-  /** With the new values, and when that was done. */
+  /** The KV version with the new values, and the time at which they were replaced. */
   version: z.int().optional(),
   at: z.iso.datetime().optional(),
 };
@@ -28,22 +28,22 @@ export const PathRotation = z.strictObject({
 
 export type PathRotation = z.infer<typeof PathRotation>;
 
-/** Of a password that Vault itself sets in a database. */
+/** The rotation of a static role, whose password Vault sets in the database. */
 export const RoleRotation = z.strictObject({ ...progress, role: StaticRoleState.shape.role });
 
 export type RoleRotation = z.infer<typeof RoleRotation>;
 
 export type Rotation = PathRotation | RoleRotation;
 
-/** A value that one command can't replace, and what a person does about it. */
+/** A value that the batch can't replace (`what`), with instructions for replacing it manually (`next`). */
 export const ManualStep = z.strictObject({ what: z.string(), next: z.string() });
 
 export type ManualStep = z.infer<typeof ManualStep>;
 
 export const BatchState = z.strictObject({
-  /** As the person named it: `media/*`. */
+  /** The scope as the user entered it, such as `media/*`. */
   scope: z.string(),
-  /** Others know the old values: they are deleted as soon as nothing needs them any more. */
+  /** Whether the old values have leaked. If so, they are deleted as soon as nothing needs them. */
   isLeak: z.boolean(),
   reason: z.string().optional(),
   location: z.enum(['vault-only']).optional(),
@@ -51,7 +51,10 @@ export const BatchState = z.strictObject({
   left: z.array(ManualStep),
   /** The state of the rotation that is running. */
   current: z.union(batchKinds.map(({ operation }) => operation.state)).optional(),
-  /** Newer values are left alone if they run everywhere: this, or what it goes on with, made them. ISO 8601. */
+  /**
+   * When this batch, or the batch that it resumes, started (ISO 8601). Newer values are skipped if they are verified
+   * everywhere.
+   */
   since: z.iso.datetime(),
   settings: z.strictObject({
     rotationsPerDay: z.number(),
@@ -65,7 +68,7 @@ export type BatchState = z.infer<typeof BatchState>;
 
 export interface BatchPlan {
   readonly state: BatchState;
-  /** Whether a key was left out only because nobody has said where else its value lives. */
+  /** Whether a key was left out only because its location has not been declared. */
   readonly hasUnknownLocation: boolean;
 }
 

@@ -20,8 +20,8 @@ import { kindOfBatchState, rotationLocks } from './kinds.ts';
 import { reportCards } from './leak-report.ts';
 
 /**
- * Rotates many secrets as `rotate` does, one after the other: each is proven before the next begins, so that a fault stops
- * at one app. Another replica goes on where this one stopped.
+ * Rotates many secrets in sequence, each in the same way as a single rotation. Each is verified before the next
+ * starts, so that a failure affects only one app. If this bot pod dies, another resumes the batch.
  */
 export const rotateBatch = defineOperation({
   kind: 'rotate-many',
@@ -94,7 +94,10 @@ function secretsOfActor({
   return secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
 }
 
-/** The context that the running rotation's own steps see. Sync marks and version records need an ID for each item. */
+/**
+ * Builds the context for the steps of the running rotation. Each item gets its own ID, because sync annotations and
+ * version records require one.
+ */
 function contextOfCurrent(
   context: StepContext<BatchState>,
   index: number,
@@ -112,7 +115,7 @@ function contextOfCurrent(
   };
 }
 
-/** Shows the plan, or carries it out once it is confirmed. */
+/** Previews the batch, or runs it if the user has confirmed. */
 export async function answerMany(
   context: RequestContext,
   { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },

@@ -1,4 +1,4 @@
-/* Deletes the leaked versions of a rotated secret that nothing needs, and explains any that it keeps. */
+/** Deletes the leaked versions of a rotated secret that are no longer needed. */
 
 import pLimit from 'p-limit';
 import { isTransient } from '../core/errors.ts';
@@ -55,7 +55,7 @@ async function listKeysByVersion(
   return keys;
 }
 
-/** The text is stored in the journal, which must hold hundreds of paths. */
+/** The explanation is kept short because it is stored in the journal, which must hold hundreds of paths. */
 const maxReasons = 3;
 
 const maxVersionsNamed = 5;

@@ -1,4 +1,4 @@
-/** The card of a dual login's switch. */
+/** The card of a switch between the two users of a dual login. */
 
 import type { Action, Card, Step } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
@@ -56,7 +56,7 @@ function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: S
   const title = isUndo
     ? `${target} still has its newest database login`
     : `The database password of ${target} was not rotated`;
-  // What was begun has changed only the password that no app has.
+  // At most the idle user's password has changed, and no app uses that password.
   if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(fault) };
   return {
     state: 'failure',

@@ -27,17 +27,17 @@ import type { RotationRequest } from './kind.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
 import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
 
-/** `role` and `user` are those that the apps go over to. */
+/** `role` and `user` describe the login that the apps switch to. */
 export const DualLoginState = z.strictObject({
   ...StaticRoleState.shape,
-  /** Back to a login whose password stays as it is. */
+  /** Whether the apps switch back to the previous login, without changing its password. */
   isUndo: z.boolean(),
-  /** Whose custom_metadata says which login is in use, and what it says from now on. */
+  /** The KV path whose custom_metadata records the active login. `key` is the value to record there. */
   path: VaultPath,
   key: z.string(),
-  /** The login until then. Its password stays as it is, so that running pods go on. */
+  /** The login that was active before the switch. Its password is not changed, so running pods keep working. */
   old: z.strictObject({ role: StaticRoleState.shape.role, user: z.string() }),
-  /** intended: new pods may get either login. Both work. */
+  /** The progress of the switch. While it is `intended`, new pods may get either login, and both work. */
   turn: z.enum(['waiting', 'intended', 'done']),
 });
 
@@ -49,7 +49,9 @@ function isSwitchMeant({ secret, properties, role, overlap }: RotationRequest): 
   return overlap === true || (isWholeSecret && secret.target.dualLogin !== undefined);
 }
 
-/** Finds everything that a switch to the other login will touch, or throws the reason for refusing. Changes nothing. */
+/**
+ * Finds everything that a switch to the other login will affect, or throws if the switch is refused. Changes nothing.
+ */
 async function planSwitch(context: PlanContext, request: RotationRequest): Promise<DualLoginState> {
   assertNoValueOptions(request, request.properties);
   const { secret, mode, reason, regenerate, isUndo = false } = request;
@@ -103,7 +105,10 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
   });
 }
 
-/** The password of a login that takes its turn is new otherwise. */
+/**
+ * Refuses an undo if the idle login's password may not work. A normal switch needs no such check, because it sets a
+ * new password first.
+ */
 function assertWorks(target: string, { idle, isIdleUnsure }: ActiveLogin): void {
   if (!isIdleUnsure) return;
   throw refused(target, {
@@ -112,7 +117,10 @@ function assertWorks(target: string, { idle, isIdleUnsure }: ActiveLogin): void 
   });
 }
 
-/** Threat: a Secret with one user's name and the other's password. */
+/**
+ * Checks that the template switches the username too. Threat: a Secret with one user's name and the other user's
+ * password.
+ */
 function assertNamed(
   target: string,
   { text }: DualLoginSide,
@@ -129,7 +137,10 @@ type Checked = Pick<DualLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
   readonly old: Pick<DualLoginState['old'], 'role'>;
 };
 
-/** Threat: who may write an ExternalSecret names other people's users there, or their path. */
+/**
+ * Requires permission for the path and for both roles. Threat: someone who can edit an ExternalSecret names another
+ * team's roles or path in it.
+ */
 function checkPermission({
   state: { target, path, role, old, isUndo },
   permissions,
@@ -142,8 +153,8 @@ function checkPermission({
 }
 
 /**
- * Has apps log in to their database as another user, whose password is new, or the one from before. Both users can log in all the
- * while, whatever step it stops at.
+ * Switches the apps to the other database user, which first gets a new password unless this is an undo. Both users
+ * can log in throughout, even if the operation stops partway.
  */
 export const dualLoginRotation = defineRotation({
   applies: isSwitchMeant,
@@ -164,7 +175,7 @@ export const dualLoginRotation = defineRotation({
         { name: 'rotate', run: setInDatabase },
         { name: 'switch', run: switchTurn },
       ],
-      // Only after this may the other login get a new password.
+      // The previous login may get a new password only after this has been recorded.
       onVerified: (context) => recordProvenLogin(context, { ...context.state, operation: context.id }),
     }),
   },
@@ -174,11 +185,12 @@ function touchedBySwitch(state: DualLoginState): readonly string[] {
   return [...touchedByRole(state), state.path, credentialsPath(state.old.role)];
 }
 
-/** Safe to repeat. */
+/** Records the other login as the active one. Safe to repeat. */
 async function switchTurn(context: StepContext<DualLoginState>): Promise<void> {
   const { state } = context;
   if (state.turn === 'done') return;
-  // This operation's id marks the restarts, so that a later sync can tell who has the new login.
+  // The restart annotations use this operation's ID, so that a later sync can tell which workloads have the new
+  // login.
   const consumers = state.consumers.map((each) => ({ ...each, mark: undefined }));
   await context.save({ turn: 'intended', consumers });
   await recordLogin(context, { ...state, operation: context.id }, { isSwitch: true });

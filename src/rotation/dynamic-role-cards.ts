@@ -14,7 +14,10 @@ import type { OperationStatus } from '../engine/operation.ts';
 import { newUserPath } from '../ports/vault.ts';
 import { DynamicRoleState } from './dynamic-role.ts';
 
-/** Vault's own rule. When that token ends is a setting that the bot may not read. */
+/**
+ * Describes when the old user expires. Vault revokes it together with the token that requested it, and the bot
+ * doesn't have permission to read that token's lifetime.
+ */
 export function describeEnd(longestMs: number | undefined): string {
   const latest =
     longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
@@ -60,7 +63,8 @@ function detailsOf(state: DynamicRoleState): readonly Text[] {
   const { readers, roles } = state;
   return [
     ...reasonLines(state),
-    // Threat: a role of others, named in somebody's own namespace. It brings no user there, and no command against all of its users.
+    // Threat: someone names another team's role in their own namespace. That sync fails, so the card must not show
+    // them the command that revokes all of the role's users.
     ...(readers.some(isUpToDate) ? roles : []).map(
       (role): Text => [
         'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',

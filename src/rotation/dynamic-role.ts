@@ -18,10 +18,10 @@ import type { RotationRequest } from './kind.ts';
 import { assertNoValueOptions, defineRotation } from './kind.ts';
 
 export const DynamicRoleState = z.strictObject({
-  /** `home/reports` */
+  /** The secret's name, such as `home/reports`. */
   target: z.string(),
   roles: z.array(z.strictObject({ mount: VaultMount, name: RoleName })),
-  /** How long Vault lets the old user live at most, from when it was made. */
+  /** The maximum lifetime of the old user, counted from its creation. */
   longestMs: z.number().optional(),
   reason: z.string().optional(),
   ...deliveryFields,
@@ -29,7 +29,7 @@ export const DynamicRoleState = z.strictObject({
 
 export type DynamicRoleState = z.infer<typeof DynamicRoleState>;
 
-/** Finds who restarts with the new user, or throws the reason for refusing. Changes nothing. */
+/** Finds the workloads to restart with the new user, or throws if the rotation is refused. Changes nothing. */
 async function planUserRotation(context: PlanContext, request: RotationRequest): Promise<DynamicRoleState> {
   assertNoValueOptions(request);
   const { secret, mode, reason, regenerate } = request;
@@ -60,7 +60,10 @@ async function planUserRotation(context: PlanContext, request: RotationRequest):
   };
 }
 
-/** Each read of External Secrets makes another user. Nobody is logged out: the old one outlives the restart. */
+/**
+ * There is no write step, because each sync makes Vault create a new user. No app is locked out: the old user stays
+ * valid during the restart.
+ */
 export const dynamicRoleRotation = defineRotation({
   applies: ({ secret, properties }) => isUserMeant(secret, properties),
   plan: planUserRotation,
@@ -78,7 +81,10 @@ export const dynamicRoleRotation = defineRotation({
   },
 });
 
-/** Undefined if it can't be told: nothing depends on it. */
+/**
+ * Returns the maximum lifetime of the role's users, or undefined if it can't be read. The value is only
+ * informational.
+ */
 export async function longestLife(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   role: DynamicRole,
@@ -91,7 +97,7 @@ export async function longestLife(
   }
 }
 
-/** Whether it is the user that Vault makes for an app: all that it has, or named by its role. */
+/** Whether the request is for dynamic credentials: either it names a dynamic role, or the secret reads nothing else. */
 function isUserMeant(
   { paths, staticRoles, dynamicRoles }: Secret,
   [property, another]: readonly string[],

@@ -23,43 +23,43 @@ interface PathSurvey {
   /** How many paths were read, and how many could not be. */
   readonly checked: number;
   readonly unreadable: number;
-  /** Why the first path could not be read. */
+  /** The reason for the first failed read. */
   readonly why?: string | undefined;
 }
 
 export interface RotationReport extends PathSurvey {
-  /** Longest overdue first. */
+  /** Sorted with the longest overdue first. */
   readonly overdue: readonly OverdueRotation[];
 }
 
 export interface DatedVersion {
   readonly path: VaultPath;
-  /** The ExternalSecrets that read it. */
+  /** The ExternalSecrets that read the path. */
   readonly names: readonly string[];
   readonly version: number;
-  /** ISO 8601 */
+  /** When the version was written (ISO 8601). */
   readonly at: string;
-  /** An actor's id, or `?`; undefined if somebody else wrote it. */
+  /** The ID of the actor who wrote the version through the bot, or `?`. Undefined if it was written outside the bot. */
   readonly by?: string | undefined;
 }
 
-/** `names`: the ExternalSecrets that read the path, or the role's password. */
+/** `names` lists the ExternalSecrets that read the path or the role's password. */
 export interface OverdueRotation extends RotationPolicy {
   readonly path: string;
   readonly names: readonly string[];
-  /** Whose password it is, if Vault itself sets it; the path is where it hands it out. */
+  /** Set if the value is a static role's password. `path` is then the role's credentials path. */
   readonly role?: StaticRole;
 }
 
 type PathReaders = Pick<OverdueRotation, 'names' | 'path'>;
 
-/** The secret to name, of those that read the path. */
+/** Chooses which of the path's ExternalSecrets to name in messages and commands. */
 export function readerOf({ names, path }: PathReaders): string {
-  // Prefer the one that the path is named after.
+  // Prefer the ExternalSecret with the same name as the path.
   return names.find((name) => name === path) ?? names[0] ?? '';
 }
 
-/** `media/jellyfin (+2)` if others read the same path. */
+/** Returns the name to display, such as `media/jellyfin (+2)` if two more ExternalSecrets read the same path. */
 export function overdueName(rotation: PathReaders): string {
   const others = rotation.names.length - 1;
   return others < 1 ? readerOf(rotation) : `${readerOf(rotation)} (+${others})`;
@@ -71,28 +71,31 @@ const maxCachedPaths = 20_000;
 
 const cacheMs = 60_000;
 
-/** After this many errors from Vault itself, and no success, the other paths are skipped. */
+/** After this many outage or login errors from Vault without a single success, the remaining paths are skipped. */
 const maxOutageErrors = 16;
 
-/** What is kept of a path's metadata. */
+/** The cached part of a path's metadata. */
 interface KnownPath {
   readonly policies: readonly RotationPolicy[];
-  /** The newest ones, newest first. */
+  /** The most recent versions, newest first. */
   readonly written: readonly Omit<DatedVersion, keyof PathReaders>[];
-  /** The syncs of its readers that had been seen. After another one there is probably a new version. */
+  /**
+   * The ExternalSecret syncs that had been seen when the entry was cached. Any other sync probably means that there
+   * is a new version.
+   */
   readonly syncs: readonly string[];
 }
 
 /** How many changes `latest` returns. */
 const maxLatest = 10;
 
-/** Reads the metadata of many paths, a few at a time. What is asked for all the time is read at most once a minute. */
+/** Reads the metadata of many paths, a few at a time. Frequently requested data is cached for a minute. */
 export class MetadataInventory {
   readonly #vault: Pick<Vault, 'metadata' | 'staticRole'>;
   readonly #rolePolicies: RolePolicies;
   readonly #clock: Clock;
   readonly #limit = pLimit(maxConcurrentReads);
-  /** Created on first use: it allocates memory for all entries, and most processes never need it. */
+  /** Created on first use, because it allocates memory for all entries and most processes never need it. */
   #cache: LRUCache<VaultPath, KnownPath> | undefined;
 
   constructor({
@@ -109,7 +112,7 @@ export class MetadataInventory {
     this.#rolePolicies = new RolePolicies(records);
   }
 
-  /** Throws only the reason of an aborted call. */
+  /** Lists the overdue rotations. Read errors are counted in the report. An aborted call throws. */
   async overdue(secrets: readonly SyncedSecret[], call: Call): Promise<RotationReport> {
     const now = this.#clock.now();
     const [ofPaths, ofRoles] = await Promise.all([
@@ -128,7 +131,10 @@ export class MetadataInventory {
     };
   }
 
-  /** Throws only the reason of an aborted call. */
+  /**
+   * Finds the next rotation of each static role that has a policy. Read errors are counted in the result. An aborted
+   * call throws.
+   */
   async #rolesWithPolicy(
     secrets: readonly SyncedSecret[],
     call: Call,
@@ -154,7 +160,10 @@ export class MetadataInventory {
     });
   }
 
-  /** Undefined if nobody has said how often it is to be rotated. Throws the API server's errors, and record-rejected. */
+  /**
+   * Returns a static role's rotation policy, or undefined if it has none. Throws API server errors and
+   * record-rejected.
+   */
   async policyOf(
     role: StaticRole,
     status: StaticRoleStatus,
@@ -165,7 +174,7 @@ export class MetadataInventory {
     return policy && roleRotationPolicy(policy, status);
   }
 
-  /** Remembers how often a role's password is to be rotated; without `days` that ends. Throws the API server's errors. */
+  /** Saves a static role's rotation policy, or removes it if `days` is undefined. Throws API server errors. */
   async remember(
     { days, ...policy }: Omit<RolePolicy, 'days'> & { readonly days: number | undefined },
     call: Call,
@@ -174,7 +183,10 @@ export class MetadataInventory {
     else await this.#rolePolicies.set({ ...policy, days }, call);
   }
 
-  /** The versions that were written since a time, newest first. Throws only the reason of an aborted call. */
+  /**
+   * Lists the versions written at or after `since`, newest first. Read errors are counted in the result. An aborted
+   * call throws.
+   */
   async written(
     secrets: readonly SyncedSecret[],
     since: number,
@@ -189,7 +201,10 @@ export class MetadataInventory {
     return { ...survey, versions: newestFirst(found) };
   }
 
-  /** The last versions that were written, newest first. One that no app has been given yet can be missing for a minute. */
+  /**
+   * Lists the most recent versions, newest first. A version that no ExternalSecret has synced yet can be missing for
+   * up to a minute.
+   */
   async latest(
     secrets: readonly SyncedSecret[],
     call: Call,
@@ -212,7 +227,7 @@ export class MetadataInventory {
     const found = await Promise.all(
       [...readers].map(([path, all]) =>
         this.#limit(async (): Promise<readonly T[]> => {
-          // Threat: ten thousand requests a minute to a Vault that is being unsealed.
+          // Threat: sending ten thousand requests a minute to a Vault that is being unsealed.
           if (readable === 0 && outageErrors >= maxOutageErrors) {
             failed.push(failed[0] ?? '');
             return [];
@@ -223,7 +238,7 @@ export class MetadataInventory {
             return answer;
           } catch (error) {
             if (call.signal.aborted) throw call.signal.reason as Error;
-            // Nobody has written anything there yet.
+            // The path has not been written yet.
             if (isKnownError(error, 'vault-missing')) return [];
             if (!isKnownError(error)) throw error;
             if (isTransient(error) || isKnownError(error, 'vault-login')) outageErrors += 1;
@@ -237,7 +252,7 @@ export class MetadataInventory {
     return { found: found.flat(), checked: readers.size - failed.length, unreadable: failed.length, why };
   }
 
-  /** Call it when the policy of a path has changed. */
+  /** Removes a path from the cache. Call this when the path's policy has changed. */
   forget(path: VaultPath): void {
     this.#cache?.delete(path);
   }
@@ -250,7 +265,7 @@ export class MetadataInventory {
     const metadata = await this.#vault.metadata(path, call);
     const policies = readRotationPolicies(metadata);
     const written = newestFirst(writtenVersions(metadata)).slice(0, maxLatest);
-    // Of a path's readers each person sees other ones.
+    // Earlier syncs are kept, because each user sees a different subset of a path's ExternalSecrets.
     const known = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
     this.#cache ??= new LRUCache({
       max: maxCachedPaths,

@@ -16,7 +16,7 @@ import type { VersionContext } from '../secrets/plan-write.ts';
 /** A request to rotate one secret, from a command, a batch or the schedule. */
 export interface RotationRequest {
   readonly secret: Secret;
-  /** The words after the secret's name: KV keys, or the name of a database role. */
+  /** The arguments after the secret's name: KV keys, or the name of a database role. */
   readonly properties: readonly PropertyName[];
   /** The static role, if the caller has already chosen one. */
   readonly role?: StaticRole;
@@ -44,9 +44,9 @@ export interface RotationDefinition<Schema extends z.ZodObject> {
   readonly operation: Omit<Operation<Schema>, 'card'>;
   /** Whether the request means this kind, given that no earlier row of the table applies. */
   applies(request: RotationRequest): boolean;
-  /** Returns the operation's first state, or throws the reason for refusing. Changes nothing. */
+  /** Returns the operation's initial state, or throws if the rotation is refused. Changes nothing. */
   plan(context: VersionContext, request: RotationRequest): Promise<z.infer<Schema>>;
-  /** The places in Vault that no other operation may change meanwhile. */
+  /** The Vault paths that no other operation may change while this one runs. */
   locks(state: z.infer<Schema>): readonly string[];
   /**
    * Runs after the operation's steps in a batch. 'repeat' makes the batch plan the same item again. Batches
@@ -82,7 +82,10 @@ export function unverifiedResult(delivery: DeliveryState, noun: string): BatchRe
   return problem && { state: 'unproven', why: `${problem.title}. ${problem.why}`.trim() };
 }
 
-/** Throws bad-argument if the request has options that only fit a value that the bot generates, or any `extraWords`. */
+/**
+ * Throws bad-argument if the request has options that apply only to values that the bot generates, or if there are
+ * any extra arguments.
+ */
 export function assertNoValueOptions(
   { secret, recipeOptions = {}, location }: RotationRequest,
   extraWords: readonly string[] = [],

@@ -48,7 +48,7 @@ export function kindOfBatchState(state: unknown): BatchKind {
   return kind;
 }
 
-/** The locks for the places that a kind's `locks` returned. */
+/** Builds the locks for the paths that a kind's `locks` returned. */
 export function rotationLocks(vault: Vault, target: string, places: readonly string[]): readonly Lock[] {
   return places.map((place) => vaultLock(vault, place, `rotating ${target}`));
 }

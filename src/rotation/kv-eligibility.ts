@@ -15,7 +15,10 @@ import type { Protection } from '../secrets/protection.ts';
 import { findProtections } from '../secrets/protection.ts';
 import { findKeyPair } from '../secrets/recipe-metadata.ts';
 
-/** Whether something sets the property in its database. What others gave to us stays theirs to change. */
+/**
+ * Whether a new value for this key also gets set in its database. Keys with the location `external` never count,
+ * because only their issuer may change them.
+ */
 export function isAppliedToDatabase(
   name: PropertyName,
   {
@@ -29,14 +32,15 @@ export function isAppliedToDatabase(
 interface RotationCheck {
   readonly target: string;
   readonly properties: readonly PropertyName[];
-  /** Those that Vault has. The first value of any other can't lock anybody out. */
+  /** The keys that already have a value in Vault. The first value of any other key can't lock an app out. */
   readonly existing: readonly PropertyName[];
   readonly locations: ReadonlyMap<string, StoredLocation>;
 }
 
 /**
- * Only a property that is used nowhere else may be changed in Vault alone. Throws not-rotatable with what to do instead, or
- * location-unknown (with the properties as candidates) if the person has to choose it.
+ * Checks that the keys are used nowhere else, because only then is it safe to change them in Vault alone. Throws
+ * not-rotatable with advice, or location-unknown (with the keys as candidates) if the user must first declare their
+ * location.
  */
 export function assertRotatable({ target, properties, existing, locations }: RotationCheck): void {
   const findByLocation = (location: Location): PropertyName | undefined =>
@@ -82,11 +86,11 @@ function notRotatable(
 }
 
 export interface Replaceable {
-  /** The properties that a new value of our own making can replace without a person. */
+  /** The keys that can be replaced with a generated value, without any manual step. */
   readonly replaceable: readonly PropertyName[];
-  /** Those whose database would keep the old one, wherever people say that they are. */
+  /** The keys whose database would keep the old value, regardless of their declared location. */
   readonly lockedOut: readonly PropertyName[];
-  /** Those that are left alone even if the request gives a location. */
+  /** The keys that are not rotated even if the request gives a location. */
   readonly protections: ReadonlyMap<PropertyName, Protection>;
 }
 
@@ -105,7 +109,7 @@ export async function findReplaceable(
     readonly custom: SecretMetadata['custom'];
     readonly tree: KeyTree;
     readonly properties: readonly PropertyName[];
-    /** Where nobody has said it yet. */
+    /** The location to assume for keys that don't have one yet. */
     readonly location?: Location | undefined;
   },
 ): Promise<Replaceable> {

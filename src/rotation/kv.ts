@@ -40,13 +40,13 @@ export const RotateState = z.strictObject({
       recipe: z.strictObject({ kind: z.enum(valueKinds), length: z.int(), alphabet: z.enum(alphabets) }),
     }),
   ),
-  /** Remembered with the new version, for properties whose location isn't known yet. */
+  /** The location to store with the new version, for keys that don't have one yet. */
   location: z.enum(rotationLocations).optional(),
 });
 
 export type RotateState = z.infer<typeof RotateState>;
 
-/** Generates new values for properties of one path, and delivers them through External Secrets. */
+/** Generates new values for keys of one path, and delivers them through External Secrets. */
 export const kvRotation = defineRotation({
   applies: () => true,
   plan: planRotation,
@@ -87,7 +87,7 @@ function metadataOfRotation(state: RotateState, custom: CustomMetadata): Metadat
   return { ...recipesPatch(custom, recipes), ...newLocationsPatch(custom, state) };
 }
 
-/** Stores the requester's answer for properties whose location wasn't known. */
+/** Stores the requester's answer for keys whose location wasn't known. */
 function newLocationsPatch(
   custom: Readonly<Record<string, string>>,
   { properties, location }: Pick<RotateState, 'properties' | 'location'>,
@@ -102,7 +102,7 @@ function newLocationsPatch(
 
 const planWords = { verb: 'rotate', doing: 'rotating', done: 'rotated', newFlags: '' } as const;
 
-/** Finds everything that a rotation will touch, or throws the reason for refusing. Changes nothing. */
+/** Finds everything that a rotation will affect, or throws if the rotation is refused. Changes nothing. */
 async function planRotation(context: VersionContext, request: RotationRequest): Promise<RotateState> {
   const { secret, location, recipeOptions = {} } = request;
   const path = singlePath(secret, context.vault.mount);
@@ -139,7 +139,7 @@ async function planRotation(context: VersionContext, request: RotationRequest): 
   return state;
 }
 
-/** The requested recipe, or the one of the last generated value, or else a password. */
+/** Returns the requested recipe. The default is the recipe of the last generated value, or else a password. */
 function recipeFor(
   recipeOptions: RecipeOptions,
   custom: SecretMetadata['custom'],
@@ -156,7 +156,7 @@ function recipeFor(
   });
 }
 
-/** After a leak, the old versions are deleted as soon as the new one runs everywhere. */
+/** After a leak, deletes the old versions as soon as the new version is verified everywhere. */
 async function finishInBatch(context: StepContext<RotateState>, isLeak: boolean): Promise<BatchResult> {
   const { path, properties, readers, write } = context.state;
   const unverified = unverifiedResult(context.state, 'value');

@@ -5,12 +5,12 @@ import type { OperationEnd } from '../engine/operation.ts';
 import { describe, stillOpen } from './batch-cards.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
-/** What every surface shows of one card in full. */
+/** The longest text that every surface can show in one card without truncating it. */
 const maxReportLength = 8_000;
 
 /**
- * The whole of it, to be copied into the incident's file: names, versions, times, and who has to do what; never a value. No
- * upload, since that would take another scope of Slack.
+ * Builds the full report, to be copied into the incident record: names, versions, times and remaining tasks, but
+ * never a value. It is posted as messages, because a file upload would require another Slack scope.
  */
 export function reportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
   const { scope, rotations, since, reason } = state;
@@ -47,7 +47,7 @@ export function reportCards(state: BatchState, { actor, requestId }: OperationEn
   }));
 }
 
-/** For a file that people in several time zones read. */
+/** Formats a time in UTC, because the report may be read in several time zones. */
 function utc(time: string): string {
   return `${time.slice(0, 16).replace('T', ' ')} UTC`;
 }

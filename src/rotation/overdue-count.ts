@@ -8,15 +8,15 @@ import { reminderTimeoutMs } from './reminder.ts';
 
 type CountOptions = Pick<ReminderOptions, 'survey' | 'cluster' | 'secretSync' | 'role' | 'clock' | 'log'>;
 
-/** So that a new leader soon knows it. */
+/** The interval is short so that a new leader has a count soon after its election. */
 const countCheckMs = 10_000;
 
 const minCountPauseMs = 5 * 60_000;
 
-/** So that Vault hardly notices: ten thousand paths are read once an hour. */
+/** Keeps the load on Vault low: ten thousand paths are read once an hour. */
 const countPauseMsPerPath = 360;
 
-/** Counts overdue rotations now and then, while this replica leads. */
+/** Counts overdue rotations periodically while this bot pod is the leader. */
 export class OverdueCount {
   readonly #options: CountOptions;
   #last: { readonly count?: number; readonly nextAt: number } | undefined;

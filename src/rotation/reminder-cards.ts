@@ -8,7 +8,7 @@ import { overdueName, readerOf } from './inventory.ts';
 
 const maxRows = 40;
 
-/** For a channel: it names no people. The longest overdue comes first. */
+/** The card is posted to a channel, so it names no people. The longest overdue rotation comes first. */
 export function reminderCard({ overdue, unreadable }: RotationReport, now: number): Card {
   const [worst] = overdue;
   const more = overdue.length - maxRows;

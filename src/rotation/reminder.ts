@@ -29,11 +29,11 @@ export interface ReminderOptions {
   readonly checkIntervalMs?: number;
 }
 
-/** In local time. */
+/** A weekday and an hour, in local time. */
 export interface WeeklySchedule {
   readonly day: Weekday;
   readonly hour: number;
-  /** An IANA time zone: `Europe/Berlin`. */
+  /** An IANA time zone, such as `Europe/Berlin`. */
   readonly zone: string;
 }
 
@@ -42,9 +42,9 @@ export type Weekday = (typeof weekdays)[number];
 export const defaultCheckIntervalMs = 60_000;
 
 /**
- * Posts one message a week with everything that is overdue, if anything is. Only the elected leader does it.
- * The leader claims the week in a Lease before it posts, so that two replicas never post the same list. If it
- * dies in between, the list is lost, and next week's has it all again. A new installation waits for its first
+ * Posts one message a week that lists the overdue rotations, if there are any. Only the leader posts. It first claims
+ * the week in a Lease, so that two bot pods never post the same list. If it dies between claiming and posting, that
+ * week's list is lost, and the next list includes everything again. A new installation waits for its first weekly
  * slot.
  */
 export function remindOfOverdueRotations(options: ReminderOptions): Loop {
@@ -57,10 +57,10 @@ export function remindOfOverdueRotations(options: ReminderOptions): Loop {
   });
 }
 
-/** From reading ten thousand paths to posting the list. */
+/** Allows enough time to read ten thousand paths and post the list. */
 export const reminderTimeoutMs = 5 * 60_000;
 
-/** The slot of the last list, or an empty text. */
+/** The weekly slot of the last reminder, or an empty string. */
 export const lastReminder: RecordKind<string> = {
   role: 'reminders',
   schema: z.string().max(10),
@@ -87,7 +87,10 @@ export const weekdays = [
   'sunday',
 ] as const;
 
-/** The local date (2026-11-23) of the last slot, the same until the next one, even if the clocks change. */
+/**
+ * Returns the local date of the most recent slot, such as 2026-11-23. It stays the same until the next slot, even
+ * across a daylight saving change.
+ */
 export function weeklySlot(now: number, { day, hour, zone }: WeeklySchedule): string {
   const { date, hour: localHour } = localTime(now, zone);
   const today = Date.parse(date);
@@ -110,14 +113,14 @@ async function postWeeklyList(
   // Vault is sealed or unreachable: try again later.
   if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
   const reminders = options.records.of(lastReminder);
-  // Undefined if another replica was faster.
+  // The result is undefined if another bot pod claimed the week first.
   const claimed = await reminders.change(last, slot, call);
   if (claimed === undefined || report.overdue.length === 0) return;
   try {
     await options.surface.show(options.place, reminderCard(report, options.clock.now()), call);
     options.log.info({ count: report.overdue.length }, 'rotation reminders posted');
   } catch (error) {
-    // The claim is released, so that this process or, if it has to stop, the next one tries again.
+    // Release the claim so that the reminder is retried, either by this process or by the next leader.
     const releaseCall = { ...call, signal: AbortSignal.timeout(releaseTimeoutMs) };
     await reminders.change(claimed, last.record ?? '', releaseCall);
     throw error;

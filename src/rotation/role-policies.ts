@@ -13,16 +13,16 @@ import { credentialsPath } from '../ports/vault.ts';
 import type { RotationPolicy } from '../secrets/rotation-policy.ts';
 import { maxDays } from '../secrets/rotation-policy.ts';
 
-/** How often the password of a role is to be rotated that Vault itself sets in a database. */
+/** How often a static role's password must be rotated. */
 export const RolePolicy = z.strictObject({
   role: z.strictObject({ mount: VaultMount, name: RoleName }),
   /**
-   * The secret that was named, as `home/paperless`. Threat: somebody reads the password in a namespace of their own, and the
-   * rotation is asked for in the name of that one.
+   * The secret that the user named, such as `home/paperless`. Scheduled rotations use this name. Threat: someone
+   * reads the password from their own namespace, and the rotation is then requested for their secret instead.
    */
   target: z.string().max(320),
   days: z.int().min(1).max(maxDays),
-  /** Whether it is rotated by itself, with the rights of whoever said so. */
+  /** Whether the password is rotated automatically, with the permissions of the user who set the policy (`by`). */
   isAuto: z.boolean(),
   by: StoredActor,
 });
@@ -33,7 +33,7 @@ export const rolePolicies: RecordKind<RolePolicy> = {
   role: 'role-policy',
   schema: RolePolicy,
   id: ({ role }) => idOf(role),
-  // Nothing is rotated by itself with the rights of a terminal.
+  // An automatic rotation must never run with the permissions of a terminal user.
   terminalMaySign: ({ by, isAuto }, signer) => !isAuto && isFromTerminal({ actor: by }, signer),
 };
 
@@ -45,7 +45,10 @@ function idOfPath(path: string): string {
   return createHash('sha256').update(path).digest('hex').slice(0, 32);
 }
 
-/** Policies of static roles. Vault keeps no metadata with a role, as it does with a path, so they are records of the bot's own. */
+/**
+ * The policies of static roles. Vault has custom metadata for KV paths but not for roles, so the bot stores these
+ * policies in its own records.
+ */
 export class RolePolicies {
   readonly #records: Records<RolePolicy>;
 
@@ -53,7 +56,10 @@ export class RolePolicies {
     this.#records = records.of(rolePolicies);
   }
 
-  /** By `credentialsPath`. A rejected policy is found by its Lease's name. Throws the API server's errors. */
+  /**
+   * Returns a function that looks up a policy by `credentialsPath`. A rejected record is matched by its Lease name.
+   * Throws API server errors.
+   */
   async list(call: Call): Promise<(path: string) => RolePolicy | RejectedRecord | undefined> {
     const { readable, rejected } = await this.#records.scan(call);
     const byPath = new Map(readable.map(({ record }) => [credentialsPath(record.role), record]));
@@ -62,24 +68,27 @@ export class RolePolicies {
       rejected.find(({ lease }) => lease.name === `${rolePolicies.role}-${idOfPath(path)}`);
   }
 
-  /** Safe to repeat. Throws the API server's errors. */
+  /** Saves a policy. Safe to repeat. Throws API server errors. */
   async set(policy: RolePolicy, call: Call): Promise<void> {
     for (;;) {
       call.signal.throwIfAborted();
       const before = await this.#records.get(call, idOf(policy.role));
-      // Undefined if somebody else set it at the same time.
+      // The result is undefined if someone else saved the policy at the same time.
       if ((await this.#records.save(before, policy, call)) !== undefined) return;
     }
   }
 
-  /** Safe to repeat. Throws the API server's errors. */
+  /** Removes a policy. Safe to repeat. Throws API server errors. */
   async remove(role: StaticRole, call: Call): Promise<void> {
     const before = await this.#records.get(call, idOf(role));
     if (before !== undefined) await this.#records.forget(before, call);
   }
 }
 
-/** When the next rotation is due. It counts from when Vault last set the password, whoever asked for that. */
+/**
+ * Calculates when the next rotation is due. The period starts when Vault last set the password, regardless of who
+ * requested that.
+ */
 export function roleRotationPolicy(
   { role, days, isAuto, by }: RolePolicy,
   { lastRotation }: Pick<StaticRoleStatus, 'lastRotation'>,

@@ -28,13 +28,13 @@ export interface RotateArguments extends RecipeOptions {
   readonly reason?: string;
   readonly regenerate?: boolean;
   readonly location?: RotationLocation;
-  /** Only for several secrets. */
+  /** `before` and `confirm` apply only to batches. */
   readonly before?: string;
   readonly confirm?: boolean;
 }
 
 interface RotateContext extends RotationContext {
-  /** The command that a button runs to rotate with these arguments. */
+  /** Builds the command that a button runs to rotate with these arguments. */
   formatCommand(args: RotateArguments): string;
 }
 
@@ -88,7 +88,10 @@ async function rotateOne(
   }
 }
 
-/** Asked only once: each answer is a command, whose result is stored with the secret. */
+/**
+ * Asks where else the keys' values are used. Each button runs a command that stores the answer with the secret, so
+ * the question is asked only once.
+ */
 function askLocation(
   context: RotateContext,
   secret: Secret,

@@ -23,12 +23,12 @@ import { defaultCheckIntervalMs } from './reminder.ts';
 export interface AutoRotationOptions
   extends Pick<ReminderOptions, 'survey' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'> {
   readonly hours: DailyHours;
-  /** Rotates them as if this person had asked for it, and reports it like any rotation. */
+  /** Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. */
   readonly rotate: (due: readonly OverdueRotation[], by: string, night: string, call: Call) => Promise<void>;
   readonly checkIntervalMs?: number;
 }
 
-/** The night, as its date, in which this was last done. */
+/** The date of the last night on which scheduled rotations ran. */
 export const lastNight: RecordKind<string> = {
   role: 'auto-rotations',
   schema: z.string().max(10),
@@ -36,8 +36,8 @@ export const lastNight: RecordKind<string> = {
 };
 
 /**
- * Once a night rotates what is due and may be rotated by itself, one after the other. The leader claims the night first: if
- * it dies, what is left stays due until the next one.
+ * Once a night, rotates the due values whose policy allows automatic rotation, in sequence. The leader claims the
+ * night first. If it then dies, the remaining values stay due until the next night.
  */
 export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
   const { hours, clock, role } = options;
@@ -63,7 +63,10 @@ export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
   });
 }
 
-/** What is to be rotated in a night; nothing if that was done, or can't be known yet. */
+/**
+ * Claims the night and returns its rotations. Returns none if the night is already claimed, or if the cluster or
+ * Vault can't be read yet.
+ */
 async function claimDue(
   { records, survey, cluster, secretSync }: AutoRotationOptions,
   night: string,
@@ -81,7 +84,7 @@ async function claimDue(
   return claimed === undefined ? [] : overdue.filter(({ autoBy }) => autoBy !== undefined);
 }
 
-/** What its policy has rotated at night, with the rights of whoever said so. */
+/** Builds the initial state of the batch for a night's due rotations. */
 export function stateOfDue(
   due: readonly ((PlannedPath & { readonly property: PropertyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,

@@ -9,7 +9,7 @@ import { kindFor, rotationLocks } from './kinds.ts';
 
 export type RotationContext = RequestContext & VersionContext;
 
-/** Throws the reason for refusing, before anything has changed. */
+/** Plans the rotation and runs it. If the rotation is refused, this throws before anything has changed. */
 export async function startRotation(context: RotationContext, request: RotationRequest): Promise<Answer> {
   const kind = kindFor(request);
   const state = await kind.plan(context, request);

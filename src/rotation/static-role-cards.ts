@@ -51,7 +51,8 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, fault: St
       lines: errorLines(fault),
     };
   }
-  // No app has it: what matters is whether somebody else could still use it.
+  // This is the idle role of a dual login. No app uses it, so the only concern is that the old password may still
+  // work.
   if (path !== undefined) {
     return {
       state: 'warning',

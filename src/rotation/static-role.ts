@@ -26,19 +26,19 @@ import type { RotationRequest } from './kind.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
 
 export const StaticRoleState = z.strictObject({
-  /** `home/paperless` */
+  /** The secret's name, such as `home/paperless`. */
   target: z.string(),
   role: z.strictObject({ mount: VaultMount, name: RoleName }),
-  /** As the database knows it. */
+  /** The username in the database. */
   user: z.string(),
   reason: z.string().optional(),
-  /** If another login has its turn: whose custom_metadata says so. */
+  /** For the idle role of a dual login: the KV path whose custom_metadata records the active login. */
   path: VaultPath.optional(),
-  /** What it says there while no app has this one. */
+  /** The value recorded at `path` while the other login is active. */
   inUse: z.string().optional(),
   /** When Vault had last set the password, at the time of planning. */
   before: z.string(),
-  /** intended: Vault may have set a new one, or may still do so. */
+  /** While the state is `intended`, Vault may have set a new password, or may still do so. */
   rotation: z.strictObject({
     state: z.enum(['waiting', 'intended', 'done']),
     tookMs: z.number().optional(),
@@ -48,7 +48,7 @@ export const StaticRoleState = z.strictObject({
 
 export type StaticRoleState = z.infer<typeof StaticRoleState>;
 
-/** Finds everything that a new password will touch, or throws the reason for refusing. Changes nothing. */
+/** Finds everything that a new password will affect, or throws if the rotation is refused. Changes nothing. */
 async function planRoleRotation(context: PlanContext, request: RotationRequest): Promise<StaticRoleState> {
   const { secret, mode, reason, regenerate, role = chooseRole(request) } = request;
   assertNoValueOptions(request);
@@ -84,7 +84,10 @@ async function planRoleRotation(context: PlanContext, request: RotationRequest):
   };
 }
 
-/** Has Vault set a new password in the database, and delivers it. Nobody but Vault and the cluster ever has it. */
+/**
+ * Asks Vault to set a new password in the database, and delivers it. Only Vault and the cluster ever see the
+ * password.
+ */
 export const staticRoleRotation = defineRotation({
   applies: isRoleMeant,
   plan: planRoleRotation,
@@ -112,13 +115,15 @@ export function touchedByRole(state: StaticRoleState): readonly string[] {
   return [...touchedByDelivery(state), credentialsPath(state.role)];
 }
 
-/** As long as a database usually takes to be up again. */
+/** Long enough for a typical database restart. */
 const patienceMs = 3 * 60_000;
 
 /**
- * Safe to repeat: only one more new password comes of it. Threat, seen on OpenBao 2.4: killed after the database's COMMIT,
- * it forgets the new password, hands out the dead one, and never tries again by itself. So this asks again until Vault says
- * that it has set one, and nothing is synced before.
+ * Asks Vault to set a new password, and waits until it has. Safe to repeat: at worst, Vault sets one more password.
+ *
+ * Threat, observed on OpenBao 2.4: if the server is killed after the database's COMMIT, it forgets the new password,
+ * keeps serving the invalid old one, and never retries. So this step repeats the request until Vault reports a new
+ * password, and nothing is synced before then.
  */
 export async function setInDatabase(context: StepContext<StaticRoleState>): Promise<void> {
   const { clock, state } = context;
@@ -134,12 +139,12 @@ export async function setInDatabase(context: StepContext<StaticRoleState>): Prom
     setAt = await waitForRotation(context, lookMs);
   }
   if (state.path !== undefined) await noteChange(context, state.path, undefined);
-  // As the restart's mark, the time tells a later sync which password the pods have.
+  // The rotation time goes into the restart annotation, so that a later sync can tell which password the pods have.
   const consumers = context.state.consumers.map((each) => ({ ...each, mark: setAt }));
   await context.save({ rotation: { state: 'done', tookMs: tookMs() }, consumers });
 }
 
-/** Throws only what makes it certain that another request is in vain. */
+/** Sends one rotation request. Throws only if the error shows that a retry can't succeed. */
 async function requestRotation(context: StepContext<StaticRoleState>): Promise<void> {
   const { vault, call, state } = context;
   const isFirst = state.rotation.state === 'waiting';
@@ -166,12 +171,12 @@ function notSet({ target, user, role, path }: StaticRoleState): ChatelaineError 
   });
 }
 
-/** Vault retries by itself, some seconds after the database is back. */
+/** How long to wait after each request. Vault retries automatically a few seconds after the database is back. */
 const lookMs = 20_000;
 
 const pauseMs = 500;
 
-/** When Vault has set a password since this was planned. Looks for so many milliseconds; undefined if it hasn't. */
+/** Polls until Vault reports a rotation that happened after planning. Returns its time, or undefined on timeout. */
 async function waitForRotation(
   { vault, clock, call, state }: StepContext<StaticRoleState>,
   milliseconds: number,
@@ -188,14 +193,14 @@ function namedRole({ secret, properties }: RotationRequest): StaticRole | undefi
   return secret.staticRoles.find(({ name }) => name === word);
 }
 
-/** If a secret has both a static role and KV keys, words that don't name the role are keys. */
+/** If a secret has both a static role and KV keys, arguments that don't name the role are keys. */
 function isRoleMeant(request: RotationRequest): boolean {
   const { secret, properties, role = namedRole(request) } = request;
   const areKeysNamed = secret.paths.length > 0 && properties.length > 0;
   return role !== undefined || (secret.staticRoles.length > 0 && !areKeysNamed);
 }
 
-/** Returns the named role, or the only thing that the secret reads. Throws ambiguous-secret. */
+/** Returns the named role, or the secret's only role if it reads nothing else. Throws ambiguous-secret. */
 function chooseRole(request: RotationRequest): StaticRole {
   const { name, paths, staticRoles, target } = request.secret;
   const isOnly = staticRoles.length === 1 && paths.length === 0 && request.properties.length === 0;

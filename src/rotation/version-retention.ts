@@ -1,4 +1,4 @@
-/* Decides which old versions of a rotated secret can be deleted. A version is kept if anything may need it. */
+/** Decides which old versions of a rotated secret can be deleted. A version is kept if anything may need it. */
 
 import type { ObjectName, VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
@@ -63,7 +63,7 @@ function reasonToKeep(facts: RetentionFacts, version: number): KeepReason | unde
 
 interface OldVersion {
   readonly version: number;
-  /** Its keys that the newest version lacks. */
+  /** The keys of this version that the newest version lacks. */
   readonly dropped: readonly KeyPath[];
 }
 

@@ -25,8 +25,8 @@ import type { ProposalWatchOptions } from './proposals/watch-options.ts';
 import { OverdueCount } from './rotation/overdue-count.ts';
 import type { ReminderOptions } from './rotation/reminder.ts';
 import { remindOfOverdueRotations } from './rotation/reminder.ts';
-import type { AutoRotationOptions } from './rotation/schedule.ts';
-import { rotateWhatIsDue } from './rotation/schedule.ts';
+import type { AutoRotationOptions } from './rotation/scheduled-rotation.ts';
+import { rotateWhatIsDue } from './rotation/scheduled-rotation.ts';
 
 export interface Watch {
   /** Descriptions of the current problems. Empty if healthy. */

@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
-import { findDatabaseSide } from '../../src/delivery/databases.ts';
+import { findDatabaseSide } from '../../src/delivery/database-usage.ts';
 import { previewDelivery } from '../../src/delivery/plan.ts';
 import type { Recipients } from '../../src/delivery/recipients.ts';
 import { recipientsOfCredentials, recipientsOfKeys } from '../../src/delivery/recipients.ts';

@@ -10,7 +10,7 @@ import { PathTemplate, SecretPathTemplate } from '../core/path-templates.ts';
 import { isTimeZone } from '../core/time.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import { permissionNames, renamedPermissions } from '../permissions/permissions.ts';
-import { weekdays } from '../rotation/reminder.ts';
+import { weekdays } from '../rotation/reminder-slot.ts';
 import { maxVersionRecords } from '../secrets/version-metadata.ts';
 
 /** Where to read a secret when it is needed. The secret is never in the configuration itself. */

@@ -2,9 +2,9 @@
 
 import type { Action, Text } from '../core/card.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
-import { partitionByAction } from './cards.ts';
 import type { ConsumerProgress, DeliveryState } from './state.ts';
 import { isUnfinished, isUpToDate } from './state.ts';
+import { partitionByAction } from './workload-cards.ts';
 
 /** Lists what the user can do next. The card's steps already explain each problem. */
 export function nextLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {

@@ -10,7 +10,7 @@ import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
-import type { DatabaseSide } from './databases.ts';
+import type { DatabaseSide } from './database-usage.ts';
 
 /**
  * Throws not-rotatable, with advice, if a generated value for one of the keys would lock apps out (see `locksOut`).

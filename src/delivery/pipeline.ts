@@ -2,11 +2,11 @@
 
 import { settleAll } from '../core/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
-import { prepareDelivery } from './prepare.ts';
-import { restartConsumers } from './restart.ts';
+import { prepareDelivery } from './prepare-step.ts';
+import { restartConsumers } from './restart-step.ts';
 import type { DeliveryState } from './state.ts';
 import { runsEverywhere } from './state.ts';
-import { syncReaders } from './sync.ts';
+import { syncReaders } from './sync-step.ts';
 
 type Work<State> = (context: StepContext<State>) => Promise<void>;
 

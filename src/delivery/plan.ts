@@ -4,15 +4,14 @@ import type { Namespace } from '../core/names.ts';
 import { shortDuration } from '../core/time.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
-import { fetchPolicyStatuses, policyProblem } from './admission.ts';
-import type { PlanContext } from './context.ts';
-import { planDatabaseUsers } from './databases.ts';
+import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
+import { planDatabaseUsers } from './database-usage.ts';
+import type { PlanContext } from './plan-context.ts';
 import type { Recipients } from './recipients.ts';
 import type { RegenerationRequest } from './regeneration.ts';
 import { confirmRegeneration } from './regeneration.ts';
-import { mayRestart } from './restart.ts';
 import type { RestartRules } from './restart-decision.ts';
-import { planConsumers } from './restart-decision.ts';
+import { mayRestart, planConsumers } from './restart-decision.ts';
 import type { DeliveryState, ReaderProgress } from './state.ts';
 
 export interface DeliveryRules extends RestartRules {

@@ -3,9 +3,9 @@
 import { capitalise } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { nameWorkloads, partitionByAction } from './cards.ts';
 import type { ConsumerProgress, DatabaseUserProgress, DeliveryState } from './state.ts';
 import { formatWorkload, isUpToDate } from './state.ts';
+import { nameWorkloads, partitionByAction } from './workload-cards.ts';
 
 export interface DeliveryProblem {
   readonly title: string;

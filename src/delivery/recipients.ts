@@ -5,8 +5,8 @@ import { PropertyName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import { extractedAs } from '../ports/secret-sync.ts';
-import type { PlanContext } from './context.ts';
-import type { DatabaseSide } from './databases.ts';
+import type { DatabaseSide } from './database-usage.ts';
+import type { PlanContext } from './plan-context.ts';
 
 /** Everything that must receive a new value. */
 export interface Recipients {

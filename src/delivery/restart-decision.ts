@@ -1,15 +1,18 @@
 /** Decides which workloads are restarted for a new value. */
 
-import type { Namespace } from '../core/names.ts';
-import { formatObjectName } from '../core/names.ts';
+import type { Actor } from '../core/names.ts';
+import { formatObjectName, Namespace } from '../core/names.ts';
+import type { StepContext } from '../engine/operation.ts';
+import type { Permissions } from '../permissions/permissions.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
-import type { Workload } from '../ports/workloads.ts';
+import type { Workload, WorkloadName } from '../ports/workloads.ts';
 import { isReconciled } from '../ports/workloads.ts';
-import { isGuarded, policyProblem } from './admission.ts';
-import { skippedLabel } from './restart.ts';
-import type { ConsumerProgress } from './state.ts';
+import { isGuarded, policyProblem } from './admission-policy.ts';
+import { canLogIn } from './await-databases.ts';
+import type { DeliveryState } from './state.ts';
+import { ConsumerProgress, isUnfinished } from './state.ts';
 
 /** `needed` restarts only the workloads that wouldn't get the new value without a restart. */
 export type RestartMode = 'needed' | 'all' | 'none';
@@ -106,4 +109,55 @@ export function keepsPreviousValue(
   return (
     isReconciled(kind) || (kind !== 'CronJob' && replicas > 0 && (isOtherLogin || needsRestart(workload)))
   );
+}
+
+/** Checks the permission for the workload's namespace again, because it may have been revoked since planning. */
+export function skipIfForbidden(
+  { permissions, actor }: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+): ConsumerProgress {
+  const { by, namespace } = consumer;
+  if (!isUnfinished(consumer) || by !== 'bot' || mayRestart(permissions, actor, namespace)) return consumer;
+  return {
+    ...consumer,
+    state: 'skipped',
+    why: `${skippedLabel(consumer)}: you have no right in ${namespace}`,
+  };
+}
+
+/** The label for a workload that the delivery skips. */
+export function skippedLabel({ kind }: Pick<WorkloadName, 'kind'>): string {
+  return isReconciled(kind) ? 'not reconciled' : 'not restarted';
+}
+
+/** Anyone with permission to write a new version may also restart the workloads that need it. */
+export function mayRestart(permissions: Permissions, actor: Actor, namespace: Namespace): boolean {
+  return (
+    permissions.allows(actor, 'rotate', { namespace }) || permissions.allows(actor, 'set', { namespace })
+  );
+}
+
+/** A restart before the Secret has the new value would only load the old one again. */
+export function skipIfSecretIsStale(
+  consumer: ConsumerProgress,
+  updated: ReadonlySet<string>,
+): ConsumerProgress {
+  if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
+  // This workload needs no restart to pick up a new value, but its Secret was not updated.
+  if (consumer.by === 'nobody' && consumer.outdated !== true) {
+    return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
+  }
+  if (!isUnfinished(consumer)) return consumer;
+  const why = `${skippedLabel(consumer)}: its Secret has not taken the new version`;
+  return { ...consumer, state: 'skipped', why };
+}
+
+/** A new pod would load a password that the database doesn't accept yet. */
+export function skipIfLockedOut(
+  state: Pick<DeliveryState, 'databaseUsers'>,
+  consumer: ConsumerProgress,
+): ConsumerProgress {
+  if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
+  const why = `${skippedLabel(consumer)}: its database may still have the old password`;
+  return { ...consumer, state: 'skipped', why };
 }

@@ -3,7 +3,7 @@
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
-import { readersForDatabases } from '../delivery/databases.ts';
+import { readersForDatabases } from '../delivery/database-usage.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';

@@ -5,7 +5,7 @@ import { isKnownError, isTransient } from '../core/errors.ts';
 import { isRecoverableOrFrozen } from '../core/interruption.ts';
 import { formatObjectName } from '../core/names.ts';
 import { pollUntilDeadline } from '../core/poll.ts';
-import { syncReaders } from '../delivery/sync.ts';
+import { syncReaders } from '../delivery/sync-step.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Applier } from '../ports/deployer.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';

@@ -2,7 +2,7 @@
 
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
-import type { PlanContext } from '../delivery/context.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isTurnProven, readActiveLogin } from '../secrets/active-login.ts';
@@ -10,7 +10,7 @@ import { hasRead, isBehind, newestPassword } from '../secrets/newest.ts';
 import { readProvenVersion } from '../secrets/version-metadata.ts';
 import type { PlannedRole } from './batch-selection.ts';
 import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';
-import type { BatchResult, RotationRequest } from './kind.ts';
+import type { BatchResult, RotationRequest } from './kind-definition.ts';
 import { batchKinds, kindFor } from './kinds.ts';
 
 /**

@@ -1,21 +1,17 @@
 /** The operation that runs a batch of rotations, one after the other. */
 
-import type { Answer } from '../core/card.ts';
 import { namespaceOf } from '../core/names.ts';
-import type { RequestContext, StepContext } from '../engine/operation.ts';
+import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import { start } from '../engine/start.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { previewCard, rotateManyCard } from './batch-cards.ts';
+import { rotateManyCard } from './batch-cards.ts';
 import { batchFacts } from './batch-facts.ts';
 import { findEarlierResult, planItem } from './batch-item.ts';
 import { reasonOf } from './batch-manual-steps.ts';
-import type { ManyRequest } from './batch-plan.ts';
-import { planMany } from './batch-plan.ts';
 import type { Rotation } from './batch-state.ts';
 import { BatchState, vaultPathOfItem } from './batch-state.ts';
-import type { BatchResult } from './kind.ts';
+import type { BatchResult } from './kind-definition.ts';
 import { kindOfBatchState, rotationLocks } from './kinds.ts';
 import { reportCards } from './leak-report.ts';
 
@@ -113,22 +109,4 @@ function contextOfCurrent(
     save: (change) => context.save({ current: { ...currentState(), ...change } }),
     show: (change) => context.show({ current: { ...currentState(), ...change } }),
   };
-}
-
-/** Previews the batch, or runs it if the user has confirmed. */
-export async function answerMany(
-  context: RequestContext,
-  { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
-): Promise<Answer> {
-  const { state, hasUnknownLocation } = await planMany(context, request);
-  if (!confirm || state.rotations.length === 0) {
-    const card = previewCard({ state, hasUnknownLocation });
-    // The user asked for a rotation that didn't happen, so a script must not see success.
-    const isRefused = confirm && state.left.length > 0;
-    return {
-      card: isRefused ? { ...card, state: 'warning' } : card,
-      planned: { kind: rotateBatch.kind, state },
-    };
-  }
-  return { operationCard: await start(context, rotateBatch, state) };
 }

@@ -4,10 +4,10 @@ import { z } from 'zod';
 import { say, suggest } from '../core/message.ts';
 import { formatObjectName, namespaceOf, VaultPath } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
-import type { PlanContext } from '../delivery/context.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { provenMs } from '../delivery/state.ts';
@@ -23,8 +23,8 @@ import {
   requireActiveLogin,
 } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import type { RotationRequest } from './kind.ts';
-import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
+import type { RotationRequest } from './kind-definition.ts';
+import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
 
 /** `role` and `user` describe the login that the apps switch to. */

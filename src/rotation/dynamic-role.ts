@@ -5,17 +5,17 @@ import { ChatelaineError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
 import { namespaceOf, RoleName, VaultMount } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
-import type { PlanContext } from '../delivery/context.ts';
 import { deliveryFacts } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DynamicRole } from '../ports/vault.ts';
 import { newUserPath } from '../ports/vault.ts';
-import type { RotationRequest } from './kind.ts';
-import { assertNoValueOptions, defineRotation } from './kind.ts';
+import type { RotationRequest } from './kind-definition.ts';
+import { assertNoValueOptions, defineRotation } from './kind-definition.ts';
 
 export const DynamicRoleState = z.strictObject({
   /** The secret's name, such as `home/reports`. */

@@ -8,7 +8,7 @@ import { dualLoginRotation } from './dual-login.ts';
 import { dualLoginCard } from './dual-login-cards.ts';
 import { dynamicRoleRotation } from './dynamic-role.ts';
 import { dynamicRoleCard } from './dynamic-role-cards.ts';
-import type { RotationDefinition, RotationKind, RotationRequest } from './kind.ts';
+import type { RotationDefinition, RotationKind, RotationRequest } from './kind-definition.ts';
 import { kvRotation } from './kv.ts';
 import { kvCard } from './kv-cards.ts';
 import { staticRoleRotation } from './static-role.ts';

@@ -22,8 +22,8 @@ import { readRecipe, recipesPatch } from '../secrets/recipe-metadata.ts';
 import { touchedByVersion, versionFacts, versionFields } from '../secrets/version-state.ts';
 import { versionSteps, writeVersion } from '../secrets/version-steps.ts';
 import { deleteLeakedVersions } from './delete-leaked-versions.ts';
-import type { BatchResult, RecipeOptions, RotationRequest } from './kind.ts';
-import { defineRotation, unverifiedResult } from './kind.ts';
+import type { BatchResult, RecipeOptions, RotationRequest } from './kind-definition.ts';
+import { defineRotation, unverifiedResult } from './kind-definition.ts';
 import {
   assertNotInKeyPair,
   assertRotatable,

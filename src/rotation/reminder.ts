@@ -4,7 +4,6 @@ import { z } from 'zod';
 import type { Call } from '../core/call.ts';
 import type { Clock } from '../core/clock.ts';
 import type { Log } from '../core/log.ts';
-import { dayMs, localTime } from '../core/time.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
@@ -14,6 +13,8 @@ import type { SecretSync } from '../ports/secret-sync.ts';
 import type { ReplyTarget, Surface } from '../ports/surface.ts';
 import { MetadataInventory } from './inventory.ts';
 import { reminderCard } from './reminder-cards.ts';
+import type { WeeklySchedule } from './reminder-slot.ts';
+import { weeklySlot } from './reminder-slot.ts';
 
 export interface ReminderOptions {
   readonly survey: MetadataInventory;
@@ -28,16 +29,6 @@ export interface ReminderOptions {
   readonly log: Log;
   readonly checkIntervalMs?: number;
 }
-
-/** A weekday and an hour, in local time. */
-export interface WeeklySchedule {
-  readonly day: Weekday;
-  readonly hour: number;
-  /** An IANA time zone, such as `Europe/Berlin`. */
-  readonly zone: string;
-}
-
-export type Weekday = (typeof weekdays)[number];
 
 export const defaultCheckIntervalMs = 60_000;
 
@@ -75,30 +66,6 @@ async function remindOncePerWeek(options: ReminderOptions, call: Call): Promise<
   // An unsigned record counts as a new installation, too.
   if (last?.record === undefined) await reminders.save(last, slot, call);
   else if (options.cluster.health().ready) await postWeeklyList(options, last, slot, call);
-}
-
-export const weekdays = [
-  'monday',
-  'tuesday',
-  'wednesday',
-  'thursday',
-  'friday',
-  'saturday',
-  'sunday',
-] as const;
-
-/**
- * Returns the local date of the most recent slot, such as 2026-11-23. It stays the same until the next slot, even
- * across a daylight saving change.
- */
-export function weeklySlot(now: number, { day, hour, zone }: WeeklySchedule): string {
-  const { date, hour: localHour } = localTime(now, zone);
-  const today = Date.parse(date);
-  // 1970-01-01 was a Thursday.
-  const weekday = (Math.floor(today / dayMs) + 3) % 7;
-  const since = (weekday - weekdays.indexOf(day) + 7) % 7;
-  const days = since === 0 && localHour < hour ? 7 : since;
-  return new Date(today - days * dayMs).toISOString().slice(0, 10);
 }
 
 const releaseTimeoutMs = 2_000;

@@ -15,8 +15,8 @@ import { singlePath } from '../permissions/visible-secrets.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-question.ts';
 import type { RotationLocation } from '../secrets/locations.ts';
-import { answerMany } from './batch.ts';
-import type { RecipeOptions } from './kind.ts';
+import type { RecipeOptions } from './kind-definition.ts';
+import { answerMany } from './start-batch.ts';
 import type { RotationContext } from './start-rotation.ts';
 import { startRotation } from './start-rotation.ts';
 

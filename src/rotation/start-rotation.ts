@@ -4,7 +4,7 @@ import type { Answer } from '../core/card.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import type { VersionContext } from '../secrets/plan-write.ts';
-import type { RotationRequest } from './kind.ts';
+import type { RotationRequest } from './kind-definition.ts';
 import { kindFor, rotationLocks } from './kinds.ts';
 
 export type RotationContext = RequestContext & VersionContext;

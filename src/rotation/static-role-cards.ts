@@ -4,10 +4,10 @@ import type { Card, Step } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { partitionByAction, restartedWords } from '../delivery/cards.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
+import { partitionByAction, restartedWords } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { StaticRoleState } from './static-role.ts';
 

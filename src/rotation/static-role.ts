@@ -10,11 +10,11 @@ import type { ResultFacts } from '../core/result.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import type { PlanContext } from '../delivery/context.ts';
 import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
@@ -22,8 +22,8 @@ import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { assertStillIdle, findIdleTurn, noteChange } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import type { RotationRequest } from './kind.ts';
-import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind.ts';
+import type { RotationRequest } from './kind-definition.ts';
+import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 
 export const StaticRoleState = z.strictObject({
   /** The secret's name, such as `home/paperless`. */

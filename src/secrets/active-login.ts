@@ -7,7 +7,7 @@ import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
-import type { PlanContext } from '../delivery/context.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DualLogin, DualLoginSide, SyncedSecret } from '../ports/secret-sync.ts';

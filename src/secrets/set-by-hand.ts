@@ -8,7 +8,7 @@ import { VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { noteSeenSecrets } from '../delivery/await-databases.ts';
-import { recordRolloutBaselines } from '../delivery/prepare.ts';
+import { recordRolloutBaselines } from '../delivery/prepare-step.ts';
 import { provenMs } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation, lockWithRetry } from '../engine/operation.ts';

@@ -6,10 +6,10 @@ import { adviceLine } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { nextLines, syncAction } from '../delivery/advice-cards.ts';
-import { restartedWords } from '../delivery/cards.ts';
 import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
+import { restartedWords } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { SyncState } from './sync-state.ts';
 

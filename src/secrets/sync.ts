@@ -2,15 +2,14 @@
 
 import { isRecoverable } from '../core/interruption.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
-import type { PlanContext } from '../delivery/context.ts';
-import { findDatabaseSide, planDatabaseUsers } from '../delivery/databases.ts';
+import { findDatabaseSide, planDatabaseUsers } from '../delivery/database-usage.ts';
 import { deliveryFacts } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
-import { takeOverFromReloader } from '../delivery/prepare.ts';
-import { mayRestart } from '../delivery/restart.ts';
+import type { PlanContext } from '../delivery/plan-context.ts';
+import { takeOverFromReloader } from '../delivery/prepare-step.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
-import { keepsPreviousValue } from '../delivery/restart-decision.ts';
+import { keepsPreviousValue, mayRestart } from '../delivery/restart-decision.ts';
 import { DatabaseUserProgress, formatWorkload, isUnfinished, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';

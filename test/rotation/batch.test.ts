@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { stateOfDue } from '../../src/rotation/schedule.ts';
+import { stateOfDue } from '../../src/rotation/scheduled-rotation.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import type { House } from '../support/house.ts';
 import { admin, canary, openHouse, shownText } from '../support/house.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
-import { stateOfDue } from '../../../src/rotation/schedule.ts';
+import { stateOfDue } from '../../../src/rotation/scheduled-rotation.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import type { House } from '../../support/house.ts';
 import { admin, canary, openHouse } from '../../support/house.ts';

@@ -3,20 +3,18 @@
 import pLimit from 'p-limit';
 import { isKnownError } from '../core/errors.ts';
 import { isRecoverable } from '../core/interruption.ts';
-import type { Actor } from '../core/names.ts';
-import { formatObjectName, Namespace } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import { settleAll } from '../core/promises.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { count } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { Permissions } from '../permissions/permissions.ts';
-import type { RolloutOutcome, WorkloadName } from '../ports/workloads.ts';
-import { isReconciled } from '../ports/workloads.ts';
-import { awaitDatabases, canLogIn } from './await-databases.ts';
-import { workloadNameOf } from './prepare.ts';
+import type { RolloutOutcome } from '../ports/workloads.ts';
+import { awaitDatabases } from './await-databases.ts';
+import { workloadNameOf } from './prepare-step.ts';
+import { skipIfForbidden, skipIfLockedOut, skipIfSecretIsStale } from './restart-decision.ts';
 import type { DeliveryState } from './state.ts';
 import { ConsumerProgress, isUnfinished, isUpToDate } from './state.ts';
-import { retryOnConflict } from './sync.ts';
+import { retryOnConflict } from './sync-step.ts';
 
 const maxConcurrentRestarts = 8;
 
@@ -51,54 +49,6 @@ export async function restartConsumers(context: StepContext<DeliveryState>): Pro
     ),
   );
   context.show({ consumers });
-}
-
-/** Checks the permission for the workload's namespace again, because it may have been revoked since planning. */
-function skipIfForbidden(
-  { permissions, actor }: StepContext<DeliveryState>,
-  consumer: ConsumerProgress,
-): ConsumerProgress {
-  const { by, namespace } = consumer;
-  if (!isUnfinished(consumer) || by !== 'bot' || mayRestart(permissions, actor, namespace)) return consumer;
-  return {
-    ...consumer,
-    state: 'skipped',
-    why: `${skippedLabel(consumer)}: you have no right in ${namespace}`,
-  };
-}
-
-/** The label for a workload that the delivery skips. */
-export function skippedLabel({ kind }: Pick<WorkloadName, 'kind'>): string {
-  return isReconciled(kind) ? 'not reconciled' : 'not restarted';
-}
-
-/** Anyone with permission to write a new version may also restart the workloads that need it. */
-export function mayRestart(permissions: Permissions, actor: Actor, namespace: Namespace): boolean {
-  return (
-    permissions.allows(actor, 'rotate', { namespace }) || permissions.allows(actor, 'set', { namespace })
-  );
-}
-
-/** A restart before the Secret has the new value would only load the old one again. */
-function skipIfSecretIsStale(consumer: ConsumerProgress, updated: ReadonlySet<string>): ConsumerProgress {
-  if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
-  // This workload needs no restart to pick up a new value, but its Secret was not updated.
-  if (consumer.by === 'nobody' && consumer.outdated !== true) {
-    return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
-  }
-  if (!isUnfinished(consumer)) return consumer;
-  const why = `${skippedLabel(consumer)}: its Secret has not taken the new version`;
-  return { ...consumer, state: 'skipped', why };
-}
-
-/** A new pod would load a password that the database doesn't accept yet. */
-function skipIfLockedOut(
-  state: Pick<DeliveryState, 'databaseUsers'>,
-  consumer: ConsumerProgress,
-): ConsumerProgress {
-  if (consumer.by !== 'bot' || !isUnfinished(consumer) || canLogIn(state)) return consumer;
-  const why = `${skippedLabel(consumer)}: its database may still have the old password`;
-  return { ...consumer, state: 'skipped', why };
 }
 
 async function restartOne(

@@ -5,7 +5,7 @@ import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
-import type { PlanContext } from './context.ts';
+import type { PlanContext } from './plan-context.ts';
 
 /** Fetches the admission policy's status for ExternalSecrets and for the kinds of these workloads. */
 export async function fetchPolicyStatuses(

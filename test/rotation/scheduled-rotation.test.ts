@@ -4,7 +4,7 @@ import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { PropertyName, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import { MetadataInventory, readerOf } from '../../src/rotation/inventory.ts';
-import { rotateWhatIsDue, stateOfDue } from '../../src/rotation/schedule.ts';
+import { rotateWhatIsDue, stateOfDue } from '../../src/rotation/scheduled-rotation.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, openHouse, shownText } from '../support/house.ts';

@@ -1,0 +1,27 @@
+/** Starts a batch of rotations once the user has confirmed its preview. */
+
+import type { Answer } from '../core/card.ts';
+import type { RequestContext } from '../engine/operation.ts';
+import { start } from '../engine/start.ts';
+import { rotateBatch } from './batch.ts';
+import { previewCard } from './batch-cards.ts';
+import type { ManyRequest } from './batch-plan.ts';
+import { planMany } from './batch-plan.ts';
+
+/** Previews the batch, or runs it if the user has confirmed. */
+export async function answerMany(
+  context: RequestContext,
+  { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
+): Promise<Answer> {
+  const { state, hasUnknownLocation } = await planMany(context, request);
+  if (!confirm || state.rotations.length === 0) {
+    const card = previewCard({ state, hasUnknownLocation });
+    // The user asked for a rotation that didn't happen, so a script must not see success.
+    const isRefused = confirm && state.left.length > 0;
+    return {
+      card: isRefused ? { ...card, state: 'warning' } : card,
+      planned: { kind: rotateBatch.kind, state },
+    };
+  }
+  return { operationCard: await start(context, rotateBatch, state) };
+}

@@ -46,7 +46,7 @@ export async function waitUntil(
   options: PollOptions & { readonly timeoutMs?: number },
   condition: () => Promise<boolean> | boolean,
 ): Promise<boolean> {
-  return (await poll(context, options, async () => ((await condition()) ? true : undefined))) === true;
+  return (await poll(context, options, async () => ((await condition()) ? true : undefined))) !== undefined;
 }
 
 /**

@@ -4,9 +4,9 @@ import type { Action, Card } from '../core/card.ts';
 import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
 import { quote } from '../core/sanitize.ts';
+import type { Permissions } from '../permissions/permissions.ts';
 import type { Command } from './command.ts';
 import { isReadOnly } from './command.ts';
-import type { DispatchOptions } from './dispatcher.ts';
 import type { DispatchRequest } from './dispatcher-interface.ts';
 import { typedCommand } from './help.ts';
 import type { RawArguments } from './raw-arguments.ts';
@@ -26,7 +26,7 @@ const buttonLabels: Readonly<Record<string, string>> = {
 
 /** A button for each suggested command that the user may run, and "Try again" if a retry is safe. */
 export function errorButtons(
-  { commands, permissions }: Pick<DispatchOptions, 'commands' | 'permissions'>,
+  { commands, permissions }: { readonly commands: readonly Command[]; readonly permissions: Permissions },
   { command, rawArgs, actor }: DispatchRequest,
   error: ChatelaineError,
 ): readonly Action[] | undefined {

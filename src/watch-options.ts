@@ -22,7 +22,7 @@ import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory } from './rotation/inventory.ts';
 import { startDueRotations } from './rotation/scheduled-rotation.ts';
-import { findMissingProperties } from './secrets/select-properties.ts';
+import { findMissingProperties } from './secrets/select-keys.ts';
 import type { Watch, WatchOptions } from './watch.ts';
 import { startWatch } from './watch.ts';
 

@@ -18,13 +18,13 @@ import type { NewSecretRequest } from '../../src/proposals/plan-new.ts';
 import { planNewSecret } from '../../src/proposals/plan-new.ts';
 import { startProposal } from '../../src/proposals/propose.ts';
 import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
-import type { ValueSourceKind } from '../../src/secrets/sources.ts';
+import type { ValueSourceKind } from '../../src/secrets/value-sources.ts';
 import {
   propertyNames,
   userProvidedNames,
   valueSourceKinds,
   valueSources,
-} from '../../src/secrets/sources.ts';
+} from '../../src/secrets/value-sources.ts';
 import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {

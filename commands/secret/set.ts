@@ -20,7 +20,7 @@ import { setByHand } from '../../src/secrets/set-by-hand.ts';
 import type { SetByHandState, SetState } from '../../src/secrets/set-state.ts';
 import { setType } from '../../src/secrets/set-state.ts';
 import type { ValueSubject } from '../../src/secrets/value-request.ts';
-import { valueLinkCard } from '../../src/secrets/value-request.ts';
+import { valueLinkCard } from '../../src/secrets/value-request-cards.ts';
 import { vaultLockKey } from '../../src/secrets/vault-lock.ts';
 import { describeSubject } from '../../src/secrets/version-state.ts';
 

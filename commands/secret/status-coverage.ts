@@ -5,8 +5,8 @@ import { formatWorkload } from '../../src/delivery/state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
-import type { Newest } from '../../src/secrets/newest.ts';
-import { hasRead, isBehind } from '../../src/secrets/newest.ts';
+import type { Newest } from '../../src/secrets/newest-value.ts';
+import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
 
 /** The ExternalSecrets and workloads that don't have the newest version, or may not have it. */
 export interface Coverage {

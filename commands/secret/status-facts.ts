@@ -9,7 +9,7 @@ import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/quer
 import type { SignedSource } from '../../src/dispatcher/signed-state.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
-import { hasRead } from '../../src/secrets/newest.ts';
+import { hasRead } from '../../src/secrets/newest-value.ts';
 import { coverageOf } from './status-coverage.ts';
 import type { PathStatus } from './status-reads.ts';
 

@@ -17,11 +17,11 @@ import type { ActiveLogin } from '../../src/secrets/active-login.ts';
 import type { StoredLocation } from '../../src/secrets/locations.ts';
 import { locationWords, readLocations } from '../../src/secrets/locations.ts';
 import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
-import type { Newest, NewestVersion } from '../../src/secrets/newest.ts';
-import { newestPassword, newestUser, newestVersion } from '../../src/secrets/newest.ts';
+import type { Newest, NewestVersion } from '../../src/secrets/newest-value.ts';
+import { newestPassword, newestUser, newestVersion } from '../../src/secrets/newest-value.ts';
 import type { RotationPolicy } from '../../src/secrets/rotation-policy.ts';
 import { readRotationPolicies } from '../../src/secrets/rotation-policy.ts';
-import { propertiesNamedByReaders } from '../../src/secrets/select-properties.ts';
+import { propertiesNamedByReaders } from '../../src/secrets/select-keys.ts';
 import { expiryLines } from '../../src/secrets/version-expiry.ts';
 import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 

@@ -6,7 +6,8 @@ import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
 import { start } from '../../src/engine/start.ts';
-import { planSync, sync as syncOperation } from '../../src/secrets/sync.ts';
+import { planSync } from '../../src/secrets/plan-sync.ts';
+import { sync as syncOperation } from '../../src/secrets/sync.ts';
 
 /** Waits until every workload is verified to have the newest version. Safe to repeat. */
 export const sync = defineCommand({

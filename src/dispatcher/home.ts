@@ -21,7 +21,7 @@ import type { ProposalRecord } from '../proposals/proposal.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { scanProposals, secretsAwaitingValues } from '../proposals/stored-proposals.ts';
 import type { MetadataInventory } from '../rotation/inventory.ts';
-import { userProvidedNames } from '../secrets/sources.ts';
+import { userProvidedNames } from '../secrets/value-sources.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from './activity.ts';
 import type { Homes } from './dispatcher-interface.ts';
 import type { Task } from './home-tasks.ts';

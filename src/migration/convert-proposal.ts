@@ -17,7 +17,7 @@ import { findApprovers } from '../proposals/approvers.ts';
 import type { ProposalProgress, ProposalRecord } from '../proposals/proposal.ts';
 import type { ProposalServices } from '../proposals/services.ts';
 import { plannedWrite } from '../proposals/write-values.ts';
-import { propertyNames } from '../secrets/sources.ts';
+import { propertyNames } from '../secrets/value-sources.ts';
 import type { OldProposal } from './old-formats.ts';
 
 export interface ProposalSources {

@@ -5,7 +5,7 @@ import { describeWrites } from '../permissions/freeze-scope.ts';
 import type { Proposal } from '../ports/git-host.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import { confirmationTexts } from '../recovery/readiness.ts';
-import { describeValueSources } from '../secrets/sources.ts';
+import { describeValueSources } from '../secrets/value-sources.ts';
 import type { OldJournal, OldProposal } from './old-formats.ts';
 import type { OldContent, OldLease } from './old-leases.ts';
 

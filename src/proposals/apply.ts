@@ -8,7 +8,7 @@ import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import { recordProven } from '../secrets/record-version.ts';
-import { propertyNames, userProvidedNames } from '../secrets/sources.ts';
+import { propertyNames, userProvidedNames } from '../secrets/value-sources.ts';
 import { applyCard } from './apply-cards.ts';
 import { deployCommit } from './deploy-commit.ts';
 import { createFirstValueCheck } from './first-values.ts';

@@ -4,15 +4,12 @@ import type { Answer, Card } from '../core/card.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import type { Operations } from '../engine/operation.ts';
 import { parseStored } from '../engine/unknown-fields.ts';
-import { userProvidedNames } from '../secrets/sources.ts';
-import type { AnsweredRequest, ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
-import {
-  outcomeOfCard,
-  refusedOutcome,
-  valueLinkCard,
-  writingId,
-  writtenOutcome,
-} from '../secrets/value-request.ts';
+import type { AnsweredRequest } from '../secrets/value-outcome.ts';
+import { outcomeOfCard, refusedOutcome, writtenOutcome } from '../secrets/value-outcome.ts';
+import type { ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
+import { writingId } from '../secrets/value-request.ts';
+import { valueLinkCard } from '../secrets/value-request-cards.ts';
+import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { PlanningContext } from './plan-new.ts';
 import { NewSecretRequest, planNewSecret, previewNewSecret } from './plan-new.ts';
 import { proposalSubject } from './proposal.ts';

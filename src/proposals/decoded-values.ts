@@ -3,8 +3,8 @@ import type { VaultPath } from '../core/names.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { assertKeyPairArrives, decodingsOf, recipeThatArrives } from '../secrets/decoding.ts';
 import { createRecipe } from '../secrets/generate.ts';
-import type { ValueSource } from '../secrets/sources.ts';
-import { propertyNames } from '../secrets/sources.ts';
+import type { ValueSource } from '../secrets/value-sources.ts';
+import { propertyNames } from '../secrets/value-sources.ts';
 
 /** Throws not-rotatable if a generated value can't arrive intact. Entered values are checked when they are entered. */
 export function adaptToDecoding(

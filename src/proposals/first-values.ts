@@ -6,7 +6,7 @@ import type { PropertyName, VaultPath } from '../core/names.ts';
 import { rejectedError } from '../engine/rejected-record.ts';
 import type { GitHost } from '../ports/git-host.ts';
 import type { ApprovedProperties } from '../secrets/plan-set.ts';
-import { userProvidedNames } from '../secrets/sources.ts';
+import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { PublicText } from './leak-check.ts';
 import { assertNotPublished } from './leak-check.ts';
 import type { ProposalProgress, ProposalRecord } from './proposal.ts';

@@ -3,8 +3,8 @@
 import { ChatelaineError } from '../core/errors.ts';
 import type { PropertyName } from '../core/names.ts';
 import { SecretValue } from '../core/secret-value.ts';
-import type { NewValues } from '../secrets/sources.ts';
-import { userProvidedNames } from '../secrets/sources.ts';
+import type { NewValues } from '../secrets/value-sources.ts';
+import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { ProposalProgress, ProposeState } from './proposal.ts';
 
 /** Shorter values occur in many texts by accident, and can be guessed anyway. */

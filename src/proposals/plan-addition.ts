@@ -14,7 +14,7 @@ import { existingKeys, existingProperties } from '../secrets/existing-keys.ts';
 import { assertNoneHidesNested } from '../secrets/nested-keys.ts';
 import type { ApprovedProperties } from '../secrets/plan-set.ts';
 import { assertCanAdd } from '../secrets/plan-write.ts';
-import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/sources.ts';
+import { describeValueSources, propertyNames, userProvidedNames } from '../secrets/value-sources.ts';
 import { loginForNewPassword, planLogin } from './database-login.ts';
 import { adaptToDecoding } from './decoded-values.ts';
 import { approvedValues } from './first-values.ts';

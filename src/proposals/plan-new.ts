@@ -10,14 +10,14 @@ import type { RequestContext } from '../engine/operation.ts';
 import { ownBranchPrefix } from '../ports/git-host.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import { createRecipe, generate } from '../secrets/generate.ts';
-import type { NewValues } from '../secrets/sources.ts';
+import type { NewValues } from '../secrets/value-sources.ts';
 import {
   createValues,
   describeValueSources,
   propertyNames,
   userProvidedNames,
   ValueSource,
-} from '../secrets/sources.ts';
+} from '../secrets/value-sources.ts';
 import { destroyCommand } from './cards.ts';
 import {
   assertNameIsFree,

@@ -14,8 +14,8 @@ import { ConsumerProgress, ReaderProgress } from '../delivery/state.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
-import { ValueSource } from '../secrets/sources.ts';
-import { WriteProgress } from '../secrets/write.ts';
+import { ValueSource } from '../secrets/value-sources.ts';
+import { WriteProgress } from '../secrets/write-to-vault.ts';
 import type { Plan } from './manifests/manifests.ts';
 import { categories } from './manifests/manifests.ts';
 

@@ -10,15 +10,15 @@ import type { StepContext } from '../engine/operation.ts';
 import { lockWithRetry } from '../engine/operation.ts';
 import type { SecretValues, Vault } from '../ports/vault.ts';
 import { recordAuthor } from '../secrets/record-version.ts';
-import type { PublicKey, ValueSource } from '../secrets/sources.ts';
+import type { PublicKey, ValueSource } from '../secrets/value-sources.ts';
 import {
   createValues,
   generatedSources,
   propertyNames,
   userProvidedNames,
   valueSourcesPatch,
-} from '../secrets/sources.ts';
-import { isWriteFinished, writeValues } from '../secrets/write.ts';
+} from '../secrets/value-sources.ts';
+import { isWriteFinished, writeValues } from '../secrets/write-to-vault.ts';
 import type { ApplyState, ProposalProgress, StepProgress } from './proposal.ts';
 
 /** Describes the write that follows the merge, as a step for the card. */

@@ -6,7 +6,7 @@ import type { PlanContext } from '../delivery/plan-context.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isTurnProven, readActiveLogin } from '../secrets/active-login.ts';
-import { hasRead, isBehind, newestPassword } from '../secrets/newest.ts';
+import { hasRead, isBehind, newestPassword } from '../secrets/newest-value.ts';
 import { readProvenVersion } from '../secrets/version-metadata.ts';
 import type { PlannedRole } from './batch-selection.ts';
 import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';

@@ -9,7 +9,7 @@ import type { RequestContext } from '../engine/operation.ts';
 import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import type { StoredLocation } from '../secrets/locations.ts';
 import { findLeaves, hasKey } from '../secrets/nested-keys.ts';
-import { propertiesNamedByReaders } from '../secrets/select-properties.ts';
+import { propertiesNamedByReaders } from '../secrets/select-keys.ts';
 import type { PlannedPath, SelectedSecret } from './batch-selection.ts';
 import { ManualStep } from './batch-state.ts';
 

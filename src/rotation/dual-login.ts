@@ -15,14 +15,9 @@ import type { StepContext } from '../engine/operation.ts';
 import type { DualLoginSide } from '../ports/secret-sync.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { ActiveLogin } from '../secrets/active-login.ts';
-import {
-  assertIdle,
-  recordLogin,
-  recordProvenLogin,
-  refused,
-  requireActiveLogin,
-} from '../secrets/active-login.ts';
+import { assertIdle, refused, requireActiveLogin } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
+import { recordLogin, recordProvenLogin } from '../secrets/record-login.ts';
 import type { RotationRequest } from './kind-definition.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';

@@ -11,8 +11,8 @@ import type { Location, StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
 import { findStructuredKeys, isNestedKey, unansweredNestedKey } from '../secrets/nested-keys.ts';
 import type { VersionContext } from '../secrets/plan-write.ts';
-import type { Protection } from '../secrets/protection.ts';
-import { findProtections } from '../secrets/protection.ts';
+import type { Protection } from '../secrets/protected-keys.ts';
+import { findProtections } from '../secrets/protected-keys.ts';
 import { findKeyPair } from '../secrets/recipe-metadata.ts';
 
 /**

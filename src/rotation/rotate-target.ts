@@ -13,7 +13,7 @@ import { findSecretOrCertificate } from '../permissions/visible-certificates.ts'
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
-import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-question.ts';
+import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-cards.ts';
 import type { RotationLocation } from '../secrets/locations.ts';
 import type { RecipeOptions } from './kind-definition.ts';
 import { answerMany } from './start-batch.ts';

@@ -20,8 +20,9 @@ import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.t
 import type { StepContext } from '../engine/operation.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { assertStillIdle, findIdleTurn, noteChange } from '../secrets/active-login.ts';
+import { assertStillIdle, findIdleTurn } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
+import { noteChange } from '../secrets/record-login.ts';
 import type { RotationRequest } from './kind-definition.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 

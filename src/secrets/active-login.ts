@@ -1,26 +1,21 @@
-/** Tracks which of the two database users of a dual login the apps use. */
+/** Determines which of the two database users of a dual login the apps use. */
 
-import { ChatelaineError, describeUnknown, isKnownError } from '../core/errors.ts';
-import { isInterruption } from '../core/interruption.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
-import type { StepContext } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DualLogin, DualLoginSide, SyncedSecret } from '../ports/secret-sync.ts';
 import { activeLogin } from '../ports/secret-sync.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { LoginRecord } from './login-metadata.ts';
-import {
-  changingLoginPatch,
-  loginRecordPatch,
-  readChangingLogin,
-  readLoginRecord,
-} from './login-metadata.ts';
+import { readChangingLogin, readLoginRecord } from './login-metadata.ts';
+import type { RecordContext } from './record-login.ts';
+import { patienceMs } from './record-login.ts';
 
 /*
  * A dual login alternates between two users of one database, so that a new password works before the old one is
@@ -170,59 +165,6 @@ interface IdleLogin {
   /** Absent if the user is not part of a dual login. */
   readonly path?: VaultPath | undefined;
   readonly inUse?: string | undefined;
-}
-
-export interface RecordedLogin extends Pick<LoginRecord, 'key' | 'operation'> {
-  readonly path: VaultPath;
-  readonly role: StaticRole;
-}
-
-type RecordContext = Pick<StepContext<never>, 'vault' | 'clock' | 'call' | 'log'>;
-
-/** How long Vault may be unavailable. */
-const patienceMs = 60_000;
-
-/**
- * With `isSwitch`, makes this login the active one from the next sync on. Otherwise, records that every app uses it.
- * Safe to repeat.
- */
-export async function recordLogin(
-  { vault, clock, call }: RecordContext,
-  { path, role, key, operation }: RecordedLogin,
-  { isSwitch }: { readonly isSwitch: boolean },
-): Promise<void> {
-  const write = async (): Promise<void> => {
-    const { lastRotation } = await vault.staticRole(role, call);
-    const at = new Date(clock.now()).toISOString();
-    const record = loginRecordPatch({ key, operation, at, lastRotation, isProven: !isSwitch });
-    await vault.annotate(path, { ...(isSwitch ? { [activeLogin]: key } : {}), ...record }, call);
-  };
-  await retryWhileUnavailable(clock, call, write, { timeoutMs: patienceMs });
-}
-
-/** Records that every app uses this login. A failure is only logged: the next rotation then asks for a sync first. */
-export async function recordProvenLogin(context: RecordContext, login: RecordedLogin): Promise<void> {
-  try {
-    await recordLogin(context, login, { isSwitch: false });
-  } catch (error) {
-    if (isInterruption(error, context.call)) throw error;
-    const { path, operation } = login;
-    context.log.warn({ operation, path, reason: describeUnknown(error) }, 'login not recorded');
-  }
-}
-
-/**
- * Records in the path's metadata that the password of `role` is changing, or clears that record if `role` is
- * undefined. Threat: OpenBao 2.4 was seen to lose the new password mid-rotation and return the previous, invalid one.
- * Apps must not switch back to that login.
- */
-export async function noteChange(
-  { vault, clock, call }: Omit<RecordContext, 'log'>,
-  path: VaultPath,
-  role: StaticRole | undefined,
-): Promise<void> {
-  const write = () => vault.annotate(path, changingLoginPatch(role?.name ?? null), call);
-  await retryWhileUnavailable(clock, call, write, { timeoutMs: patienceMs });
 }
 
 /**

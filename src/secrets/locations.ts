@@ -1,6 +1,12 @@
 /** Reads and writes a key's location: what else depends on its value, which decides whether it can be rotated. */
 import { PropertyName } from '../core/names.ts';
-import { type CustomMetadata, listPatch, type MetadataPatch, readList, splitEntry } from './metadata.ts';
+import {
+  type CustomMetadata,
+  listPatch,
+  type MetadataPatch,
+  readList,
+  splitEntry,
+} from './metadata-lists.ts';
 
 /**
  * The locations that `secret rotate` accepts and journals store. Older releases can't read a journal with any other

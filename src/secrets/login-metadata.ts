@@ -1,6 +1,6 @@
 /** Stores the state of a dual login in custom_metadata. */
 
-import type { CustomMetadata, MetadataPatch } from './metadata.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 
 /** Records which side of a dual login the apps use, and since when. */
 export interface LoginRecord {

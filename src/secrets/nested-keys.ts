@@ -10,7 +10,7 @@ import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import type { SecretRead, SyncedSecret } from '../ports/secret-sync.ts';
 import type { KeyPath, KeyTree, Tree, Vault } from '../ports/vault.ts';
-import type { Protection } from './protection.ts';
+import type { Protection } from './protected-keys.ts';
 
 /** The structure of the current version. Throws vault-missing, vault-deleted. */
 export async function readKeyTree(

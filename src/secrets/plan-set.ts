@@ -17,8 +17,8 @@ import { isConfirmedRotatable, readLocations } from './locations.ts';
 import { chooseKey, findLeaves } from './nested-keys.ts';
 import type { VersionContext } from './plan-write.ts';
 import { planVersion } from './plan-write.ts';
-import type { Protection } from './protection.ts';
-import { assertUnprotected, encryptionKey, unreadableLocation } from './protection.ts';
+import type { Protection } from './protected-keys.ts';
+import { assertUnprotected, encryptionKey, unreadableLocation } from './protected-keys.ts';
 import { SetState } from './set-state.ts';
 
 export interface SetOptions {

@@ -17,14 +17,10 @@ import type { Secret } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import { findLeaves, findStructuredKeys, hasKey, readKeyTree } from './nested-keys.ts';
-import { assertUnprotected } from './protection.ts';
+import { assertUnprotected } from './protected-keys.ts';
 import type { PathMetadata, VersionPlanWords } from './rate-limit.ts';
 import { assertWithinLimits } from './rate-limit.ts';
-import {
-  chooseProperties,
-  propertiesNamedByReaders,
-  propertiesUsedByTemplates,
-} from './select-properties.ts';
+import { chooseProperties, propertiesNamedByReaders, propertiesUsedByTemplates } from './select-keys.ts';
 import { readProvenVersion } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 

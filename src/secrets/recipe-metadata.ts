@@ -5,8 +5,8 @@ import type { Recipe } from './generate.ts';
 import { alphabets, maxValueLength, recipeKey, recipeProblem, valueKinds } from './generate.ts';
 import type { KeyPairKind } from './key-pairs.ts';
 import { keyPairKinds, keyPairNames, keyPairRecipeKey } from './key-pairs.ts';
-import type { CustomMetadata, MetadataPatch } from './metadata.ts';
-import { entriesPatch, readEntries, readList, splitEntry } from './metadata.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
+import { entriesPatch, readEntries, readList, splitEntry } from './metadata-lists.ts';
 
 /**
  * Returns the key pair that a key belongs to, if any. If a pair's kind is not recognised, its suffixes aren't known

@@ -6,10 +6,10 @@ import type { PropertyName } from '../core/names.ts';
 import { VaultPath } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { MetadataPatch } from './metadata.ts';
+import type { MetadataPatch } from './metadata-lists.ts';
 import { lastRotationPatch } from './rotation-policy.ts';
 import { provenVersionPatch, versionRecordPatch } from './version-metadata.ts';
-import { WriteProgress } from './write.ts';
+import { WriteProgress } from './write-to-vault.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
 const recordTimeoutMs = 20_000;

@@ -3,8 +3,8 @@
 import { PropertyName } from '../core/names.ts';
 import { dayMs } from '../core/time.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
-import type { CustomMetadata, MetadataPatch } from './metadata.ts';
-import { entriesPatch, readEntries } from './metadata.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
+import { entriesPatch, readEntries } from './metadata-lists.ts';
 import type { VersionRecord } from './version-metadata.ts';
 import { readVersionRecords } from './version-metadata.ts';
 

@@ -19,7 +19,7 @@ import { SetByHandState } from './set-state.ts';
 import { readVersionRecords } from './version-metadata.ts';
 import { describeSubject, touchedByVersion, versionFacts } from './version-state.ts';
 import { versionSteps } from './version-steps.ts';
-import { isWriteFinished } from './write.ts';
+import { isWriteFinished } from './write-to-vault.ts';
 
 /** Milliseconds between two reads of the path's metadata. */
 const pollMs = 5_000;

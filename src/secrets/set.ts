@@ -8,18 +8,16 @@ import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import { parseStored } from '../engine/unknown-fields.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
+import type { PendingValues } from './pending-values.ts';
+import { failedWriteResult } from './pending-values.ts';
 import type { SetContext } from './plan-set.ts';
 import { checkSet, planSet } from './plan-set.ts';
 import { setCard } from './set-cards.ts';
 import { SetState, setType } from './set-state.ts';
-import type { AnsweredRequest, PendingValues, ValueHandler } from './value-request.ts';
-import {
-  failedWriteResult,
-  outcomeOfCard,
-  outcomeOfWrite,
-  refusedOutcome,
-  writingId,
-} from './value-request.ts';
+import type { AnsweredRequest } from './value-outcome.ts';
+import { outcomeOfCard, outcomeOfWrite, refusedOutcome } from './value-outcome.ts';
+import type { ValueHandler } from './value-request.ts';
+import { writingId } from './value-request.ts';
 import { vaultLock } from './vault-lock.ts';
 import { describeSubject, touchedByVersion } from './version-state.ts';
 import { versionSteps, writeVersion } from './version-steps.ts';

@@ -1,141 +1,16 @@
 /** The operation that finishes delivering the current values in Vault. */
 
-import { isRecoverable } from '../core/interruption.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
-import { findDatabaseSide, planDatabaseUsers } from '../delivery/database-usage.ts';
 import { deliveryFacts } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
-import { planDelivery } from '../delivery/plan.ts';
-import type { PlanContext } from '../delivery/plan-context.ts';
 import { takeOverFromReloader } from '../delivery/prepare-step.ts';
-import type { RestartMode } from '../delivery/restart-decision.ts';
-import { keepsPreviousValue, mayRestart } from '../delivery/restart-decision.ts';
-import { DatabaseUserProgress, formatWorkload, isUnfinished, touchedByDelivery } from '../delivery/state.ts';
+import { isUnfinished, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
-import { reconcilerOf } from '../ports/workloads.ts';
-import type { ActiveLogin } from './active-login.ts';
-import { readActiveLogin, recordProvenLogin } from './active-login.ts';
-import type { Newest, NewestVersion } from './newest.ts';
-import { firstMark, isBehind, isRestartedByHand, newestPassword, newestVersion } from './newest.ts';
+import { recordProvenLogin } from './record-login.ts';
 import { recordProven } from './record-version.ts';
 import { syncCard } from './sync-cards.ts';
 import { SyncState } from './sync-state.ts';
-import { databaseUserKey } from './version-metadata.ts';
-
-/** Finds the ExternalSecrets to sync and the workloads to restart for a secret's newest version. Changes nothing. */
-export async function planSync(
-  context: PlanContext,
-  secret: Secret,
-  { mode, regenerate }: { readonly mode: RestartMode; readonly regenerate?: boolean | undefined },
-): Promise<SyncState> {
-  const { vault, permissions, actor, call, clock } = context;
-  const versions = await Promise.all(
-    secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
-  );
-  const turn = await readActiveLogin(context, secret.target);
-  const roles = turn === undefined ? secret.staticRoles : [turn.active.role];
-  const passwords = await Promise.all(
-    roles.map(async (role) => {
-      const read = await vault.staticRole(role, call).catch((error: unknown) => {
-        if (!isRecoverable(error, call)) throw error;
-        return undefined;
-      });
-      return newestPassword(role, read?.lastRotation, turn);
-    }),
-  );
-  const all = context.secrets.consumersOf(secret.readers);
-  const versionFor = (consumer: Consumer, answer: 'no' | 'unknown'): Newest | undefined =>
-    [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
-  const isMeant = (each: Consumer): boolean => {
-    if (getsNewValues(each) || versionFor(each, 'no') !== undefined) return true;
-    const updates = reconcilerOf(each.workload.kind)?.updates;
-    // An extra reconciliation is harmless, but a release is only upgraded if its values have changed.
-    if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
-    return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
-  };
-  const consumers = all.filter(isMeant);
-  const login = turn && unprovenLogin(turn);
-  const delivery = await planDelivery(
-    context,
-    { readers: secret.readers, consumers },
-    {
-      mode,
-      isOtherLogin: login !== undefined,
-      maySync: (namespace) => permissions.allows(actor, 'sync', { namespace }),
-      doing: `syncing ${secret.name}`,
-      regenerate,
-      newCredentialsFor: secret.name,
-    },
-  );
-  const markOf = (name: string): string | undefined => {
-    const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
-    if (found === undefined) return undefined;
-    const lacked = versionFor(found, 'no') ?? versionFor(found, 'unknown');
-    if (lacked !== undefined) return lacked.mark;
-    // A workload that already has the value only restarts again if its annotation changes. The new annotation must
-    // still identify the value.
-    const known = firstMark(found.workload);
-    const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
-    return isMark ? `${known}~${clock.now()}` : undefined;
-  };
-  const unknown = all.filter(
-    (each) =>
-      !isMeant(each) &&
-      versionFor(each, 'unknown') !== undefined &&
-      (mode !== 'all' || isRestartedByHand(each)),
-  );
-  const restartable = unknown.filter((each) => !isRestartedByHand(each));
-  return {
-    target: secret.name,
-    ...delivery,
-    databaseUsers: await planDatabases(context, secret, { versions, isRestartForced: mode === 'all' }),
-    consumers: delivery.consumers.map((each) => ({ ...each, mark: markOf(formatWorkload(each)) })),
-    versions: versions.filter(({ isProven }) => !isProven).map(({ path, version }) => ({ path, version })),
-    login,
-    unknown: [...new Set(unknown.map(({ workload }) => formatWorkload(workload)))],
-    mayRestart:
-      restartable.length > 0 &&
-      restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
-  };
-}
-
-/** Every sync replaces dynamic credentials and generated values. Without a restart, the pods would keep the old ones. */
-function getsNewValues({ reader, workload }: Consumer): boolean {
-  return (reader.dynamicRoles ?? reader.generated) !== undefined && keepsPreviousValue(workload);
-}
-
-/** Returns the active login, or undefined if every app is already verified to use it. */
-function unprovenLogin({ path, active: { key, role }, record }: ActiveLogin): SyncState['login'] {
-  const known = record?.key === key ? record : undefined;
-  return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
-}
-
-/** Lists the database users that may be missing a version that was never verified. */
-async function planDatabases(
-  context: PlanContext,
-  { readers }: Secret,
-  {
-    versions,
-    isRestartForced,
-  }: { readonly versions: readonly NewestVersion[]; readonly isRestartForced: boolean },
-): Promise<DatabaseUserProgress[]> {
-  const found = await Promise.all(
-    versions
-      .filter(({ isProven }) => !isProven)
-      .map(async ({ path, seenBefore }) =>
-        planDatabaseUsers(
-          await findDatabaseSide(context, { readers, path }, context.call),
-          isRestartForced,
-        ).map((each) => {
-          const before = seenBefore.get(databaseUserKey(each));
-          return { ...each, ...(before === undefined ? { mayBeSet: true } : { before }) };
-        }),
-      ),
-  );
-  return found.flat();
-}
 
 /**
  * Forces a sync and finishes an incomplete rotation: restarts the workloads that still have an older version, then

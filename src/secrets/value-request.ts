@@ -1,15 +1,9 @@
-/** Carries the values that a person enters on the one-time page to the operation that writes them. */
+/** The interface for requesting values from a person through the one-time page. */
 
 import type { Call } from '../core/call.ts';
-import type { Card } from '../core/card.ts';
-import { plainText } from '../core/card.ts';
-import type { ChatelaineError } from '../core/errors.ts';
-import { isKnownError } from '../core/errors.ts';
-import { isHandover } from '../core/interruption.ts';
 import type { Actor, PropertyName } from '../core/names.ts';
 import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
-import type { WriteProgress } from './write.ts';
 
 /** Asks a person for values through a one-time page. */
 export interface ValueRequests {
@@ -83,121 +77,4 @@ export type ValueHandler = (entered: EnteredValues, call: Call) => Promise<Value
  */
 export function writingId({ requestId }: Pick<ValueRequest, 'requestId'>): string {
   return `${requestId}b`;
-}
-
-/** The card with the one-time link. Show it only to the person who is asked for the value. */
-export function valueLinkCard(subject: ValueSubject, { url, expires, check }: ValueLink): Card {
-  return {
-    state: 'info',
-    title: `Enter ${subject.what}`,
-    fields: [{ label: 'Written to', value: subject.where }, ...subject.fields],
-    lines: [
-      [
-        'Enter it on the one-time page, which is for you alone and works once, until ',
-        { time: expires },
-        '.',
-      ],
-      [
-        'The page shows the code ',
-        { code: check },
-        '. If it shows another one or none, it isn’t ours: close it.',
-      ],
-      ...subject.warnings,
-      'Nothing changed yet. Never paste the value here.',
-    ],
-    links: [{ label: 'Open the one-time page', url }],
-  };
-}
-
-export type WriteResult =
-  | { readonly state: 'written'; readonly version: number }
-  | { readonly state: 'unknown' }
-  | { readonly state: 'refused'; readonly fault: ChatelaineError };
-
-/** The result of a write that threw `error`. */
-export function failedWriteResult({ state }: WriteProgress, error: unknown): WriteResult {
-  return isKnownError(error) && !isHandover(error) && state === 'waiting'
-    ? { state: 'refused', fault: error }
-    : { state: 'unknown' };
-}
-
-interface PendingEntry {
-  readonly values: SecretValues;
-  readonly resolve: (result: WriteResult) => void;
-}
-
-/**
- * Holds entered values, by operation ID, until the operation has written them. They exist only in this process: a bot
- * pod that takes over the operation finds no values, and reports that.
- */
-export class PendingValues {
-  readonly #entries = new Map<string, PendingEntry>();
-
-  /** Resolves when the write has finished. */
-  add(id: string, values: SecretValues): Promise<WriteResult> {
-    return new Promise((resolve) => this.#entries.set(id, { values, resolve }));
-  }
-
-  get(id: string): SecretValues | undefined {
-    return this.#entries.get(id)?.values;
-  }
-
-  /** Reports the result of the write, and drops the values. */
-  finish(id: string, result: WriteResult): void {
-    this.#entries.get(id)?.resolve(result);
-    this.drop(id);
-  }
-
-  drop(id: string): void {
-    this.#entries.delete(id);
-  }
-}
-
-/** A request whose values were entered, with the names that the page needs to report the outcome. */
-export interface AnsweredRequest {
-  /** `api-key of media/jellyfin` */
-  readonly subject: string;
-  /** `media/jellyfin` */
-  readonly target: string;
-  readonly request: ValueRequest;
-}
-
-/** The page's outcome once the write has finished. */
-export function outcomeOfWrite(result: WriteResult, answered: AnsweredRequest): ValueOutcome {
-  if (result.state === 'refused') return refusedOutcome(result.fault);
-  return result.state === 'unknown'
-    ? unknownOutcome(answered)
-    : writtenOutcome(`${answered.subject} was written as v${result.version}`, answered);
-}
-
-/** The page's outcome if the operation ended without a write, or runs in another bot pod. */
-export function outcomeOfCard(card: Card | undefined, answered: AnsweredRequest): ValueOutcome {
-  if (card?.state !== 'failure') return unknownOutcome(answered);
-  return { state: 'refused', title: plainText(card.title), lines: (card.lines ?? []).map(plainText) };
-}
-
-export function writtenOutcome(title: string, { request }: AnsweredRequest): ValueOutcome {
-  const lines = [followUpLine(request), 'You can close this page. It keeps nothing of the value.'];
-  return { state: 'written', title, lines };
-}
-
-function unknownOutcome({ subject, target, request }: AnsweredRequest): ValueOutcome {
-  return {
-    state: 'unknown',
-    title: `Whether ${subject} was written is not known yet`,
-    lines: [followUpLine(request), `If nothing more is said, look at /secret status ${target}.`],
-  };
-}
-
-function followUpLine({ replyTo }: ValueRequest): string {
-  return replyTo['surface'] === 'slack'
-    ? 'The card in Slack tells the rest.'
-    : 'The rest goes on by itself: /secret status shows how far it came.';
-}
-
-/** The page's outcome for a `ChatelaineError`. Any other error is rethrown. */
-export function refusedOutcome(error: unknown): ValueOutcome {
-  if (!isKnownError(error)) throw error;
-  const { wrong, state, next }: ChatelaineError = error;
-  return { state: 'refused', title: `Not written: ${wrong}`, lines: [state, next] };
 }

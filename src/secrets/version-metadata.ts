@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import type { DatabaseUserName } from '../ports/databases.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
-import type { CustomMetadata, MetadataPatch } from './metadata.ts';
-import { entriesPatch, readEntries, readList, splitEntry } from './metadata.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
+import { entriesPatch, readEntries, readList, splitEntry } from './metadata-lists.ts';
 
 /**
  * KV v2 versions have no author, so custom_metadata records who wrote the latest versions. It also records the last

@@ -3,11 +3,11 @@
 import { deliverySteps } from '../delivery/pipeline.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { SecretValues } from '../ports/vault.ts';
-import type { CustomMetadata, MetadataPatch } from './metadata.ts';
+import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
 import { recordAuthor, recordProven } from './record-version.ts';
 import { seenSecretsPatch } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
-import { writeValues } from './write.ts';
+import { writeValues } from './write-to-vault.ts';
 
 /** `write` produces the version. `moreMetadata` is stored together with the version's author. */
 export function versionSteps<State extends VersionState>(

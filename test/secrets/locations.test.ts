@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { PropertyName } from '../../src/core/names.ts';
 import { type Location, locations, locationsPatch, readLocations } from '../../src/secrets/locations.ts';
-import type { CustomMetadata } from '../../src/secrets/metadata.ts';
+import type { CustomMetadata } from '../../src/secrets/metadata-lists.ts';
 
 const current = 'chatelaine-locations';
 const legacy = 'chatelaine-natures';

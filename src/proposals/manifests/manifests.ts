@@ -12,7 +12,7 @@ import type { PathTemplate } from '../../core/path-templates.ts';
 import { fillPath } from '../../core/path-templates.ts';
 import type { AppliedObject, Applier, DeployUnit } from '../../ports/deployer.ts';
 import type { FolderEntry } from '../../ports/git-host.ts';
-import type { ProposedProperty } from '../../secrets/sources.ts';
+import type { ProposedProperty } from '../../secrets/value-sources.ts';
 
 /** The category of a secret decides where its values are stored, and what its proposal contains. */
 export const categories = ['bootstrap', 'infrastructure', 'application', 'certificate'] as const;

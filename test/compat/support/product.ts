@@ -12,7 +12,7 @@ import { journals } from '../../../src/engine/journal-entry.ts';
 import type { RecordKind } from '../../../src/engine/records.ts';
 import { RecordStore } from '../../../src/engine/records.ts';
 import type { Lease } from '../../../src/ports/leases.ts';
-import { PendingValues } from '../../../src/secrets/value-request.ts';
+import { PendingValues } from '../../../src/secrets/pending-values.ts';
 import { FakeLeases } from '../../support/fake-leases.ts';
 import { recordsIn } from '../../support/records.ts';
 import type { JsonSchema } from './json-schema.ts';

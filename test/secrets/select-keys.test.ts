@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { PropertyName } from '../../src/core/names.ts';
-import { findMissingProperties } from '../../src/secrets/select-properties.ts';
+import { findMissingProperties } from '../../src/secrets/select-keys.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { fault } from '../support/fake-vault.ts';
 

@@ -9,7 +9,7 @@ import type { Alphabet, Recipe, ValueKind } from './generate.ts';
 import { alphabets, createRecipe, describeRecipe, generate, valueKinds } from './generate.ts';
 import type { KeyPairKind } from './key-pairs.ts';
 import { createKeyPairRecipe, generateKeyPair, keyPairKinds, keyPairNames } from './key-pairs.ts';
-import type { MetadataPatch } from './metadata.ts';
+import type { MetadataPatch } from './metadata-lists.ts';
 import { keyPairsPatch, recipesPatch } from './recipe-metadata.ts';
 
 /** Where the value of a requested key comes from. Journals store this, so it never contains a value. */

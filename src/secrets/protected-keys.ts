@@ -7,7 +7,7 @@ import type { PropertyName, VaultPath } from '../core/names.ts';
 import type { Ports } from '../engine/operation.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, locations, readLocations } from './locations.ts';
-import type { CustomMetadata } from './metadata.ts';
+import type { CustomMetadata } from './metadata-lists.ts';
 import { hasUnreadableRecipe } from './recipe-metadata.ts';
 
 /** The reason why a key must not be replaced, with advice for the user. */

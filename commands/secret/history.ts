@@ -8,7 +8,7 @@ import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
 import type { VersionRecord } from '../../src/secrets/version-metadata.ts';
-import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
 export const history = defineCommand({
   name: 'secret history',
@@ -51,7 +51,7 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   return {
     version: currentVersion,
-    verifiedVersion: readProvenVersion(custom),
+    verifiedVersion: readVerifiedVersion(custom),
     versions: versions
       .toSorted((a, b) => b.version - a.version)
       .map(({ version, createdTime, state }) => {
@@ -70,7 +70,7 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
 /** Lists the versions, newest first. They are lines because table cells can't contain mentions or local times. */
 function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
-  const proven = readProvenVersion(custom);
+  const proven = readVerifiedVersion(custom);
   return versions
     .toSorted((a, b) => b.version - a.version)
     .map(({ version, createdTime, state }) => [

@@ -5,7 +5,7 @@ import { formatWorkload } from '../../src/delivery/state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
-import type { Newest } from '../../src/secrets/newest-value.ts';
+import type { NewestValue } from '../../src/secrets/newest-value.ts';
 import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
 
 /** The ExternalSecrets and workloads that don't have the newest version, or may not have it. */
@@ -15,7 +15,11 @@ export interface Coverage {
   readonly unknown: readonly string[];
 }
 
-export function coverageOf({ secrets }: CommandContext, secret: Secret, newest: readonly Newest[]): Coverage {
+export function coverageOf(
+  { secrets }: CommandContext,
+  secret: Secret,
+  newest: readonly NewestValue[],
+): Coverage {
   const { readers } = secret;
   const workloads = (answer: 'no' | 'unknown'): readonly string[] => [
     ...new Set(

@@ -17,13 +17,13 @@ import type { ActiveLogin } from '../../src/secrets/active-login.ts';
 import type { StoredLocation } from '../../src/secrets/locations.ts';
 import { locationWords, readLocations } from '../../src/secrets/locations.ts';
 import { findLeaves, readKeyTree } from '../../src/secrets/nested-keys.ts';
-import type { Newest, NewestVersion } from '../../src/secrets/newest-value.ts';
-import { newestPassword, newestUser, newestVersion } from '../../src/secrets/newest-value.ts';
+import type { NewestValue, NewestVersion } from '../../src/secrets/newest-value.ts';
+import { newestDynamicCredentials, newestPassword, newestVersion } from '../../src/secrets/newest-value.ts';
 import type { RotationPolicy } from '../../src/secrets/rotation-policy.ts';
 import { readRotationPolicies } from '../../src/secrets/rotation-policy.ts';
 import { propertiesNamedByReaders } from '../../src/secrets/select-keys.ts';
 import { expiryLines } from '../../src/secrets/version-expiry.ts';
-import { readProvenVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
+import { readVerifiedVersion, readVersionRecords } from '../../src/secrets/version-metadata.ts';
 
 export interface PathStatus {
   /** The full path, such as `kv/media/jellyfin`. */
@@ -34,7 +34,7 @@ export interface PathStatus {
   readonly expiry?: { readonly lines: readonly Text[]; readonly isSoon: boolean };
   readonly fields: readonly Field[];
   readonly details: readonly Text[];
-  readonly newest?: Newest | NewestVersion;
+  readonly newest?: NewestValue | NewestVersion;
   /** The keys that the ExternalSecret reads from this path, but Vault doesn't have. */
   readonly missing: readonly PropertyName[];
   readonly known: boolean;
@@ -57,7 +57,7 @@ export async function readPath(
     const properties = [...tree.keys()].flatMap((name) => PropertyName.safeParse(name).data ?? []).toSorted();
     const leaves = findLeaves(tree).names;
     const locations = readLocations(metadata.custom, leaves);
-    const proven = readProvenVersion(metadata.custom);
+    const proven = readVerifiedVersion(metadata.custom);
     const missing = missingProperties(secret, path, properties);
     return {
       where,
@@ -165,7 +165,7 @@ export async function readDynamicRole(
       : `Vault made its user ${describeDuration(age)} ago. It ${describeEnd(await longestLife(context, role))}.`,
     fields: [],
     details: [`Vault’s role: ${role.mount}/${role.name}`],
-    newest: newestUser(target),
+    newest: newestDynamicCredentials(target),
     facts: { mount: role.mount, name: role.name, type: 'dynamic' },
     missing: [],
     known: true,

@@ -13,7 +13,7 @@ import { undeleteCommand } from '../../src/ports/vault.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
 import { restoreCommand } from '../../src/secrets/command-by-hand.ts';
 import { planSet } from '../../src/secrets/plan-set.ts';
-import { readProvenBefore, readProvenVersion } from '../../src/secrets/version-metadata.ts';
+import { readPreviousVerifiedVersion, readVerifiedVersion } from '../../src/secrets/version-metadata.ts';
 import { byHand } from './set.ts';
 
 /** The bot can't read the old value, so the user restores it. The bot then delivers and verifies it. */
@@ -108,8 +108,8 @@ function findVersion(
   wanted: number | undefined,
 ): number {
   const earlier = versions.filter((each) => each.version < currentVersion);
-  const proven = readProvenVersion(custom);
-  const known = proven === currentVersion ? readProvenBefore(custom) : proven;
+  const proven = readVerifiedVersion(custom);
+  const known = proven === currentVersion ? readPreviousVerifiedVersion(custom) : proven;
   const version = wanted ?? known;
   const found = earlier.find((each) => each.version === version);
   if (found?.state === 'live') return found.version;

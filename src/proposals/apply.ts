@@ -7,7 +7,7 @@ import type { Random } from '../core/secret-value.ts';
 import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
-import { recordProven } from '../secrets/record-version.ts';
+import { recordVerifiedVersion } from '../secrets/record-version.ts';
 import { propertyNames, userProvidedNames } from '../secrets/value-sources.ts';
 import { applyCard } from './apply-cards.ts';
 import { deployCommit } from './deploy-commit.ts';
@@ -63,7 +63,7 @@ async function finishInVault(
     const deleted = await softDelete(context, requireProposalServices(gitops), path);
     await context.save({ progress: { ...context.state.progress, deleted } });
   } else if (progress.version !== undefined && areAllReadersVerified(context, path)) {
-    await recordProven(context, path, progress.version);
+    await recordVerifiedVersion(context, path, progress.version);
   }
 }
 

@@ -7,7 +7,7 @@ import { parseStored } from '../engine/unknown-fields.ts';
 import type { AnsweredRequest } from '../secrets/value-outcome.ts';
 import { outcomeOfCard, refusedOutcome, writtenOutcome } from '../secrets/value-outcome.ts';
 import type { ValueHandler, ValueRequests, ValueSubject } from '../secrets/value-request.ts';
-import { writingId } from '../secrets/value-request.ts';
+import { writeOperationId } from '../secrets/value-request.ts';
 import { valueLinkCard } from '../secrets/value-request-cards.ts';
 import { userProvidedNames } from '../secrets/value-sources.ts';
 import type { PlanningContext } from './plan-new.ts';
@@ -75,10 +75,11 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
       target: progress.target,
       request,
     };
-    return startProposal({ operations, actor, requestId, replyTo, gitops }, state, writingId(request)).then(
-      (card) => outcomeOf(card, answered),
-      refusedOutcome,
-    );
+    return startProposal(
+      { operations, actor, requestId, replyTo, gitops },
+      state,
+      writeOperationId(request),
+    ).then((card) => outcomeOf(card, answered), refusedOutcome);
   };
 }
 

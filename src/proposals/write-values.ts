@@ -130,7 +130,7 @@ async function writeGenerated(
     target,
     path,
     expected: isFirst ? 0 : undefined,
-    patienceMs: writeTimeoutMs,
+    timeoutMs: writeTimeoutMs,
     withOutcome: ({ state, version }) => {
       const { progress, missing } = context.state;
       const written =
@@ -190,7 +190,7 @@ export async function recordApproved(context: StepContext<ApplyState>): Promise<
     path,
     write,
     properties: propertyNames(generated),
-    more: (custom) => valueSourcesPatch(custom, generated),
+    moreMetadata: (custom) => valueSourcesPatch(custom, generated),
   });
   if (reason === undefined) return;
   const note = `Who asked for this could not be recorded in Vault: ${reason}.`;

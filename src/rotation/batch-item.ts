@@ -5,9 +5,9 @@ import { say, suggest } from '../core/message.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { isTurnProven, readActiveLogin } from '../secrets/active-login.ts';
+import { isActiveLoginVerified, readActiveLogin } from '../secrets/active-login.ts';
 import { hasRead, isBehind, newestPassword } from '../secrets/newest-value.ts';
-import { readProvenVersion } from '../secrets/version-metadata.ts';
+import { readVerifiedVersion } from '../secrets/version-metadata.ts';
 import type { PlannedRole } from './batch-selection.ts';
 import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';
 import type { BatchResult, RotationRequest } from './kind-definition.ts';
@@ -24,7 +24,7 @@ export function isReplaced(
   const writtenAt = versions.find(({ version }) => version === currentVersion)?.createdTime ?? '';
   const isOldLive = versions.some(({ version, state }) => version !== currentVersion && state === 'live');
   return (
-    readProvenVersion(custom) === currentVersion &&
+    readVerifiedVersion(custom) === currentVersion &&
     Date.parse(writtenAt) >= Date.parse(since) &&
     !(isLeak && isOldLive)
   );
@@ -106,7 +106,7 @@ export async function isPasswordReplaced(
   const readers = secretSync.readersOfRole(role);
   const inTurn = readers.find(({ dualLogin }) => dualLogin !== undefined);
   const turn = inTurn && (await readActiveLogin({ vault, call }, inTurn));
-  if (turn !== undefined && !isTurnProven(turn)) return false;
+  if (turn !== undefined && !isActiveLoginVerified(turn)) return false;
   if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role)) return true;
   const newest = newestPassword(role, lastRotation, turn);
   return (

@@ -15,9 +15,9 @@ import type { StepContext } from '../engine/operation.ts';
 import type { DualLoginSide } from '../ports/secret-sync.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import type { ActiveLogin } from '../secrets/active-login.ts';
-import { assertIdle, refused, requireActiveLogin } from '../secrets/active-login.ts';
+import { assertIdle, dualLoginError, requireActiveLogin } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import { recordLogin, recordProvenLogin } from '../secrets/record-login.ts';
+import { recordLogin, recordVerifiedLogin } from '../secrets/record-login.ts';
 import type { RotationRequest } from './kind-definition.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 import { StaticRoleState, setInDatabase, touchedByRole } from './static-role.ts';
@@ -94,7 +94,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
 function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: string): void {
   const skipped = readers.find(({ state }) => state === 'skipped');
   if (skipped === undefined) return;
-  throw refused(target, {
+  throw dualLoginError(target, {
     wrong: `${formatObjectName(skipped)} would stay with ${oldUser}: ${skipped.why ?? 'it can’t be synced'}`,
     next: 'Change that first, then ask again.',
   });
@@ -104,9 +104,9 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
  * Refuses an undo if the idle login's password may not work. A normal switch needs no such check, because it sets a
  * new password first.
  */
-function assertWorks(target: string, { idle, isIdleUnsure }: ActiveLogin): void {
-  if (!isIdleUnsure) return;
-  throw refused(target, {
+function assertWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLogin): void {
+  if (!isIdlePasswordUncertain) return;
+  throw dualLoginError(target, {
     wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
     next: say`Have it set another one: ${suggest(`/secret rotate ${target} --overlap`)}.`,
   });
@@ -122,7 +122,7 @@ function assertNamed(
   { user, other }: { readonly user: string; readonly other: DualLoginSide },
 ): void {
   if (text === undefined || (text.includes(user) && text !== other.text)) return;
-  throw refused(target, {
+  throw dualLoginError(target, {
     wrong: `its Secret would have the password of ${user}, but not the name`,
     next: 'Have the template choose the username, too: docs/databases.md has one to paste.',
   });
@@ -171,7 +171,7 @@ export const dualLoginRotation = defineRotation({
         { name: 'switch', run: switchTurn },
       ],
       // The previous login may get a new password only after this has been recorded.
-      onVerified: (context) => recordProvenLogin(context, { ...context.state, operation: context.id }),
+      onVerified: (context) => recordVerifiedLogin(context, { ...context.state, operation: context.id }),
     }),
   },
 });

@@ -20,9 +20,9 @@ import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.t
 import type { StepContext } from '../engine/operation.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
-import { assertStillIdle, findIdleTurn } from '../secrets/active-login.ts';
+import { assertStillIdle, findDualLoginOfIdleRole } from '../secrets/active-login.ts';
 import { assertPasswordArrives } from '../secrets/decoding.ts';
-import { noteChange } from '../secrets/record-login.ts';
+import { recordChangingRole } from '../secrets/record-login.ts';
 import type { RotationRequest } from './kind-definition.ts';
 import { assertNoValueOptions, defineRotation, unverifiedResult } from './kind-definition.ts';
 
@@ -57,7 +57,7 @@ async function planRoleRotation(context: PlanContext, request: RotationRequest):
   const target = secret.name;
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
   const { user, lastRotation } = await vault.staticRole(role, call);
-  const turn = await findIdleTurn(context, role);
+  const turn = await findDualLoginOfIdleRole(context, role);
   const readers = secretSync.readersOfRole(role);
   const doing = `rotating ${target}`;
   // No app uses the idle role of a dual login, so its new password changes no Secret.
@@ -133,13 +133,14 @@ export async function setInDatabase(context: StepContext<StaticRoleState>): Prom
   const started = clock.monotonic();
   const tookMs = (): number => Math.round(clock.monotonic() - started);
   let setAt = await waitForRotation(context, 0);
-  if (setAt === undefined && state.path !== undefined) await noteChange(context, state.path, state.role);
+  if (setAt === undefined && state.path !== undefined)
+    await recordChangingRole(context, state.path, state.role);
   while (setAt === undefined) {
     if (tookMs() >= patienceMs) throw notSet(state);
     await requestRotation(context);
     setAt = await waitForRotation(context, lookMs);
   }
-  if (state.path !== undefined) await noteChange(context, state.path, undefined);
+  if (state.path !== undefined) await recordChangingRole(context, state.path, undefined);
   // The rotation time goes into the restart annotation, so that a later sync can tell which password the pods have.
   const consumers = context.state.consumers.map((each) => ({ ...each, mark: setAt }));
   await context.save({ rotation: { state: 'done', tookMs: tookMs() }, consumers });

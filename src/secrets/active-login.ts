@@ -15,7 +15,7 @@ import { credentialsPath } from '../ports/vault.ts';
 import type { LoginRecord } from './login-metadata.ts';
 import { readChangingLogin, readLoginRecord } from './login-metadata.ts';
 import type { RecordContext } from './record-login.ts';
-import { patienceMs } from './record-login.ts';
+import { vaultTimeoutMs } from './record-login.ts';
 
 /*
  * A dual login alternates between two users of one database, so that a new password works before the old one is
@@ -31,7 +31,7 @@ export interface ActiveLogin {
   /** Absent if no command has ever switched logins or verified that all apps use the same login. */
   readonly record: LoginRecord | undefined;
   /** Whether Vault may return a password for the idle login that the database rejects. */
-  readonly isIdleUnsure: boolean;
+  readonly isIdlePasswordUncertain: boolean;
 }
 
 /**
@@ -56,8 +56,8 @@ export async function readActiveLogin(
   if (found === undefined) return undefined;
   const idle = found === one ? other : one;
   // A name that matches neither role may still refer to the idle login.
-  const isIdleUnsure = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
-  return { path, active: found, idle, record: readLoginRecord(custom), isIdleUnsure };
+  const isIdlePasswordUncertain = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
+  return { path, active: found, idle, record: readLoginRecord(custom), isIdlePasswordUncertain };
 }
 
 /** Like `readActiveLogin`, but throws not-rotatable, naming what is missing, if the secret has no usable dual login. */
@@ -67,7 +67,7 @@ export async function requireActiveLogin(
 ): Promise<ActiveLogin> {
   const { dualLogin } = target;
   if (dualLogin === undefined) {
-    throw refused(name, {
+    throw dualLoginError(name, {
       wrong: 'it has no second database user that apps could go over to',
       next:
         target.staticRoles?.length === 1
@@ -77,16 +77,16 @@ export async function requireActiveLogin(
   }
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
-    throw refused(name, {
+    throw dualLoginError(name, {
       wrong: `it reads two database passwords, but its template doesn’t choose between them by \`${activeLogin}\` alone`,
       next: 'Write the template as docs/databases.md has it.',
     });
   }
-  assertReadAlike(context, name, dualLogin);
-  const turn = await readActiveLogin(context, target);
-  if (turn !== undefined) return turn;
+  assertAllReadersAgree(context, name, dualLogin);
+  const login = await readActiveLogin(context, target);
+  if (login !== undefined) return login;
   const where = `${context.vault.mount}/${dualLogin.path}`;
-  throw refused(name, {
+  throw dualLoginError(name, {
     wrong: `\`${activeLogin}\` in the metadata of ${where} is neither ${one.key} nor ${other.key}`,
     next: `Somebody with the right in Vault says which user the app has: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
   });
@@ -96,7 +96,7 @@ export async function requireActiveLogin(
  * Threat: an app whose ExternalSecret reads one of the passwords differently is locked out when that password
  * changes.
  */
-function assertReadAlike(
+function assertAllReadersAgree(
   { secretSync }: Pick<PlanContext, 'secretSync'>,
   target: string,
   dualLogin: DualLogin,
@@ -109,21 +109,21 @@ function assertReadAlike(
         each.dualLogin?.path === dualLogin.path ||
         each.staticRoles?.some((role) => roles.includes(credentialsPath(role))) === true,
     )
-    .find((each) => describeTurns(each.dualLogin) !== describeTurns(dualLogin));
+    .find((each) => dualLoginSignature(each.dualLogin) !== dualLoginSignature(dualLogin));
   if (other === undefined) return;
-  throw refused(target, {
+  throw dualLoginError(target, {
     wrong: `${formatObjectName(other)} uses the same users or the same \`${activeLogin}\` in another way, and could lose its login`,
     next: `Have it read them as ${target} does, or give it users and a path of its own.`,
   });
 }
 
-function describeTurns(dualLogin: DualLogin | undefined): string {
+function dualLoginSignature(dualLogin: DualLogin | undefined): string {
   const logins = dualLogin?.logins.map(({ key, role }) => `${key}=${credentialsPath(role)}`) ?? [];
   return [dualLogin?.path, ...logins.toSorted()].join();
 }
 
 /** Whether every app was verified to use the active login, and no one has switched logins since. */
-export function isTurnProven({ active, record }: Pick<ActiveLogin, 'active' | 'record'>): boolean {
+export function isActiveLoginVerified({ active, record }: Pick<ActiveLogin, 'active' | 'record'>): boolean {
   return record?.key === active.key && record.isProven;
 }
 
@@ -131,10 +131,10 @@ export function isTurnProven({ active, record }: Pick<ActiveLogin, 'active' | 'r
  * Throws not-rotatable if an app may still use the idle login, because its password must not change then. Threat:
  * after an interrupted or manual switch, pods keep running with the previous login.
  */
-export function assertIdle(target: string, turn: ActiveLogin): void {
-  if (isTurnProven(turn)) return;
-  const { active, idle } = turn;
-  throw refused(target, {
+export function assertIdle(target: string, login: ActiveLogin): void {
+  if (isActiveLoginVerified(login)) return;
+  const { active, idle } = login;
+  throw dualLoginError(target, {
     wrong: `some app may still log in with ${idle.role.name}, whose password would change`,
     next: say`Have every app take ${active.role.name} first: ${suggest(`/secret sync ${target} --restart`)}. Then ask again.`,
   });
@@ -150,10 +150,10 @@ export async function assertStillIdle(
 ): Promise<void> {
   if (path === undefined) return;
   const read = () => vault.metadata(path, call);
-  const { custom } = await retryWhileUnavailable(clock, call, read, { timeoutMs: patienceMs });
+  const { custom } = await retryWhileUnavailable(clock, call, read, { timeoutMs: vaultTimeoutMs });
   const record = readLoginRecord(custom);
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
-  throw refused(target, {
+  throw dualLoginError(target, {
     wrong: `some app may have gone over to ${user} since this was asked`,
     next: say`See what they have now: ${suggest(`/secret status ${target}`)}.`,
   });
@@ -172,25 +172,25 @@ interface IdleLogin {
  * affecting any app. Returns undefined if the role is not part of a dual login. Throws not-rotatable if apps
  * currently use the role, no matter who asks.
  */
-export async function findIdleTurn(
+export async function findDualLoginOfIdleRole(
   context: Pick<PlanContext, 'vault' | 'call' | 'secretSync'>,
   role: StaticRole,
 ): Promise<ActiveLogin | undefined> {
   const target = context.secretSync.readersOfRole(role).find(({ dualLogin }) => dualLogin !== undefined);
   if (target === undefined) return undefined;
   const name = formatObjectName(target);
-  const turn = await requireActiveLogin(context, { name, target });
-  if (credentialsPath(turn.active.role) === credentialsPath(role)) {
-    throw refused(name, {
+  const login = await requireActiveLogin(context, { name, target });
+  if (credentialsPath(login.active.role) === credentialsPath(role)) {
+    throw dualLoginError(name, {
       wrong: `apps log in with ${role.name} right now`,
       next: say`Have them go over to a new password first: ${suggest(`/secret rotate ${name} --overlap`)}. Then this one can end.`,
     });
   }
-  assertIdle(name, turn);
-  return turn;
+  assertIdle(name, login);
+  return login;
 }
 
-export function refused(
+export function dualLoginError(
   target: string,
   { wrong, next }: { readonly wrong: string; readonly next: Wording },
 ): ChatelaineError {

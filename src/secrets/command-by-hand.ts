@@ -23,7 +23,7 @@ export function commandByHand(
 ): string {
   if (keys.some(({ isNested }) => isNested))
     return nestedPatchCommand(`-cas=${before} -mount=${mount} ${path}`, keys);
-  return typed(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, properties);
+  return withPrompts(`${before === 0 ? 'put' : 'patch'} -cas=${before} -mount=${mount} ${path}`, properties);
 }
 
 /** Returns a command that creates a new version with the contents of an earlier version. */
@@ -32,7 +32,7 @@ export function restoreCommand({ mount, path }: Pick<SetState, 'mount' | 'path'>
 }
 
 /** A single value is passed on standard input. With several values, each gets its own pipe. */
-function typed(command: string, properties: readonly PropertyName[]): string {
+function withPrompts(command: string, properties: readonly PropertyName[]): string {
   const [only, ...more] = properties;
   if (more.length === 0) return `(IFS= read -rs V && printf %s "$V" | bao kv ${command} ${only}=-)`;
   const asks = properties.map((name, at) => `printf '${name}: ' && IFS= read -rs V${at} && echo`);

@@ -230,7 +230,7 @@ export async function generateKeyPair(
   random: Random,
 ): Promise<KeyPair> {
   const [secretName, otherName] = keyPairNames(recipe.kind, name);
-  const { secret, other, isPublic, secretPart: core = {} } = await generators[recipe.kind](recipe, random);
+  const { secret, other, isPublic, secretPart = {} } = await generators[recipe.kind](recipe, random);
   return {
     values: new Map([
       [secretName, new SecretValue(secret)],
@@ -238,8 +238,8 @@ export async function generateKeyPair(
     ]),
     publicTexts: new Map(isPublic ? [[otherName, other]] : []),
     secretParts: new Map([
-      [secretName, new SecretValue(core.secret ?? secret)],
-      ...(isPublic ? [] : [[otherName, new SecretValue(core.other ?? other)] as const]),
+      [secretName, new SecretValue(secretPart.secret ?? secret)],
+      ...(isPublic ? [] : [[otherName, new SecretValue(secretPart.other ?? other)] as const]),
     ]),
   };
 }
@@ -276,12 +276,12 @@ function badArgument(argument: string, wrong: string, next: string): ChatelaineE
 }
 
 /** Fills in the defaults. Throws bad-argument for text that would break the line it ends up in. */
-export function createKeyPairRecipe(asked: {
+export function createKeyPairRecipe(options: {
   readonly kind: KeyPairKind;
   readonly comment?: string;
   readonly user?: string;
 }): KeyPairRecipe {
-  const { kind, comment = 'chatelaine', user = 'admin' } = asked;
+  const { kind, comment = 'chatelaine', user = 'admin' } = options;
   if (!/^[\x21-\x7e]{1,100}$/.test(comment)) {
     throw badArgument(
       'comment',

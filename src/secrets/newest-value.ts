@@ -10,11 +10,11 @@ import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
-import { isTurnProven } from './active-login.ts';
-import { readProvenVersion, readSeenSecrets, readVersionRecords } from './version-metadata.ts';
+import { isActiveLoginVerified } from './active-login.ts';
+import { readSeenSecrets, readVerifiedVersion, readVersionRecords } from './version-metadata.ts';
 
 /** The newest value of a KV path or a database role, with the known facts about its delivery. */
-export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
+export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   isReadBy(reader: SyncedSecret): boolean;
   /** ISO 8601; empty if unknown. */
   readonly writtenAt: string;
@@ -24,16 +24,16 @@ export interface Newest extends Pick<RestartRules, 'isOtherLogin'> {
    * Whether one of the bot's operations wrote the value, so that only that operation's restart delivers it to the
    * pods.
    */
-  readonly isOurs: boolean;
+  readonly isWrittenByBot: boolean;
   /** The restart annotation of a workload that was restarted for this value. */
   readonly mark?: string | undefined;
   /** Whether the path has never had another version. */
-  readonly isFirst?: boolean;
+  readonly isOnlyVersion?: boolean;
   /** Whether the value was verified in every workload. */
   readonly isProven: boolean;
 }
 
-export interface NewestVersion extends Newest {
+export interface NewestVersion extends NewestValue {
   readonly path: VaultPath;
   readonly version: number;
   /** For each database user, the version that its Secret had before this KV version was written. */
@@ -50,10 +50,10 @@ export function newestVersion(
     path,
     version,
     writtenAt: versions.find((each) => each.version === version)?.createdTime ?? updatedTime,
-    isOurs: record !== undefined,
-    isFirst: version === 1,
+    isWrittenByBot: record !== undefined,
+    isOnlyVersion: version === 1,
     mark: record?.operation,
-    isProven: readProvenVersion(custom) === version,
+    isProven: readVerifiedVersion(custom) === version,
     seenBefore: record === undefined ? new Map() : readSeenSecrets(custom, version),
   };
 }
@@ -66,28 +66,32 @@ export function newestVersion(
 export function newestPassword(
   role: StaticRole,
   lastRotation: string | undefined,
-  turn?: Pick<ActiveLogin, 'active' | 'record'>,
-): Newest {
+  login?: Pick<ActiveLogin, 'active' | 'record'>,
+): NewestValue {
   const path = credentialsPath(role);
-  const isReadBy: Newest['isReadBy'] = ({ staticRoles = [] }) =>
+  const isReadBy: NewestValue['isReadBy'] = ({ staticRoles = [] }) =>
     staticRoles.some((each) => credentialsPath(each) === path);
-  const record = turn?.record;
-  const base = { isReadBy, isProven: false, isOtherLogin: turn !== undefined && !isTurnProven(turn) };
+  const record = login?.record;
+  const base = {
+    isReadBy,
+    isProven: false,
+    isOtherLogin: login !== undefined && !isActiveLoginVerified(login),
+  };
   // Someone switched logins manually, at an unknown time.
-  if (record?.key !== turn?.active.key) return { ...base, writtenAt: '', isOurs: false };
+  if (record?.key !== login?.active.key) return { ...base, writtenAt: '', isWrittenByBot: false };
   if (record === undefined || record.lastRotation !== lastRotation)
-    return { ...base, writtenAt: lastRotation ?? '', isOurs: false, mark: lastRotation };
+    return { ...base, writtenAt: lastRotation ?? '', isWrittenByBot: false, mark: lastRotation };
   const { at: writtenAt, operation: mark, isProven } = record;
-  return { ...base, writtenAt, isOurs: true, mark, isProven };
+  return { ...base, writtenAt, isWrittenByBot: true, mark, isProven };
 }
 
 /** Describes the latest dynamic credentials of an ExternalSecret. Vault creates a new user at each refresh. */
-export function newestUser({ namespace, name, refreshTime = '' }: SyncedSecret): Newest {
+export function newestDynamicCredentials({ namespace, name, refreshTime = '' }: SyncedSecret): NewestValue {
   return {
     isReadBy: (reader) => reader.namespace === namespace && reader.name === name,
     writtenAt: refreshTime,
     isInSecret: true,
-    isOurs: false,
+    isWrittenByBot: false,
     isProven: false,
   };
 }
@@ -96,31 +100,34 @@ export function newestUser({ namespace, name, refreshTime = '' }: SyncedSecret):
  * Whether a workload's pods have the newest value. For pods that only read values at startup, the last start time
  * decides.
  */
-function hasVersion(consumer: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
+function hasVersion(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'unknown' {
   const { workload } = consumer;
-  const { isOurs, mark, isProven } = newest;
+  const { isWrittenByBot, mark, isProven } = newest;
   if (isProven || !keepsPreviousValue(workload, newest)) return 'yes';
   // Only a restart that was made for this value is known to have happened after the Secret changed.
-  if (mark !== undefined && firstMark(workload) === mark) return 'yes';
-  if (isOurs && isRestartedByHand(consumer)) return 'unknown';
-  const isLeftToUs = workload.restartedBy.who !== 'reloader' && !isReconciled(workload.kind);
-  return isOurs && isLeftToUs ? 'no' : startedWith(consumer, newest);
+  if (mark !== undefined && baseRestartMark(workload) === mark) return 'yes';
+  if (isWrittenByBot && isRestartedByHand(consumer)) return 'unknown';
+  const needsBotRestart = workload.restartedBy.who !== 'reloader' && !isReconciled(workload.kind);
+  return isWrittenByBot && needsBotRestart ? 'no' : hasVersionByStartTime(consumer, newest);
 }
 
 /**
  * StatefulSets and DaemonSets don't report when their pods started, so their creation time is the only evidence. It counts
  * only for a path's first version: a recreated workload can adopt older pods, which may hold an earlier one.
  */
-function isCreatedAfterOnlyVersion({ workload, reader }: Consumer, { isFirst, writtenAt }: Newest): boolean {
+function isCreatedAfterOnlyVersion(
+  { workload, reader }: Consumer,
+  { isOnlyVersion, writtenAt }: NewestValue,
+): boolean {
   const createdAfterMs = Date.parse(workload.createdAt ?? '') - Date.parse(writtenAt);
-  return isFirst === true && createdAfterMs > parseDuration(reader.refreshInterval);
+  return isOnlyVersion === true && createdAfterMs > parseDuration(reader.refreshInterval);
 }
 
 /**
  * The workload's restart annotation, without the `~TIME` suffix that is added when it is restarted again with the
  * same value.
  */
-export function firstMark({ restartMark }: Consumer['workload']): string | undefined {
+export function baseRestartMark({ restartMark }: Consumer['workload']): string | undefined {
   return restartMark?.split('~', 1)[0];
 }
 
@@ -129,17 +136,20 @@ export function isRestartedByHand({ workload }: Consumer): boolean {
   return workload.restartedBy.who === 'no' && !isReconciled(workload.kind) && keepsPreviousValue(workload);
 }
 
-function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'no' | 'unknown' {
+function hasVersionByStartTime(
+  { workload, reader }: Consumer,
+  newest: NewestValue,
+): 'yes' | 'no' | 'unknown' {
   if (isCreatedAfterOnlyVersion({ workload, reader }, newest)) return 'yes';
-  const { writtenAt, isOurs, isInSecret } = newest;
+  const { writtenAt, isWrittenByBot, isInSecret } = newest;
   // NaN if the start time is unknown.
   const startedAfterMs = Date.parse(workload.rolledOutAt ?? '') - Date.parse(writtenAt);
-  if (startedAfterMs > (startsForIt(workload, newest) ? 0 : parseDuration(reader.refreshInterval)))
+  if (startedAfterMs > (startImpliesNewValue(workload, newest) ? 0 : parseDuration(reader.refreshInterval)))
     return 'yes';
   if (startedAfterMs > 0) return 'unknown';
   // External Secrets also reports whole seconds, so equal times don't tell which came first.
   const isBefore = isInSecret === true ? startedAfterMs < 0 : startedAfterMs <= 0;
-  return isBefore || isOurs ? 'no' : 'unknown';
+  return isBefore || isWrittenByBot ? 'no' : 'unknown';
 }
 
 /**
@@ -147,21 +157,24 @@ function startedWith({ workload, reader }: Consumer, newest: Newest): 'yes' | 'n
  * Secret changes, and Flux upgrades a release only when its values have changed. Any other restart may have happened
  * before the value reached the Secret.
  */
-function startsForIt({ kind, restartedBy }: Consumer['workload'], { isOurs, isInSecret }: Newest): boolean {
+function startImpliesNewValue(
+  { kind, restartedBy }: Consumer['workload'],
+  { isWrittenByBot, isInSecret }: NewestValue,
+): boolean {
   return (
     restartedBy.who === 'reloader' ||
     isInSecret === true ||
-    (reconcilerOf(kind)?.updates === 'on-change' && isOurs)
+    (reconcilerOf(kind)?.updates === 'on-change' && isWrittenByBot)
   );
 }
 
 /** Whether a workload's pods lack the newest version: certainly (`no`) or possibly (`unknown`). */
-export function isBehind(consumer: Consumer, newest: Newest, answer: 'no' | 'unknown'): boolean {
+export function isBehind(consumer: Consumer, newest: NewestValue, answer: 'no' | 'unknown'): boolean {
   return newest.isReadBy(consumer.reader) && hasVersion(consumer, newest) === answer;
 }
 
 /** Whether an ExternalSecret has read the newest value since it was written. Compares whole seconds. */
-export function hasRead(reader: SyncedSecret, newest: Newest): boolean {
+export function hasRead(reader: SyncedSecret, newest: NewestValue): boolean {
   if (newest.isProven || newest.writtenAt === '' || !newest.isReadBy(reader)) return true;
   const read = Date.parse(reader.refreshTime ?? '');
   return read >= Math.floor(Date.parse(newest.writtenAt) / 1000) * 1000;

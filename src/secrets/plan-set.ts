@@ -85,7 +85,7 @@ export async function planSet(context: SetContext, options: SetOptions): Promise
     properties: properties.map((name) => chooseKey(tree, name)),
     warnings: [
       ...encryptionWarnings(custom, changed, suspected),
-      ...warningsFor(custom, secret.name, replaced),
+      ...locationWarnings(custom, secret.name, replaced),
       ...decodingWarnings(properties.flatMap((key) => decodingsOf(readers, path, key, tree))),
     ],
   };
@@ -154,7 +154,7 @@ function resolvePath(
   return match.path;
 }
 
-function warningsFor(
+function locationWarnings(
   custom: SecretMetadata['custom'],
   target: string,
   names: readonly PropertyName[],

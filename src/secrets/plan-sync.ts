@@ -11,8 +11,14 @@ import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { readActiveLogin } from './active-login.ts';
-import type { Newest, NewestVersion } from './newest-value.ts';
-import { firstMark, isBehind, isRestartedByHand, newestPassword, newestVersion } from './newest-value.ts';
+import type { NewestValue, NewestVersion } from './newest-value.ts';
+import {
+  baseRestartMark,
+  isBehind,
+  isRestartedByHand,
+  newestPassword,
+  newestVersion,
+} from './newest-value.ts';
 import { SyncState } from './sync-state.ts';
 import { databaseUserKey } from './version-metadata.ts';
 
@@ -26,29 +32,29 @@ export async function planSync(
   const versions = await Promise.all(
     secret.paths.map(async (path) => newestVersion(path, await vault.metadata(path, call))),
   );
-  const turn = await readActiveLogin(context, secret.target);
-  const roles = turn === undefined ? secret.staticRoles : [turn.active.role];
+  const activeLogin = await readActiveLogin(context, secret.target);
+  const roles = activeLogin === undefined ? secret.staticRoles : [activeLogin.active.role];
   const passwords = await Promise.all(
     roles.map(async (role) => {
       const read = await vault.staticRole(role, call).catch((error: unknown) => {
         if (!isRecoverable(error, call)) throw error;
         return undefined;
       });
-      return newestPassword(role, read?.lastRotation, turn);
+      return newestPassword(role, read?.lastRotation, activeLogin);
     }),
   );
   const all = context.secrets.consumersOf(secret.readers);
-  const versionFor = (consumer: Consumer, answer: 'no' | 'unknown'): Newest | undefined =>
+  const versionFor = (consumer: Consumer, answer: 'no' | 'unknown'): NewestValue | undefined =>
     [...versions, ...passwords].find((each) => isBehind(consumer, each, answer));
-  const isMeant = (each: Consumer): boolean => {
+  const needsRestart = (each: Consumer): boolean => {
     if (getsNewValues(each) || versionFor(each, 'no') !== undefined) return true;
     const updates = reconcilerOf(each.workload.kind)?.updates;
     // An extra reconciliation is harmless, but a release is only upgraded if its values have changed.
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
     return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
   };
-  const consumers = all.filter(isMeant);
-  const login = turn && unprovenLogin(turn);
+  const consumers = all.filter(needsRestart);
+  const login = activeLogin && unverifiedLogin(activeLogin);
   const delivery = await planDelivery(
     context,
     { readers: secret.readers, consumers },
@@ -64,17 +70,17 @@ export async function planSync(
   const markOf = (name: string): string | undefined => {
     const found = consumers.find(({ workload }) => formatWorkload(workload) === name);
     if (found === undefined) return undefined;
-    const lacked = versionFor(found, 'no') ?? versionFor(found, 'unknown');
-    if (lacked !== undefined) return lacked.mark;
+    const missing = versionFor(found, 'no') ?? versionFor(found, 'unknown');
+    if (missing !== undefined) return missing.mark;
     // A workload that already has the value only restarts again if its annotation changes. The new annotation must
     // still identify the value.
-    const known = firstMark(found.workload);
+    const known = baseRestartMark(found.workload);
     const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
     return isMark ? `${known}~${clock.now()}` : undefined;
   };
   const unknown = all.filter(
     (each) =>
-      !isMeant(each) &&
+      !needsRestart(each) &&
       versionFor(each, 'unknown') !== undefined &&
       (mode !== 'all' || isRestartedByHand(each)),
   );
@@ -99,7 +105,7 @@ function getsNewValues({ reader, workload }: Consumer): boolean {
 }
 
 /** Returns the active login, or undefined if every app is already verified to use it. */
-function unprovenLogin({ path, active: { key, role }, record }: ActiveLogin): SyncState['login'] {
+function unverifiedLogin({ path, active: { key, role }, record }: ActiveLogin): SyncState['login'] {
   const known = record?.key === key ? record : undefined;
   return known?.isProven === true ? undefined : { path, key, role, operation: known?.operation };
 }

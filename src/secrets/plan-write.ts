@@ -21,7 +21,7 @@ import { assertUnprotected } from './protected-keys.ts';
 import type { PathMetadata, VersionPlanWords } from './rate-limit.ts';
 import { assertWithinLimits } from './rate-limit.ts';
 import { chooseProperties, propertiesNamedByReaders, propertiesUsedByTemplates } from './select-keys.ts';
-import { readProvenVersion } from './version-metadata.ts';
+import { readVerifiedVersion } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 
 export interface VersionContext extends PlanContext {
@@ -110,7 +110,7 @@ export async function planVersion(context: VersionContext, request: VersionReque
     before: metadata.currentVersion,
     write: { state: 'waiting' as const },
     ...delivery,
-    lastProvenVersion: readProvenVersion(metadata.custom),
+    lastProvenVersion: readVerifiedVersion(metadata.custom),
   };
   return { state, properties, existing, tree, custom: metadata.custom, databases };
 }

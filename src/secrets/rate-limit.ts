@@ -5,7 +5,7 @@ import { dayMs, describeDuration } from '../core/time.ts';
 import type { Settings } from '../engine/operation.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
 import { describeMaxVersions } from '../ports/vault.ts';
-import { readProvenVersion, readWriteTimes } from './version-metadata.ts';
+import { readVerifiedVersion, readWriteTimes } from './version-metadata.ts';
 
 /**
  * The wording of a plan's errors, such as `rotate`, `rotating` and `rotated`. `newFlags` is appended to the suggested
@@ -52,7 +52,7 @@ export function assertWithinLimits(check: {
   }
   const limit = Math.max(1, Math.min(settings.rotationsPerDay, Math.floor(metadata.maxVersions / 2)));
   if (recent.length < limit) return;
-  const proven = readProvenVersion(metadata.custom);
+  const proven = readVerifiedVersion(metadata.custom);
   const good = proven === undefined ? '' : ` The last proven version is v${proven}.`;
   throw limitError(
     check,

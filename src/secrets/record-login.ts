@@ -18,7 +18,7 @@ export interface RecordedLogin extends Pick<LoginRecord, 'key' | 'operation'> {
 export type RecordContext = Pick<StepContext<never>, 'vault' | 'clock' | 'call' | 'log'>;
 
 /** How long Vault may be unavailable. */
-export const patienceMs = 60_000;
+export const vaultTimeoutMs = 60_000;
 
 /**
  * With `isSwitch`, makes this login the active one from the next sync on. Otherwise, records that every app uses it.
@@ -35,11 +35,11 @@ export async function recordLogin(
     const record = loginRecordPatch({ key, operation, at, lastRotation, isProven: !isSwitch });
     await vault.annotate(path, { ...(isSwitch ? { [activeLogin]: key } : {}), ...record }, call);
   };
-  await retryWhileUnavailable(clock, call, write, { timeoutMs: patienceMs });
+  await retryWhileUnavailable(clock, call, write, { timeoutMs: vaultTimeoutMs });
 }
 
 /** Records that every app uses this login. A failure is only logged: the next rotation then asks for a sync first. */
-export async function recordProvenLogin(context: RecordContext, login: RecordedLogin): Promise<void> {
+export async function recordVerifiedLogin(context: RecordContext, login: RecordedLogin): Promise<void> {
   try {
     await recordLogin(context, login, { isSwitch: false });
   } catch (error) {
@@ -54,11 +54,11 @@ export async function recordProvenLogin(context: RecordContext, login: RecordedL
  * undefined. Threat: OpenBao 2.4 was seen to lose the new password mid-rotation and return the previous, invalid one.
  * Apps must not switch back to that login.
  */
-export async function noteChange(
+export async function recordChangingRole(
   { vault, clock, call }: Omit<RecordContext, 'log'>,
   path: VaultPath,
   role: StaticRole | undefined,
 ): Promise<void> {
   const write = () => vault.annotate(path, changingLoginPatch(role?.name ?? null), call);
-  await retryWhileUnavailable(clock, call, write, { timeoutMs: patienceMs });
+  await retryWhileUnavailable(clock, call, write, { timeoutMs: vaultTimeoutMs });
 }

@@ -8,7 +8,7 @@ import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { MetadataPatch } from './metadata-lists.ts';
 import { lastRotationPatch } from './rotation-policy.ts';
-import { provenVersionPatch, versionRecordPatch } from './version-metadata.ts';
+import { verifiedVersionPatch, versionRecordPatch } from './version-metadata.ts';
 import { WriteProgress } from './write-to-vault.ts';
 
 /** How long Vault may be unavailable before we give up recording who wrote a version. */
@@ -19,7 +19,7 @@ export interface AuthorRequest {
   readonly write: WriteProgress;
   readonly properties: readonly PropertyName[];
   /** Returns additional changes to store in the same request, given the current custom_metadata. */
-  readonly more?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
+  readonly moreMetadata?: ((custom: Readonly<Record<string, string>>) => MetadataPatch) | undefined;
 }
 
 /**
@@ -28,7 +28,7 @@ export interface AuthorRequest {
  */
 export async function recordAuthor(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'actor' | 'id' | 'clock' | 'call' | 'log'>,
-  { path, write, properties, more = () => ({}) }: AuthorRequest,
+  { path, write, properties, moreMetadata = () => ({}) }: AuthorRequest,
 ): Promise<string | undefined> {
   if (write.version === undefined) return undefined;
   const record = {
@@ -38,15 +38,16 @@ export async function recordAuthor(
     at: `${new Date(context.clock.now()).toISOString().slice(0, 19)}Z`,
   };
   const call = context.within(recordTimeoutMs);
-  const ask = <T>(work: () => Promise<T>): Promise<T> => retryWhileUnavailable(context.clock, call, work);
+  const withRetry = <T>(work: () => Promise<T>): Promise<T> =>
+    retryWhileUnavailable(context.clock, call, work);
   try {
-    const metadata = await ask(() => context.vault.metadata(path, call));
+    const metadata = await withRetry(() => context.vault.metadata(path, call));
     const change = {
       ...versionRecordPatch(metadata.custom, record),
       ...lastRotationPatch(metadata, properties, record),
-      ...more(metadata.custom),
+      ...moreMetadata(metadata.custom),
     };
-    await ask(() => context.vault.annotate(path, change, call));
+    await withRetry(() => context.vault.annotate(path, change, call));
     return undefined;
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
@@ -56,7 +57,7 @@ export async function recordAuthor(
 }
 
 /** Records that a version was verified everywhere in this cluster. A failure is only logged. */
-export async function recordProven(
+export async function recordVerifiedVersion(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
   path: VaultPath,
   version: number,
@@ -65,7 +66,7 @@ export async function recordProven(
   const call = context.within(recordTimeoutMs);
   try {
     await retryWhileUnavailable(context.clock, call, () =>
-      context.vault.annotate(path, provenVersionPatch(version, before), call),
+      context.vault.annotate(path, verifiedVersionPatch(version, before), call),
     );
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;

@@ -101,14 +101,15 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
   const { path, before, until } = context.state;
   const timeLeftMs = (): number => Date.parse(until) - context.clock.now();
   return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
-    const noted = {
+    const baselines = {
       consumers: await recordRolloutBaselines(context),
       databaseUsers: await noteSeenSecrets(context, 'anew').catch(keepUnlessAborted(context)),
     };
     const version = await currentVersion(context, path);
     if (version !== undefined && version > before) return true;
     const { consumers, databaseUsers } = context.state;
-    if (version !== undefined && !isDeepStrictEqual(noted, { consumers, databaseUsers })) context.show(noted);
+    if (version !== undefined && !isDeepStrictEqual(baselines, { consumers, databaseUsers }))
+      context.show(baselines);
     return timeLeftMs() <= 0 ? false : undefined;
   });
 }

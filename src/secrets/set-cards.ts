@@ -21,7 +21,7 @@ export function setCard(state: SetState, status: OperationStatus): Card {
  * The card of `set` when the person writes the value with the Vault CLI. It shows the command to run, and then the
  * progress.
  */
-export function setByHandCard(state: SetByHandState, standing: OperationStatus): Card {
+export function setByHandCard(state: SetByHandState, status: OperationStatus): Card {
   const { mount, path, before, write, restores } = state;
   const where = `${mount}/${path}`;
   const waiting = write.version === undefined;
@@ -34,7 +34,7 @@ export function setByHandCard(state: SetByHandState, standing: OperationStatus):
         state: 'done',
         text: `somebody wrote v${write.version} while this waited${before === 0 ? '' : `, was v${before}`}`,
       };
-  return versionCard(state, standing, {
+  return versionCard(state, status, {
     ...(restores === undefined ? cardWords : restoreWords),
     value: restores === undefined ? 'written by a person, with Vault’s own program' : `that of v${restores}`,
     write: step,
@@ -43,7 +43,7 @@ export function setByHandCard(state: SetByHandState, standing: OperationStatus):
       ? [
           ['Type this where you are logged in to Vault: ', { code: state.command }],
           restores === undefined
-            ? typingLine(state.properties)
+            ? commandHelpLine(state.properties)
             : `It brings back all of ${where} as it was in v${restores}.`,
           ['This waits until ', { time: state.until }, '; nothing is locked meanwhile.'],
           ...state.warnings,
@@ -53,7 +53,7 @@ export function setByHandCard(state: SetByHandState, standing: OperationStatus):
 }
 
 /** Explains how the command behaves and what it requires. */
-function typingLine(properties: readonly KeyChoice[]): Text {
+function commandHelpLine(properties: readonly KeyChoice[]): Text {
   return [
     `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes. With HashiCorp’s program it is `,
     { code: 'vault' },

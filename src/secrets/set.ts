@@ -17,7 +17,7 @@ import { SetState, setType } from './set-state.ts';
 import type { AnsweredRequest } from './value-outcome.ts';
 import { outcomeOfCard, outcomeOfWrite, refusedOutcome } from './value-outcome.ts';
 import type { ValueHandler } from './value-request.ts';
-import { writingId } from './value-request.ts';
+import { writeOperationId } from './value-request.ts';
 import { vaultLock } from './vault-lock.ts';
 import { describeSubject, touchedByVersion } from './version-state.ts';
 import { versionSteps, writeVersion } from './version-steps.ts';
@@ -66,7 +66,7 @@ export function handleSetValues(options: SetValuesOptions): ValueHandler {
   const { pendingValues, operations, secretSync, workloads, permissions, vault } = options;
   return async ({ request, values }, call) => {
     const { actor, requestId, replyTo } = request;
-    const id = writingId(request);
+    const id = writeOperationId(request);
     const setOptions = parseStored(SetRequest, request.state);
     const secrets = secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount });
     const state = await planSet({ ...options, actor, call, secrets }, { ...setOptions, values });

@@ -7,8 +7,8 @@ import { takeOverFromReloader } from '../delivery/prepare-step.ts';
 import { isUnfinished, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import { recordProvenLogin } from './record-login.ts';
-import { recordProven } from './record-version.ts';
+import { recordVerifiedLogin } from './record-login.ts';
+import { recordVerifiedVersion } from './record-version.ts';
 import { syncCard } from './sync-cards.ts';
 import { SyncState } from './sync-state.ts';
 
@@ -42,9 +42,9 @@ async function waitForReloader(context: StepContext<SyncState>): Promise<void> {
 async function recordVerified(context: StepContext<SyncState>): Promise<void> {
   const { versions, login, unknown } = context.state;
   if (unknown.length > 0) return;
-  for (const { path, version } of versions) await recordProven(context, path, version);
+  for (const { path, version } of versions) await recordVerifiedVersion(context, path, version);
   if (login !== undefined)
-    await recordProvenLogin(context, { ...login, operation: login.operation ?? context.id });
+    await recordVerifiedLogin(context, { ...login, operation: login.operation ?? context.id });
 }
 
 /** Checks the `sync` permission in every namespace that still has an ExternalSecret to sync. */

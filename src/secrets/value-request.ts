@@ -75,6 +75,6 @@ export type ValueHandler = (entered: EnteredValues, call: Call) => Promise<Value
  * The ID of the operation that writes the entered values. The request's own ID is already in use: its journal
  * finished when the link was created, and is kept so that the same request doesn't run twice.
  */
-export function writingId({ requestId }: Pick<ValueRequest, 'requestId'>): string {
+export function writeOperationId({ requestId }: Pick<ValueRequest, 'requestId'>): string {
   return `${requestId}b`;
 }

@@ -21,7 +21,7 @@ export interface VersionRecord {
 
 const versionKey = 'chatelaine-versions';
 
-const provenKey = 'chatelaine-proven';
+const verifiedKey = 'chatelaine-proven';
 
 /** Enough to enforce any daily rotation limit; about 2.5 KB of custom_metadata. */
 export const maxVersionRecords = 50;
@@ -78,23 +78,23 @@ function formatRecord({ actor, operation, at }: VersionRecord): string {
 }
 
 /** The last version that was verified in every ExternalSecret. */
-export function readProvenVersion(custom: CustomMetadata): number | undefined {
-  const version = /^v(\d{1,9})$/.exec(custom[provenKey] ?? '')?.[1];
+export function readVerifiedVersion(custom: CustomMetadata): number | undefined {
+  const version = /^v(\d{1,9})$/.exec(custom[verifiedKey] ?? '')?.[1];
   return version === undefined ? undefined : Number(version);
 }
 
-const provenBeforeKey = 'chatelaine-proven-before';
+const previousVerifiedKey = 'chatelaine-proven-before';
 
 /** The verified version before the last one. An undo restores it. */
-export function readProvenBefore(custom: CustomMetadata): number | undefined {
-  const version = /^v(\d{1,9})$/.exec(custom[provenBeforeKey] ?? '')?.[1];
+export function readPreviousVerifiedVersion(custom: CustomMetadata): number | undefined {
+  const version = /^v(\d{1,9})$/.exec(custom[previousVerifiedKey] ?? '')?.[1];
   return version === undefined ? undefined : Number(version);
 }
 
-export function provenVersionPatch(version: number, before?: number): Record<string, string> {
+export function verifiedVersionPatch(version: number, before?: number): Record<string, string> {
   return {
-    [provenKey]: `v${version}`,
-    ...(before === undefined || before >= version ? {} : { [provenBeforeKey]: `v${before}` }),
+    [verifiedKey]: `v${version}`,
+    ...(before === undefined || before >= version ? {} : { [previousVerifiedKey]: `v${before}` }),
   };
 }
 
@@ -115,8 +115,8 @@ export function databaseUserKey({ kind, namespace, name, user }: DatabaseUserNam
  */
 export function readSeenSecrets(custom: CustomMetadata, version: number): ReadonlyMap<string, string> {
   const prefix = `v${version}|`;
-  const noted = [...readEntries(custom, databasesKey)].filter(([, text]) => text.startsWith(prefix));
-  return new Map(noted.map(([key, text]) => [key, text.slice(prefix.length)]));
+  const entries = [...readEntries(custom, databasesKey)].filter(([, text]) => text.startsWith(prefix));
+  return new Map(entries.map(([key, text]) => [key, text.slice(prefix.length)]));
 }
 
 export function seenSecretsPatch(
@@ -124,8 +124,8 @@ export function seenSecretsPatch(
   version: number,
   users: readonly (DatabaseUserName & { readonly before?: string | undefined })[],
 ): MetadataPatch {
-  const noted = users.flatMap((each): readonly [string, string][] =>
+  const entries = users.flatMap((each): readonly [string, string][] =>
     each.before === undefined ? [] : [[databaseUserKey(each), `v${version}|${each.before}`]],
   );
-  return noted.length === 0 ? {} : entriesPatch(custom, databasesKey, new Map(noted));
+  return entries.length === 0 ? {} : entriesPatch(custom, databasesKey, new Map(entries));
 }

@@ -4,7 +4,7 @@ import { deliverySteps } from '../delivery/pipeline.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { CustomMetadata, MetadataPatch } from './metadata-lists.ts';
-import { recordAuthor, recordProven } from './record-version.ts';
+import { recordAuthor, recordVerifiedVersion } from './record-version.ts';
 import { seenSecretsPatch } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 import { writeValues } from './write-to-vault.ts';
@@ -17,7 +17,7 @@ export function versionSteps<State extends VersionState>(
   return deliverySteps<State>({
     write: [write],
     duringSync: (context) => recordVersion(context, (custom) => moreMetadata?.(context.state, custom) ?? {}),
-    onVerified: recordProvenVersion,
+    onVerified: recordVerified,
   });
 }
 
@@ -32,7 +32,7 @@ export function writeVersion(
 
 async function recordVersion(
   context: StepContext<VersionState>,
-  more: (custom: CustomMetadata) => MetadataPatch,
+  moreMetadata: (custom: CustomMetadata) => MetadataPatch,
 ): Promise<void> {
   const { path, write, properties, databaseUsers } = context.state;
   const names = properties.map(({ name }) => name);
@@ -40,15 +40,16 @@ async function recordVersion(
     path,
     write,
     properties: names,
-    more: (custom) => ({
+    moreMetadata: (custom) => ({
       ...(write.version === undefined ? {} : seenSecretsPatch(custom, write.version, databaseUsers)),
-      ...more(custom),
+      ...moreMetadata(custom),
     }),
   });
   context.show(unrecorded === undefined ? { recorded: true } : { unrecorded });
 }
 
-async function recordProvenVersion(context: StepContext<VersionState>): Promise<void> {
+async function recordVerified(context: StepContext<VersionState>): Promise<void> {
   const { write, path, lastProvenVersion } = context.state;
-  if (write.version !== undefined) await recordProven(context, path, write.version, lastProvenVersion);
+  if (write.version !== undefined)
+    await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
 }

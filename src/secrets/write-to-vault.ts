@@ -42,7 +42,7 @@ export interface WriteOptions {
   /** Identifies the nested keys among the values. By default all keys are top-level. */
   readonly keys?: readonly KeyChoice[];
   /** How long Vault may be unavailable before anything is sent. Default: the duration of a Vault leader election. */
-  readonly patienceMs?: number;
+  readonly timeoutMs?: number;
   /** Returns additional state changes, which are saved together with the outcome. */
   readonly withOutcome?: (outcome: Outcome) => object;
 }
@@ -88,8 +88,8 @@ function progressOf({ state }: WriteContext): WriteProgress {
  * pauses between requests double. They add up to the duration of an election, or to eight minutes if `timeoutMs` is
  * set: standby nodes may answer every read during an outage, so that only the writes fail.
  */
-function maxRequests({ patienceMs }: WriteOptions): number {
-  return patienceMs === undefined ? 5 : 10;
+function maxRequests({ timeoutMs }: WriteOptions): number {
+  return timeoutMs === undefined ? 5 : 10;
 }
 
 const initialPauseMs = 1_000;
@@ -112,7 +112,7 @@ async function tryToWrite(
     expected === undefined || mayBeWritten ? await readNewest(context, options, mayBeWritten) : expected;
   if (expected !== undefined && newest > expected) return { state: 'unknown', version: newest };
   if (values === undefined) throw await valuesLost(context, options, newest);
-  if (expected === undefined && !mayBeWritten) await assertNew(context, options, values);
+  if (expected === undefined && !mayBeWritten) await assertKeysAreNew(context, options, values);
   if (requests === maxRequests(options)) throw noAnswer(context, options);
   await pauseBefore(context, requests);
   return send(context, values, options, newest);
@@ -131,7 +131,7 @@ async function pauseBefore(context: WriteContext, requests: number): Promise<voi
 async function send(
   context: WriteContext,
   values: SecretValues,
-  { path, expected, patienceMs, keys = [] }: WriteOptions,
+  { path, expected, timeoutMs, keys = [] }: WriteOptions,
   newest: number,
 ): Promise<Outcome | undefined> {
   const { vault, call } = context;
@@ -143,7 +143,7 @@ async function send(
       ? vault.create(path, values, call)
       : vault.patch(path, nestValues(values, keys), newest, call);
   try {
-    const { version } = await retryDuringElection(context, 'write', write, patienceMs);
+    const { version } = await retryDuringElection(context, 'write', write, timeoutMs);
     return { state: 'written', version };
   } catch (error) {
     // A freeze is a refusal too: nothing was sent, so the saved intent is withdrawn below.
@@ -161,19 +161,19 @@ async function send(
  * How long to wait for Vault after a write with an unknown outcome. It is long because giving up leaves people to
  * check for a new version themselves.
  */
-const unsurePatienceMs = 10 * 60_000;
+const unknownOutcomeTimeoutMs = 10 * 60_000;
 
 /** The newest version; 0 for a path that has none. */
 async function readNewest(
   context: WriteContext,
-  { path, patienceMs }: WriteOptions,
+  { path, timeoutMs }: WriteOptions,
   mayBeWritten: boolean,
 ): Promise<number> {
   const { vault, call } = context;
   const read = (): ReturnType<Vault['metadata']> => vault.metadata(path, call);
   try {
-    const timeoutMs = mayBeWritten ? unsurePatienceMs : patienceMs;
-    return (await retryDuringElection(context, 'read', read, timeoutMs)).currentVersion;
+    const readTimeoutMs = mayBeWritten ? unknownOutcomeTimeoutMs : timeoutMs;
+    return (await retryDuringElection(context, 'read', read, readTimeoutMs)).currentVersion;
   } catch (error) {
     if (isKnownError(error, 'vault-missing')) return 0;
     throw error;
@@ -181,25 +181,25 @@ async function readNewest(
 }
 
 /** Throws vault-conflict if someone else has already written one of these keys. */
-async function assertNew(
+async function assertKeysAreNew(
   context: WriteContext,
-  { path, patienceMs, target }: WriteOptions,
+  { path, timeoutMs, target }: WriteOptions,
   values: SecretValues,
 ): Promise<void> {
   const { vault, call } = context;
   const read = (): Promise<KeyTree> => existingKeys(vault, path, call);
-  const tree = await retryDuringElection(context, 'read', read, patienceMs);
+  const tree = await retryDuringElection(context, 'read', read, timeoutMs);
   // A new top-level `smtp.password` would hide the one inside an object `smtp`.
-  const taken = [...values.keys()]
+  const conflicts = [...values.keys()]
     .filter((name) => tree.has(name) || isNestedKey(tree, name))
     .toSorted()
     .join(', ');
-  if (taken === '') return;
+  if (conflicts === '') return;
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: `somebody else wrote ${taken} in the meantime`,
-    state: `${taken} stays as it is.`,
+    wrong: `somebody else wrote ${conflicts} in the meantime`,
+    state: `${conflicts} stays as it is.`,
     next: say`${suggest(`/secret history ${target}`)} shows who wrote it.`,
   });
 }

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import type { VersionRecord } from '../../src/secrets/version-metadata.ts';
 import {
   maxVersionRecords,
-  provenVersionPatch,
-  readProvenVersion,
+  readVerifiedVersion,
   readVersionRecords,
   readWriteTimes,
+  verifiedVersionPatch,
   versionRecordPatch,
 } from '../../src/secrets/version-metadata.ts';
 import { expectKept, merge } from './merge-metadata.ts';
@@ -64,9 +64,9 @@ describe('the record of versions', () => {
   });
 
   test('knows the last proven version, where there is one', () => {
-    expect(readProvenVersion(provenVersionPatch(8))).toBe(8);
-    expect(readProvenVersion({})).toBeUndefined();
-    expect(readProvenVersion({ 'chatelaine-proven': 'v8; DROP' })).toBeUndefined();
+    expect(readVerifiedVersion(verifiedVersionPatch(8))).toBe(8);
+    expect(readVerifiedVersion({})).toBeUndefined();
+    expect(readVerifiedVersion({ 'chatelaine-proven': 'v8; DROP' })).toBeUndefined();
   });
 });
 

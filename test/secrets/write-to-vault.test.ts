@@ -153,7 +153,7 @@ describe('a change of a property', () => {
 
   test.each([
     ['ten seconds', 10_000, {}],
-    ['five minutes, if there is the patience', 300_000, { patienceMs: 600_000 }],
+    ['five minutes, if there is the patience', 300_000, { timeoutMs: 600_000 }],
   ])('outlasts an election of %s that only its writes notice', async (_, electingMs, patience) => {
     const told = await play(
       { expected: 7, ...patience },

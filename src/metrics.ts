@@ -163,10 +163,10 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
       ended.commands.inc({ command, outcome });
       countError(code);
     },
-    countOperation({ kind, outcome, code, tookMs, provenMs }) {
+    countOperation({ kind, outcome, code, tookMs, timeToVerifyMs }) {
       ended.operations.inc({ kind, outcome });
       duration.observe({ kind }, tookMs / 1000);
-      if (provenMs !== undefined) proof.observe(provenMs / 1000);
+      if (timeToVerifyMs !== undefined) proof.observe(timeToVerifyMs / 1000);
       countError(code);
     },
     read(state) {

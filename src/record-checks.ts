@@ -14,7 +14,7 @@ import { proposalKind } from './proposals/proposal.ts';
 import { confirmationRecords } from './recovery/confirmations.ts';
 import { lastReminder } from './rotation/reminder.ts';
 import { rolePolicies } from './rotation/role-policies.ts';
-import { lastNight } from './rotation/scheduled-rotation.ts';
+import { lastScheduledRun } from './rotation/scheduled-rotation.ts';
 import { valueRequests } from './web/one-time-links.ts';
 
 /** Every kind of record that this release stores. The doctor reports a signed record of any other kind. */
@@ -26,7 +26,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(deletedPathKind),
     checkOf(failureRecord),
     checkOf(freezeRecord),
-    checkOf(lastNight),
+    checkOf(lastScheduledRun),
     checkOf(lastReminder),
     checkOf(openHomes),
     checkOf(proposalKind),

@@ -108,7 +108,7 @@ function alertOptions(
         if (refusal !== undefined) await surface.show(place, refusal, call).catch(() => undefined);
       },
     },
-    survey: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
+    inventory: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
     pollMs: alerts.pollSeconds * 1000,
     calmMs: alerts.calmSeconds * 1000,
     failingMs: alerts.failingSeconds * 1000,

@@ -25,8 +25,8 @@ import type { ProposalWatchOptions } from './proposals/watch-options.ts';
 import { OverdueCount } from './rotation/overdue-count.ts';
 import type { ReminderOptions } from './rotation/reminder.ts';
 import { remindOfOverdueRotations } from './rotation/reminder.ts';
-import type { AutoRotationOptions } from './rotation/scheduled-rotation.ts';
-import { rotateWhatIsDue } from './rotation/scheduled-rotation.ts';
+import type { ScheduledRotationOptions } from './rotation/scheduled-rotation.ts';
+import { runScheduledRotations } from './rotation/scheduled-rotation.ts';
 
 export interface Watch {
   /** Descriptions of the current problems. Empty if healthy. */
@@ -64,7 +64,7 @@ export interface WatchOptions extends LeadershipOptions {
 
 export interface AlertOptions
   extends WatchSealsOptions,
-    Pick<ReminderOptions, 'survey' | 'weekly'>,
+    Pick<ReminderOptions, 'inventory' | 'weekly'>,
     Pick<WatchFailuresOptions, 'awaitingValues' | 'missingProperties'>,
     Pick<AnnounceOptions, 'freezes'> {
   readonly secretSync: WatchSealsOptions['secretSync'] & WatchFailuresOptions['secretSync'];
@@ -74,7 +74,7 @@ export interface AlertOptions
   /** How long an ExternalSecret must fail before it is reported. */
   readonly failingMs: number;
   /** The settings for scheduled rotation. Absent if no hours are configured for it. */
-  readonly nightly?: Pick<AutoRotationOptions, 'hours' | 'rotate'>;
+  readonly nightly?: Pick<ScheduledRotationOptions, 'hours' | 'rotate'>;
   /** Whether to count overdue rotations continuously for metrics, and not only for the weekly reminder. */
   readonly countsOverdue?: boolean;
   /** Absent if the configuration names no CronJob for snapshots. */
@@ -153,7 +153,7 @@ export function watchAlerts(options: AlertOptions): Watcher {
       ...seals.loops(),
       ...failures.loops(),
       remindOfOverdueRotations({ ...options, role: unlessQuiet(options.role, options.isQuiet) }),
-      ...(options.nightly === undefined ? [] : [rotateWhatIsDue({ ...options, ...options.nightly })]),
+      ...(options.nightly === undefined ? [] : [runScheduledRotations({ ...options, ...options.nightly })]),
       announceFreezes(options),
       ...snapshots.flatMap((each) => each.loops()),
       ...overdue.map((each) => each.loop()),

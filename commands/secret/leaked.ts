@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { reasonArgument } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
-import { answerMany } from '../../src/rotation/start-batch.ts';
+import { previewOrStartBatch } from '../../src/rotation/start-batch.ts';
 
 /** The old values are deleted as soon as nothing needs them. */
 export const leaked = defineCommand({
@@ -42,5 +42,5 @@ export const leaked = defineCommand({
       .meta({ title: 'Confirm', description: 'begin, without a preview', isAskedLater: true }),
   }),
   positional: ['scopes'],
-  handler: (context, args) => answerMany(context, { ...args, isLeak: true }),
+  handler: (context, args) => previewOrStartBatch(context, { ...args, isLeak: true }),
 });

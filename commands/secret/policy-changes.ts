@@ -80,7 +80,10 @@ export async function saveRolePolicy(
     if (auto) permissions.require(actor, 'rotate', { namespace, role });
   }
   for (const role of roles)
-    await rotations.remember({ role, target: name, days: parseDays(every), isAuto: auto, by: actor }, call);
+    await rotations.saveRolePolicy(
+      { role, target: name, days: parseDays(every), isAuto: auto, by: actor },
+      call,
+    );
   return {
     state: 'success',
     title: policyTitle(`The database password of ${name}`, { location, every, auto }),

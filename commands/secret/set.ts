@@ -5,7 +5,7 @@ import type { Call } from '../../src/core/call.ts';
 import type { Answer } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
-import { touchedFields } from '../../src/delivery/workload-cards.ts';
+import { affectedFields } from '../../src/delivery/workload-cards.ts';
 import { reasonArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -93,7 +93,7 @@ async function enterOnPage(
     what: describeSubject(state),
     where: `${state.mount}/${state.path}`,
     fields: [
-      ...touchedFields(state.readers, state.consumers).map(({ label, value }) => ({
+      ...affectedFields(state.readers, state.consumers).map(({ label, value }) => ({
         label,
         value: plainText(value),
       })),

@@ -11,8 +11,8 @@ import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { DynamicRole, SecretMetadata, StaticRole } from '../../src/ports/vault.ts';
 import { credentialsPath, describeMaxVersions, isExpiringSoon, newUserPath } from '../../src/ports/vault.ts';
-import { longestLife } from '../../src/rotation/dynamic-role.ts';
-import { describeEnd } from '../../src/rotation/dynamic-role-cards.ts';
+import { readMaxLifetimeMs } from '../../src/rotation/dynamic-role.ts';
+import { describeExpiry } from '../../src/rotation/dynamic-role-cards.ts';
 import type { ActiveLogin } from '../../src/secrets/active-login.ts';
 import type { StoredLocation } from '../../src/secrets/locations.ts';
 import { locationWords, readLocations } from '../../src/secrets/locations.ts';
@@ -127,7 +127,7 @@ export async function readStaticRole(
   try {
     const read = await vault.staticRole(role, call);
     const { user, lastRotation } = read;
-    const due = noSigningKey === undefined ? await rotations.policyOf(role, read, call) : undefined;
+    const due = noSigningKey === undefined ? await rotations.rolePolicy(role, read, call) : undefined;
     const found = { ...nothing, known: true, facts: { ...named, user } };
     const fields = due === undefined ? [] : [dueField(due, clock.now())];
     const age = clock.now() - Date.parse(lastRotation);
@@ -162,7 +162,7 @@ export async function readDynamicRole(
     where: newUserPath(role),
     line: Number.isNaN(age)
       ? 'Vault has made it no user yet.'
-      : `Vault made its user ${describeDuration(age)} ago. It ${describeEnd(await longestLife(context, role))}.`,
+      : `Vault made its user ${describeDuration(age)} ago. It ${describeExpiry(await readMaxLifetimeMs(context, role))}.`,
     fields: [],
     details: [`Vault’s role: ${role.mount}/${role.name}`],
     newest: newestDynamicCredentials(target),

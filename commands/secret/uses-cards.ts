@@ -4,7 +4,7 @@ import type { Card } from '../../src/core/card.ts';
 import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
-import type { DatabaseSide } from '../../src/delivery/database-usage.ts';
+import type { DatabaseUsage } from '../../src/delivery/database-usage.ts';
 import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../../src/delivery/state.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import { nameDeployers, nameWorkloads, partitionByAction } from '../../src/delivery/workload-cards.ts';
@@ -102,7 +102,7 @@ function databaseLine({ server, user, operator, why }: DatabaseUserProgress): st
   return `${server}’s user ${user} logs in with it: ${why ?? `${operator} would set the new one`}`;
 }
 
-export function startupLines({ atStart }: DatabaseSide): readonly string[] {
+export function startupLines({ atStart }: DatabaseUsage): readonly string[] {
   const { ofApps, ofServers, byHand, ofSuperuser, takenOnce } = atStart;
   const say = (names: readonly PropertyName[], what: string): readonly string[] =>
     [...new Set(names)].map((name) => `${name}: ${what}.`);

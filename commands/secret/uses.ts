@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
-import { findDatabaseSide } from '../../src/delivery/database-usage.ts';
+import { findDatabaseUsage } from '../../src/delivery/database-usage.ts';
 import { previewDelivery } from '../../src/delivery/plan.ts';
 import type { Recipients } from '../../src/delivery/recipients.ts';
 import { recipientsOfCredentials, recipientsOfKeys } from '../../src/delivery/recipients.ts';
@@ -32,7 +32,7 @@ export const uses = defineCommand({
       secret.paths.map(async (path) => {
         const named = properties.length > 0 ? properties : await context.vault.properties(path, context.call);
         const change = { readers: context.secretSync.readersOf(path), path, properties: named };
-        return { ...change, databases: await findDatabaseSide(context, change, context.call) };
+        return { ...change, databases: await findDatabaseUsage(context, change, context.call) };
       }),
     );
     const startupNotes = changes.flatMap(({ databases }) => startupLines(databases));

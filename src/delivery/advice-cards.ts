@@ -7,17 +7,17 @@ import { isUnfinished, isUpToDate } from './state.ts';
 import { partitionByAction } from './workload-cards.ts';
 
 /** Lists what the user can do next. The card's steps already explain each problem. */
-export function nextLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
+export function adviceLines(state: DeliveryState, target: string, isFrozen = false): readonly Text[] {
   const { restarted, reconciled } = partitionByAction(state.consumers);
   const notReady = restarted.some((each) => each.state === 'failed' || each.state === 'late');
-  const isLeft = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
-  const unnoticed = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
+  const isLeftOutdated = (each: ConsumerProgress): boolean => each.by === 'nobody' && each.outdated === true;
+  const skippedUser = state.databaseUsers.find(({ state: progress }) => progress === 'skipped');
   return [
-    ...(unnoticed === undefined
+    ...(skippedUser === undefined
       ? []
       : [
           [
-            `If ${unnoticed.server} has it already, restart the apps: `,
+            `If ${skippedUser.server} has it already, restart the apps: `,
             { code: `/secret sync ${target} --restart` },
           ],
         ]),
@@ -34,8 +34,8 @@ export function nextLines(state: DeliveryState, target: string, isFrozen = false
       ? ['External Secrets reads it by itself at its next refresh: a freeze doesn’t stop that.']
       : []),
     ...(notReady ? ['Look at its pods and their events: they may still run with the old value.'] : []),
-    ...(restarted.some(isLeft) ? ['It takes the new value when it is restarted.'] : []),
-    ...reconciled.filter(isLeft).flatMap(manualUpdateLines).slice(0, 1),
+    ...(restarted.some(isLeftOutdated) ? ['It takes the new value when it is restarted.'] : []),
+    ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
 }
 

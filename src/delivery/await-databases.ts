@@ -13,21 +13,21 @@ interface DatabasesState {
 const noSecretSeen = 'none';
 
 /** How long an unreachable API server may delay the write. */
-const lookMs = 20_000;
+const baselineTimeoutMs = 20_000;
 
 /**
  * Records the version of its Secret that each database operator has seen. This must succeed before the write: without
  * it, the bot can't tell when a database has the new password. By default, a version that is already recorded is
  * kept.
  */
-export async function noteSeenSecrets(
+export async function recordDatabaseBaselines(
   context: StepContext<DatabasesState>,
-  anew: 'anew' | 'missing' = 'missing',
+  scope: 'all' | 'missing' = 'missing',
 ): Promise<DatabaseUserProgress[]> {
-  const call = context.within(lookMs);
+  const call = context.within(baselineTimeoutMs);
   return Promise.all(
     context.state.databaseUsers.map(async (each) => {
-      if (anew === 'missing' && each.before !== undefined) return each;
+      if (scope === 'missing' && each.before !== undefined) return each;
       const seen = await retryWhileUnavailable(context.clock, call, () =>
         context.databases.seenSecret(each, call),
       );
@@ -69,7 +69,7 @@ export async function awaitDatabases(
  * How long to wait for an operator that may have set the password already. In measurements, operators noticed a
  * changed Secret within 0.1 seconds.
  */
-const unchangedMs = 5_000;
+const alreadySetTimeoutMs = 5_000;
 
 async function awaitPassword(
   context: StepContext<DatabasesState>,
@@ -78,17 +78,17 @@ async function awaitPassword(
   const { databases, state } = context;
   const before = user.before === noSecretSeen ? undefined : user.before;
   if (user.mayBeSet === true) {
-    const early = await databases.awaitPassword(user, before, context.within(unchangedMs));
-    if (early.state === 'late' && early.isUnchanged === true) return maybeSetBefore(user);
+    const early = await databases.awaitPassword(user, before, context.within(alreadySetTimeoutMs));
+    if (early.state === 'late' && early.isUnchanged === true) return possiblyAlreadySet(user);
     if (early.state !== 'late') return early;
   }
   const outcome = await databases.awaitPassword(user, before, context.within(state.syncMs));
   if (user.mayBeSet === true && outcome.state === 'late' && outcome.isUnchanged === true)
-    return maybeSetBefore(user);
+    return possiblyAlreadySet(user);
   return { state: outcome.state, ...('why' in outcome ? { why: outcome.why } : {}) };
 }
 
-function maybeSetBefore({ operator }: DatabaseUserProgress): Pick<DatabaseUserProgress, 'state' | 'why'> {
+function possiblyAlreadySet({ operator }: DatabaseUserProgress): Pick<DatabaseUserProgress, 'state' | 'why'> {
   return { state: 'unprovable', why: `${operator} saw no new password, so it may have been set before` };
 }
 

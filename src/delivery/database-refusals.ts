@@ -10,7 +10,7 @@ import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { SecretValues } from '../ports/vault.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
-import type { DatabaseSide } from './database-usage.ts';
+import type { DatabaseUsage } from './database-usage.ts';
 
 /**
  * Throws not-rotatable, with advice, if a generated value for one of the keys would lock apps out (see `locksOut`).
@@ -18,7 +18,7 @@ import type { DatabaseSide } from './database-usage.ts';
  */
 export function assertNotLockedOut(
   target: string,
-  { users, atStart }: DatabaseSide,
+  { users, atStart }: DatabaseUsage,
   existing: readonly PropertyName[],
 ): void {
   const refuse = (wrong: string, next: Wording): ChatelaineError =>
@@ -37,9 +37,9 @@ export function assertNotLockedOut(
       `Another name is a change in Git: ${operator}’s ${kind} ${formatObjectName(named)} has it, too.`,
     );
   }
-  const unnoticed = users.find(({ updateBlocker }) => updateBlocker !== undefined);
-  if (unnoticed?.updateBlocker !== undefined) {
-    const { password, server, updateBlocker } = unnoticed;
+  const blockedUser = users.find(({ updateBlocker }) => updateBlocker !== undefined);
+  if (blockedUser?.updateBlocker !== undefined) {
+    const { password, server, updateBlocker } = blockedUser;
     throw refuse(
       `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
       updateBlocker.isAdoptable
@@ -56,11 +56,11 @@ export function assertNotLockedOut(
   }
   // A first value is allowed, because a new database is waiting for it. Replacing the root password would lock out
   // mariadb-operator as well as the apps.
-  const once = atStart.takenOnce.find((name) => existing.includes(name));
-  if (once !== undefined) {
+  const initialOnly = atStart.takenOnce.find((name) => existing.includes(name));
+  if (initialOnly !== undefined) {
     throw refuse(
-      `the server of the database took \`${once}\` when it was new, and takes no other one from its Secret`,
-      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${once}`)}. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
+      `the server of the database took \`${initialOnly}\` when it was new, and takes no other one from its Secret`,
+      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
     );
   }
 }
@@ -69,7 +69,7 @@ export function assertNotLockedOut(
  * Throws bad-argument if a password contains a single quote. The app's init container puts the password between
  * single quotes, so the app would no longer start.
  */
-export function assertNoQuotes(target: string, { atStart }: DatabaseSide, values: SecretValues): void {
+export function assertNoQuotes(target: string, { atStart }: DatabaseUsage, values: SecretValues): void {
   const quoted = atStart.ofApps.find((name) => values.get(name)?.includes("'") === true);
   if (quoted === undefined) return;
   throw new ChatelaineError({
@@ -81,14 +81,14 @@ export function assertNoQuotes(target: string, { atStart }: DatabaseSide, values
   });
 }
 
-interface Left extends ObjectName {
+interface PlannedItem extends ObjectName {
   readonly why?: string | undefined;
 }
 
 /** The parts of a delivery plan that show whether anything would keep the old password. */
-interface Delivery {
-  readonly readers: readonly (Left & { readonly state: string })[];
-  readonly consumers: readonly (Left & {
+interface DeliveryPlan {
+  readonly readers: readonly (PlannedItem & { readonly state: string })[];
+  readonly consumers: readonly (PlannedItem & {
     readonly kind: WorkloadKind;
     readonly outdated?: boolean | undefined;
   })[];
@@ -98,19 +98,19 @@ interface Delivery {
  * Throws not-rotatable if an ExternalSecret or a database operator is already failing. The new password would then
  * reach either the app or its database, but not both.
  */
-export function assertNoneFails(
+export function assertNothingFailing(
   target: string,
   readers: readonly SyncedSecret[],
   users: readonly DatabaseUser[] = [],
 ): void {
-  const unset = users.find(({ problem }) => problem !== undefined);
-  if (unset?.problem !== undefined) {
+  const failingUser = users.find(({ problem }) => problem !== undefined);
+  if (failingUser?.problem !== undefined) {
     throw new ChatelaineError({
       code: 'not-rotatable',
       doing: `rotating ${target}`,
-      wrong: `${unset.server} would keep the old password: ${unset.problem}`,
+      wrong: `${failingUser.server} would keep the old password: ${failingUser.problem}`,
       state: 'Nothing changed.',
-      next: `Repair that first: the status of ${unset.kind} ${formatObjectName(unset)} says what is wrong.`,
+      next: `Repair that first: the status of ${failingUser.kind} ${formatObjectName(failingUser)} says what is wrong.`,
     });
   }
   const failing = readers.find(({ ready }) => ready.status === 'False');
@@ -129,27 +129,30 @@ export function assertNoneFails(
  * Throws not-rotatable if an ExternalSecret or a workload would keep the old password, which the database will
  * reject.
  */
-export function assertAllFollow(
+export function assertAllGetNewPassword(
   { doing, target }: { readonly doing: string; readonly target: string },
-  { readers, consumers }: Delivery,
+  { readers, consumers }: DeliveryPlan,
   isRestartWanted: boolean,
 ): void {
   const reader = readers.find(({ state }) => state === 'skipped');
   const consumer = isRestartWanted ? consumers.find(({ outdated }) => outdated === true) : undefined;
-  const left = reader ?? consumer;
-  if (left === undefined) return;
-  const name = consumer === left ? `${consumer.kind} ${formatObjectName(left)}` : formatObjectName(left);
+  const outdatedItem = reader ?? consumer;
+  if (outdatedItem === undefined) return;
+  const name =
+    consumer === outdatedItem
+      ? `${consumer.kind} ${formatObjectName(outdatedItem)}`
+      : formatObjectName(outdatedItem);
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `${doing} ${target}`,
     // The workload may be the database itself, so its message doesn't say which side rejects the login.
-    wrong: `${name} would keep the old password, ${consumer === left ? 'so logins would fail' : 'which the database then refuses'}: ${left.why ?? 'it can’t be updated'}`,
+    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database then refuses'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
     state: 'Nothing changed.',
-    next: nextFor(target, consumer === left ? consumer.kind : undefined),
+    next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
   });
 }
 
-function nextFor(target: string, kind: WorkloadKind | undefined): Wording {
+function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
   if (kind === undefined) return 'Change that first, then ask again.';
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined

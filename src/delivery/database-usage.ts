@@ -9,12 +9,12 @@ import type { SecretSync } from '../ports/secret-sync.ts';
 import { DatabaseUserProgress } from './state.ts';
 
 /** How databases use the changed keys. */
-export interface DatabaseSide extends Carriers {
+export interface DatabaseUsage extends PasswordUsage {
   /** The same information, limited to the ExternalSecrets that are trusted to pass a new value to a database. */
-  readonly carriers: Carriers;
+  readonly trusted: PasswordUsage;
 }
 
-interface Carriers {
+interface PasswordUsage {
   /** The operator-managed database users whose password or username is one of the keys. */
   readonly users: readonly DatabaseUser[];
   readonly atStart: PasswordsSetAtStart;
@@ -39,27 +39,30 @@ export function readersForDatabases(
  * Finds the databases that use the changed keys. Any ExternalSecret can cause a refusal, but only trusted ones count
  * as setting the password.
  */
-export async function findDatabaseSide(
+export async function findDatabaseUsage(
   { secretSync, databases }: Pick<Ports, 'secretSync' | 'databases'>,
   change: ValueChange,
   call: Call,
-): Promise<DatabaseSide> {
-  const find = async (readers: ValueChange['readers']): Promise<Carriers> => {
+): Promise<DatabaseUsage> {
+  const find = async (readers: ValueChange['readers']): Promise<PasswordUsage> => {
     const [users, atStart] = await Promise.all([
       databases.databaseUsers({ ...change, readers }, call),
       databases.passwordsSetAtStart({ ...change, readers }, call),
     ]);
     return { users, atStart };
   };
-  const trusted = readersForDatabases(secretSync, change);
+  const trustedReaders = readersForDatabases(secretSync, change);
   const all = await find(change.readers);
-  return { ...all, carriers: trusted.length === change.readers.length ? all : await find(trusted) };
+  return {
+    ...all,
+    trusted: trustedReaders.length === change.readers.length ? all : await find(trustedReaders),
+  };
 }
 
 /** Whether a new value for this key also gets set in its database. */
 export function isSetInDatabase(
   name: PropertyName,
-  { carriers: { users, atStart } }: Pick<DatabaseSide, 'carriers'>,
+  { trusted: { users, atStart } }: Pick<DatabaseUsage, 'trusted'>,
 ): boolean {
   const { ofApps, ofServers, byHand } = atStart;
   return (
@@ -69,7 +72,7 @@ export function isSetInDatabase(
 }
 
 /** Whether a generated value for this key would lock apps out, regardless of the key's declared location. */
-export function locksOut(name: PropertyName, { users, atStart }: DatabaseSide): boolean {
+export function locksOut(name: PropertyName, { users, atStart }: DatabaseUsage): boolean {
   return (
     [...atStart.byHand, ...atStart.ofSuperuser, ...atStart.takenOnce].includes(name) ||
     users.some(
@@ -85,10 +88,10 @@ export function locksOut(name: PropertyName, { users, atStart }: DatabaseSide): 
  * that the database has the password.
  */
 export function planDatabaseUsers(
-  { carriers }: Pick<DatabaseSide, 'carriers'>,
+  { trusted }: Pick<DatabaseUsage, 'trusted'>,
   isRestartForced: boolean,
 ): DatabaseUserProgress[] {
-  return carriers.users.flatMap((each) => {
+  return trusted.users.flatMap((each) => {
     const { kind, namespace, name, user, operator, server, reader, updateBlocker, problem } = each;
     const why =
       updateBlocker === undefined

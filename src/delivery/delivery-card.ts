@@ -4,7 +4,7 @@ import type { Action, Card, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import { canSync, nextLines, syncAction } from './advice-cards.ts';
+import { adviceLines, canSync, syncAction } from './advice-cards.ts';
 import type { DeliveryProblem } from './problem-cards.ts';
 import { findProblem } from './problem-cards.ts';
 import { consumerSteps, databaseSteps, readerSteps } from './progress-cards.ts';
@@ -81,7 +81,7 @@ function concludeIncomplete(
   return {
     state: 'warning',
     title: problem.title,
-    lines: [...(explanation === '' ? [] : [explanation]), ...nextLines(state, target, isFrozen), ...lines],
+    lines: [...(explanation === '' ? [] : [explanation]), ...adviceLines(state, target, isFrozen), ...lines],
     actions: [...(canSync(state) ? [sync] : []), ...actions],
   };
 }

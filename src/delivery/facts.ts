@@ -12,11 +12,11 @@ export const writeStates = {
   done: 'written',
 } as const;
 
-type Delivery = Pick<ResultEntry<'workloads'>, 'state' | 'cause'>;
+type ItemResult = Pick<ResultEntry<'workloads'>, 'state' | 'cause'>;
 
 type Progress = (ReaderProgress | ConsumerProgress | DatabaseUserProgress)['state'];
 
-const deliveryStates: Readonly<Record<Progress, Delivery>> = {
+const deliveryStates: Readonly<Record<Progress, ItemResult>> = {
   live: { state: 'verified' },
   ready: { state: 'verified' },
   set: { state: 'verified' },
@@ -37,7 +37,7 @@ export function deliveryFacts({ target, readers, consumers, databaseUsers }: Tar
       kind: each.kind,
       name: formatObjectName(each),
       restartedBy: each.by,
-      ...workloadDelivery(each),
+      ...workloadResult(each),
     })),
     databaseUsers: databaseUsers.map((each) => ({
       kind: each.kind,
@@ -48,7 +48,7 @@ export function deliveryFacts({ target, readers, consumers, databaseUsers }: Tar
   };
 }
 
-function workloadDelivery({ by, outdated, state }: ConsumerProgress): Delivery {
+function workloadResult({ by, outdated, state }: ConsumerProgress): ItemResult {
   if (by !== 'nobody') return deliveryStates[state];
   return { state: outdated === true ? 'stale' : 'no-restart-needed' };
 }

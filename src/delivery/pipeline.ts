@@ -5,7 +5,7 @@ import type { OperationStep, StepContext } from '../engine/operation.ts';
 import { prepareDelivery } from './prepare-step.ts';
 import { restartConsumers } from './restart-step.ts';
 import type { DeliveryState } from './state.ts';
-import { runsEverywhere } from './state.ts';
+import { isVerifiedEverywhere } from './state.ts';
 import { syncReaders } from './sync-step.ts';
 
 type Work<State> = (context: StepContext<State>) => Promise<void>;
@@ -45,7 +45,7 @@ export function deliverySteps<State extends DeliveryState>(
 
   // A value that no ExternalSecret reads is never verified, because there is no evidence that it works.
   const verify: Work<State> = async (context) => {
-    if (context.state.readers.length > 0 && runsEverywhere(context.state)) await onVerified?.(context);
+    if (context.state.readers.length > 0 && isVerifiedEverywhere(context.state)) await onVerified?.(context);
   };
 
   return [

@@ -53,7 +53,8 @@ export async function previewDelivery(
   const { permissions, actor, settings } = context;
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
-    if (!maySync(reader.namespace)) return notAsked(reader, `you have no right in ${reader.namespace}`);
+    if (!maySync(reader.namespace))
+      return describeSkippedSync(reader, `you have no right in ${reader.namespace}`);
     const blocker = updateBlockerOf?.(reader);
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret'));
@@ -80,10 +81,10 @@ function planReader({ namespace, name }: SyncedSecret, problem: string | undefin
 
 function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string | undefined {
   const problem = policyProblem(policyStatus);
-  return reader.unsyncable ?? (problem === undefined ? undefined : notAsked(reader, problem));
+  return reader.unsyncable ?? (problem === undefined ? undefined : describeSkippedSync(reader, problem));
 }
 
-function notAsked({ unsyncable, refreshInterval }: SyncedSecret, why: string): string {
+function describeSkippedSync({ unsyncable, refreshInterval }: SyncedSecret, why: string): string {
   const refresh =
     unsyncable === undefined
       ? `; External Secrets takes it by itself within ${shortDuration(refreshInterval)}`

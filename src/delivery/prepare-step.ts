@@ -4,7 +4,7 @@ import { isRecoverable } from '../core/interruption.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { RolloutBaseline } from '../ports/workloads.ts';
-import { noteSeenSecrets } from './await-databases.ts';
+import { recordDatabaseBaselines } from './await-databases.ts';
 import type { DeliveryState } from './state.ts';
 import { ConsumerProgress, isUnfinished } from './state.ts';
 
@@ -13,7 +13,7 @@ export function workloadNameOf({ kind, namespace, name }: ConsumerProgress): Rol
 }
 
 /** How long an unreachable API server may delay the write. After that, rollouts aren't watched. */
-const ticketTimeoutMs = 20_000;
+const baselineTimeoutMs = 20_000;
 
 /**
  * Records the baselines that are needed to detect the change later: the state of each workload that Reloader will
@@ -22,11 +22,11 @@ const ticketTimeoutMs = 20_000;
  */
 export async function prepareDelivery(context: StepContext<DeliveryState>): Promise<void> {
   if (context.state.databaseUsers.some(({ before }) => before === undefined))
-    await context.save({ databaseUsers: await noteSeenSecrets(context) });
-  const isOpen = context.state.consumers.some(
+    await context.save({ databaseUsers: await recordDatabaseBaselines(context) });
+  const needsBaselines = context.state.consumers.some(
     (each) => isOnlyWatched(each) && each.ticket === undefined && isUnfinished(each),
   );
-  if (isOpen) await context.save({ consumers: await recordRolloutBaselines(context) });
+  if (needsBaselines) await context.save({ consumers: await recordRolloutBaselines(context) });
 }
 
 /** Whether Reloader or Flux updates the workload as soon as its Secret changes, so that the bot only watches. */
@@ -41,7 +41,7 @@ function isOnlyWatched({ by }: ConsumerProgress): boolean {
 export async function recordRolloutBaselines(
   context: StepContext<DeliveryState>,
 ): Promise<ConsumerProgress[]> {
-  const call = context.within(ticketTimeoutMs);
+  const call = context.within(baselineTimeoutMs);
   return Promise.all(
     context.state.consumers.map(async (consumer) => {
       if (!isOnlyWatched(consumer)) return consumer;
@@ -49,7 +49,7 @@ export async function recordRolloutBaselines(
         const ticket = await retryWhileUnavailable(context.clock, call, () =>
           context.workloads.watchRollout(workloadNameOf(consumer), call),
         );
-        return { ...consumer, state: 'waiting' as const, why: undefined, ticket: ticketState(ticket) };
+        return { ...consumer, state: 'waiting' as const, why: undefined, ticket: toStoredBaseline(ticket) };
       } catch (error) {
         if (!isRecoverable(error, context.call)) throw error;
         const why = `not watched: ${error.wrong}`;
@@ -64,7 +64,7 @@ export async function recordRolloutBaselines(
  * new value. If it missed the earlier change for any reason, the pods still have the old value.
  */
 export async function takeOverFromReloader(context: StepContext<DeliveryState>): Promise<void> {
-  const call = context.within(ticketTimeoutMs);
+  const call = context.within(baselineTimeoutMs);
   const consumers = await Promise.all(
     context.state.consumers.map(async (consumer) => {
       const { ticket, ...rest } = consumer;
@@ -81,7 +81,7 @@ export async function takeOverFromReloader(context: StepContext<DeliveryState>):
   await context.save({ consumers });
 }
 
-function ticketState({
+function toStoredBaseline({
   workload,
   uid,
   generation,

@@ -24,7 +24,7 @@ export function findProblem(
   if (outdated.length > 0) {
     const names = nameOrCount(outdated.map(formatObjectName), 'ExternalSecret');
     const title = `${names} still ${plural(outdated.length, 'has', 'have')} the old ${value}`;
-    return { title, why: reasons(outdated, formatObjectName, 'ExternalSecret') };
+    return { title, why: describeReasons(outdated, formatObjectName, 'ExternalSecret') };
   }
   const unset = databaseUsers.find(({ state }) => state !== 'set' && state !== 'unprovable');
   if (unset !== undefined) return databaseProblem(unset, consumers, value);
@@ -33,7 +33,7 @@ export function findProblem(
   if (down.length > 0) {
     const names = nameOrCount(down.map(formatWorkload), 'workload');
     const title = `${names} ${plural(down.length, 'is', 'are')} not ready after the restart`;
-    return { title, why: reasons(down, formatWorkload, 'workload') };
+    return { title, why: describeReasons(down, formatWorkload, 'workload') };
   }
   const old = consumers.filter((each) =>
     each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
@@ -44,21 +44,21 @@ export function findProblem(
       ? plural(old.length, 'has', 'have')
       : `${plural(old.length, 'runs', 'run')} with`;
     const title = `${nameWorkloads(old)} still ${has} the old ${value}`;
-    return { title, why: reasons(old, formatWorkload, 'workload') };
+    return { title, why: describeReasons(old, formatWorkload, 'workload') };
   }
-  const unsure = databaseUsers.find(({ state }) => state === 'unprovable');
-  if (unsure !== undefined) {
+  const unverifiedUser = databaseUsers.find(({ state }) => state === 'unprovable');
+  if (unverifiedUser !== undefined) {
     return {
-      title: `Whether ${unsure.server} has the new ${value} can’t be told`,
-      why: `${capitalise(unsure.why ?? '')}.`,
+      title: `Whether ${unverifiedUser.server} has the new ${value} can’t be told`,
+      why: `${capitalise(unverifiedUser.why ?? '')}.`,
     };
   }
-  const unproven = readers.filter(({ state }) => state === 'unprovable');
-  if (unproven.length === 0) return undefined;
-  const names = nameOrCount(unproven.map(formatObjectName), 'ExternalSecret');
+  const unverifiedReaders = readers.filter(({ state }) => state === 'unprovable');
+  if (unverifiedReaders.length === 0) return undefined;
+  const names = nameOrCount(unverifiedReaders.map(formatObjectName), 'ExternalSecret');
   return {
     title: `${names} can’t prove the new ${value}`,
-    why: reasons(unproven, formatObjectName, 'ExternalSecret'),
+    why: describeReasons(unverifiedReaders, formatObjectName, 'ExternalSecret'),
   };
 }
 
@@ -82,7 +82,7 @@ function databaseProblem(
 }
 
 /** Returns the first two distinct reasons. The card's steps show all of them. */
-function reasons<T extends { readonly why?: string | undefined }>(
+function describeReasons<T extends { readonly why?: string | undefined }>(
   all: readonly T[],
   nameOf: (each: T) => string,
   noun: string,
@@ -93,6 +93,6 @@ function reasons<T extends { readonly why?: string | undefined }>(
   );
   return [...namesByReason]
     .slice(0, 2)
-    .map(([why, those]) => `${nameOrCount(those.map(nameOf), noun)}: ${why}.`)
+    .map(([why, group]) => `${nameOrCount(group.map(nameOf), noun)}: ${why}.`)
     .join(' ');
 }

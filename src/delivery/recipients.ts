@@ -5,7 +5,7 @@ import { PropertyName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import { extractedAs } from '../ports/secret-sync.ts';
-import type { DatabaseSide } from './database-usage.ts';
+import type { DatabaseUsage } from './database-usage.ts';
 import type { PlanContext } from './plan-context.ts';
 
 /** Everything that must receive a new value. */
@@ -13,7 +13,7 @@ export interface Recipients {
   readonly readers: readonly SyncedSecret[];
   readonly consumers: readonly Consumer[];
   /** The databases whose operators set the value as a password. */
-  readonly databases?: DatabaseSide;
+  readonly databases?: DatabaseUsage;
   /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */
   readonly updateBlockerOf?: (reader: SyncedSecret) => UpdateBlocker | undefined;
 }
@@ -21,7 +21,7 @@ export interface Recipients {
 interface KeyChange {
   readonly path: VaultPath;
   readonly properties: readonly PropertyName[];
-  readonly databases: DatabaseSide;
+  readonly databases: DatabaseUsage;
 }
 
 /** Finds the recipients of new values for some keys of a KV path. */

@@ -58,7 +58,7 @@ async function restartOne(
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
   const call = context.within(context.state.rolloutMs);
   const started = context.clock.monotonic();
-  const took = (): number => Math.round(context.clock.monotonic() - started);
+  const elapsedMs = (): number => Math.round(context.clock.monotonic() - started);
   try {
     const ticket =
       consumer.ticket ??
@@ -69,11 +69,11 @@ async function restartOne(
         retryOnConflict,
       ));
     const outcome = await context.workloads.awaitRollout(ticket, call);
-    return { ...consumer, ...describeRollout(outcome), tookMs: took() };
+    return { ...consumer, ...describeRollout(outcome), tookMs: elapsedMs() };
   } catch (error) {
     context.call.signal.throwIfAborted();
     if (!isRecoverable(error, context.call)) throw error;
-    return { ...consumer, state: 'failed', why: `${error.wrong}. ${error.next}`, tookMs: took() };
+    return { ...consumer, state: 'failed', why: `${error.wrong}. ${error.next}`, tookMs: elapsedMs() };
   }
 }
 

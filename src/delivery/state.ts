@@ -59,7 +59,7 @@ export function isUpToDate({ state }: ReaderProgress): boolean {
 /**
  * Whether every ExternalSecret and database is verified to have the new version, and no running pod has an older one.
  */
-export function runsEverywhere({
+export function isVerifiedEverywhere({
   readers,
   databaseUsers,
   consumers,
@@ -75,8 +75,8 @@ export function runsEverywhere({
  * Returns the time from the write until everything was verified to use the new version, or undefined if that was not
  * verified.
  */
-export function provenMs({ readers, databaseUsers, consumers }: DeliveryState): number | undefined {
-  if (readers.length === 0 || !runsEverywhere({ readers, databaseUsers, consumers })) return undefined;
+export function timeToVerifyMs({ readers, databaseUsers, consumers }: DeliveryState): number | undefined {
+  if (readers.length === 0 || !isVerifiedEverywhere({ readers, databaseUsers, consumers })) return undefined;
   const longest = (all: readonly { readonly tookMs?: number | undefined }[]): number =>
     Math.max(0, ...all.map(({ tookMs = 0 }) => tookMs));
   // The phases run in sequence: restarts start only after every ExternalSecret has synced.

@@ -64,7 +64,7 @@ async function syncOne(
       ? regenerates
       : undefined;
   const started = context.clock.monotonic();
-  const took = (): number => Math.round(context.clock.monotonic() - started);
+  const elapsedMs = (): number => Math.round(context.clock.monotonic() - started);
   try {
     const ticket = await limit(() =>
       retryWhileUnavailable(
@@ -76,7 +76,7 @@ async function syncOne(
     );
     update({ ...base, state: 'working' });
     const outcome = await context.secretSync.awaitSync(ticket, call);
-    update({ ...base, ...describeSync(outcome), tookMs: took() });
+    update({ ...base, ...describeSync(outcome), tookMs: elapsedMs() });
   } catch (error) {
     context.call.signal.throwIfAborted();
     if (!isRecoverable(error, context.call)) throw error;
@@ -89,7 +89,7 @@ async function syncOne(
       ...base,
       state: skipped ? 'skipped' : 'failed',
       why: `${error.wrong}. ${error.next}`,
-      tookMs: took(),
+      tookMs: elapsedMs(),
     });
   }
 }

@@ -8,7 +8,10 @@ import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts
 import { formatWorkload } from './state.ts';
 
 /** Returns a sentence with a leading space, such as ` media/jellyfin was restarted.` */
-export function restartedWords({ readers, consumers }: Pick<DeliveryState, 'readers' | 'consumers'>): string {
+export function describeRestarts({
+  readers,
+  consumers,
+}: Pick<DeliveryState, 'readers' | 'consumers'>): string {
   const done = consumers.filter(({ by, state }) => by !== 'nobody' && state === 'ready');
   const { restarted, reconciled } = partitionByAction(done);
   const byDeployer =
@@ -50,7 +53,7 @@ export function nameWorkloads(consumers: Consumers): string {
 }
 
 /** Lists the ExternalSecrets and workloads that a new value affects, for the user who is about to enter it. */
-export function touchedFields(
+export function affectedFields(
   readers: readonly ReaderProgress[],
   consumers: readonly ConsumerProgress[],
 ): readonly Field[] {

@@ -10,7 +10,7 @@ import type { Permissions } from '../permissions/permissions.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import { proposalSubject } from '../proposals/proposal.ts';
 import type { DatedVersion } from '../rotation/inventory.ts';
-import { readerOf } from '../rotation/inventory.ts';
+import { preferredReader } from '../rotation/inventory.ts';
 
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
 export function rejectedRecordsNote(amount: number): Text {
@@ -51,7 +51,7 @@ export function listActivity(
     ...versions.map((each) => ({
       at: each.at,
       by: each.by === '?' ? undefined : each.by,
-      what: `wrote v${each.version} of ${readerOf(each)}`,
+      what: `wrote v${each.version} of ${preferredReader(each)}`,
     })),
     ...proposals
       .filter(({ object, path }) => permissions.allows(actor, 'read', { namespace: object.namespace, path }))

@@ -4,7 +4,7 @@ import type { Action, Inline, Link, Text } from '../core/card.ts';
 import type { ProposalProgress } from '../proposals/proposal.ts';
 import { proposalSubject } from '../proposals/proposal.ts';
 import type { OverdueRotation } from '../rotation/inventory.ts';
-import { readerOf } from '../rotation/inventory.ts';
+import { preferredReader } from '../rotation/inventory.ts';
 
 export function reviewTask(
   progress: ProposalProgress,
@@ -23,7 +23,7 @@ export function reviewTask(
 }
 
 export function overdueTask(each: OverdueRotation): Task {
-  const target = readerOf(each);
+  const target = preferredReader(each);
   const subject = each.property === undefined ? target : `${each.property} of ${target}`;
   return {
     text: [`Rotate ${subject}: overdue since `, { time: each.due }, '.'],

@@ -67,7 +67,7 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> extends Oper
    * The time from the write until every workload was verified to run the new version. Undefined if that wasn't
    * verified.
    */
-  provenMs?(state: z.infer<State>): number | undefined;
+  timeToVerifyMs?(state: z.infer<State>): number | undefined;
 }
 
 /** The kind of a journal whose request hasn't started an operation. */
@@ -207,7 +207,7 @@ export interface EndedOperation extends Pick<OperationStatus, 'tookMs'> {
   readonly outcome: CardState;
   /** The code of the error that ended the operation. */
   readonly code?: string;
-  readonly provenMs?: number;
+  readonly timeToVerifyMs?: number;
 }
 
 /** Checks the types of the steps and the card against the state's schema. */

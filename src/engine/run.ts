@@ -417,8 +417,8 @@ class OperationRun {
     const { kind } = this.#operation;
     const code = fault?.code;
     this.#options.log.info({ ...this.#fields(), outcome, code, ms: tookMs }, 'operation ended');
-    const provenMs = this.#operation.provenMs?.(this.#state);
-    this.#options.onEnd?.({ kind, outcome, code, tookMs, provenMs });
+    const timeToVerifyMs = this.#operation.timeToVerifyMs?.(this.#state);
+    this.#options.onEnd?.({ kind, outcome, code, tookMs, timeToVerifyMs });
   }
 
   #toStoredErrorOrRethrow(error: unknown): JournalEntry['fault'] {

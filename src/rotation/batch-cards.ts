@@ -5,7 +5,7 @@ import { capitalise, formatWords, storedMentions } from '../core/card.ts';
 import { quoteWord } from '../core/sanitize.ts';
 import { count, plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
-import type { BatchPlan, Rotation } from './batch-state.ts';
+import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { BatchState, isRoleItem, ManualStep } from './batch-state.ts';
 
 export function describePassword(target: string): string {
@@ -26,13 +26,13 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
   const confirmUnknown: Action[] = hasUnknownLocation
     ? [{ label: 'Only Vault has the others', command: commandFor({ ...state, location: 'vault-only' }) }]
     : [];
-  const values = valuesIn(rotations);
-  const names = rotations.map(describe);
+  const values = countValues(rotations);
+  const names = rotations.map(describeItem);
   if (values === 0) {
     return {
       state: 'info',
       title: `No value in ${scope} can be replaced by one command`,
-      lines: left.length === 0 ? ['Vault has none there.'] : leftLines(left),
+      lines: left.length === 0 ? ['Vault has none there.'] : manualStepLines(left),
       actions: confirmUnknown,
     };
   }
@@ -41,7 +41,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
     title: `Rotate ${count(values, 'value')} in ${scope}? Nothing has changed yet`,
     lines: [
       `${listSome(names)}, one after the other; apps restart where they have to.${isLeak ? ' Each old value is deleted once nothing needs it.' : ''}`,
-      ...leftLines(left),
+      ...manualStepLines(left),
     ],
     details: names,
     actions: [
@@ -63,53 +63,53 @@ function listSome(names: readonly string[]): string {
 
 const maxNamed = 6;
 
-function valuesIn(rotations: readonly Rotation[]): number {
+function countValues(rotations: readonly ItemRotation[]): number {
   return rotations.reduce((sum, each) => sum + (isRoleItem(each) ? 1 : each.properties.length), 0);
 }
 
-export function describe(rotation: Rotation): string {
+export function describeItem(rotation: ItemRotation): string {
   const { target } = rotation;
   return isRoleItem(rotation) ? describePassword(target) : `${rotation.properties.join(', ')} of ${target}`;
 }
 
-const maxLeftLines = 8;
+const maxManualStepLines = 8;
 
-function leftLines(left: readonly ManualStep[]): readonly Text[] {
+function manualStepLines(left: readonly ManualStep[]): readonly Text[] {
   if (left.length === 0) return [];
-  const more = left.length - maxLeftLines;
+  const more = left.length - maxManualStepLines;
   return [
     `${left.length === 1 ? 'One needs' : `${left.length} others need`} a person first:`,
     ...left
-      .slice(0, maxLeftLines)
+      .slice(0, maxManualStepLines)
       .map(({ what, next }) => formatWords(`• ${what}: ${next}`, storedMentions(next))),
     ...(more > 0 ? [`… and ${more} more.`] : []),
   ];
 }
 
-function titleOf(scope: string, isLeak: boolean, good: number, all: number): string {
+function titleOf(scope: string, isLeak: boolean, rotated: number, all: number): string {
   const values = `${isLeak ? 'old ' : ''}${plural(all, 'value', 'values')} in ${scope}`;
   const done = isLeak ? 'worthless' : 'rotated';
-  if (good === 0) return `No ${isLeak ? 'old ' : ''}value in ${scope} is ${done} yet`;
-  if (good < all) return `${good} of ${all} ${values} ${plural(good, 'is', 'are')} ${done}`;
+  if (rotated === 0) return `No ${isLeak ? 'old ' : ''}value in ${scope} is ${done} yet`;
+  if (rotated < all) return `${rotated} of ${all} ${values} ${plural(rotated, 'is', 'are')} ${done}`;
   return all === 1 ? `The ${values} is ${done}` : `All ${all} ${values} are ${done}`;
 }
 
-const stepStates: Record<Rotation['state'], StepState> = {
+const stepStates: Record<ItemRotation['state'], StepState> = {
   waiting: 'waiting',
   rotated: 'done',
   unproven: 'unsure',
   failed: 'failed',
 };
 
-export function rotateManyCard(state: BatchState, { phase, fault }: OperationStatus): Card {
+export function batchCard(state: BatchState, { phase, fault }: OperationStatus): Card {
   const { scope, isLeak, rotations, current } = state;
   const next = rotations.find((each) => each.state === 'waiting');
   const steps = rotations.map((each): Step => {
     const isCurrent = phase === 'working' && current !== undefined && each === next;
     const text =
       each.why === undefined
-        ? describe(each)
-        : formatWords(`${describe(each)}: ${each.why}`, storedMentions(each.why));
+        ? describeItem(each)
+        : formatWords(`${describeItem(each)}: ${each.why}`, storedMentions(each.why));
     return { text, state: isCurrent ? 'working' : stepStates[each.state] };
   });
   const done = rotations.filter((each) => each.state === 'rotated');
@@ -118,11 +118,11 @@ export function rotateManyCard(state: BatchState, { phase, fault }: OperationSta
     return { state: 'working', title, steps };
   }
   const waiting = rotations.filter((each) => each.state === 'waiting').length;
-  const [good, all] = [valuesIn(done), valuesIn(rotations) + state.left.length];
-  const isAll = good === all;
+  const [rotated, all] = [countValues(done), countValues(rotations) + state.left.length];
+  const isComplete = rotated === all;
   return {
-    state: isAll ? 'success' : good === 0 ? 'failure' : 'warning',
-    title: titleOf(scope, isLeak, good, all),
+    state: isComplete ? 'success' : rotated === 0 ? 'failure' : 'warning',
+    title: titleOf(scope, isLeak, rotated, all),
     lines: [
       ...(fault === undefined
         ? []
@@ -132,7 +132,7 @@ export function rotateManyCard(state: BatchState, { phase, fault }: OperationSta
               storedMentions(fault.next),
             ),
           ]),
-      ...leftLines(stillOpen(state)),
+      ...manualStepLines(remainingManualSteps(state)),
     ],
     steps,
     actions:
@@ -142,7 +142,7 @@ export function rotateManyCard(state: BatchState, { phase, fault }: OperationSta
   };
 }
 
-export function stillOpen({ rotations, left }: BatchState): readonly ManualStep[] {
+export function remainingManualSteps({ rotations, left }: BatchState): readonly ManualStep[] {
   const unfinished = rotations.filter(({ state }) => state === 'unproven' || state === 'failed');
   return [...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })), ...left];
 }

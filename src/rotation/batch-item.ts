@@ -104,11 +104,11 @@ export async function isPasswordReplaced(
   const { lastRotation } = await vault.staticRole(role, call);
   if (Date.parse(lastRotation) < Date.parse(since)) return false;
   const readers = secretSync.readersOfRole(role);
-  const inTurn = readers.find(({ dualLogin }) => dualLogin !== undefined);
-  const turn = inTurn && (await readActiveLogin({ vault, call }, inTurn));
-  if (turn !== undefined && !isActiveLoginVerified(turn)) return false;
-  if (turn !== undefined && credentialsPath(turn.idle.role) === credentialsPath(role)) return true;
-  const newest = newestPassword(role, lastRotation, turn);
+  const dualLoginReader = readers.find(({ dualLogin }) => dualLogin !== undefined);
+  const login = dualLoginReader && (await readActiveLogin({ vault, call }, dualLoginReader));
+  if (login !== undefined && !isActiveLoginVerified(login)) return false;
+  if (login !== undefined && credentialsPath(login.idle.role) === credentialsPath(role)) return true;
+  const newest = newestPassword(role, lastRotation, login);
   return (
     readers.every((reader) => hasRead(reader, newest)) &&
     secrets

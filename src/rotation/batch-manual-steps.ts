@@ -16,7 +16,7 @@ import { ManualStep } from './batch-state.ts';
 /**
  * Dynamic credentials need a manual step, because the old database users stay valid until they expire or are revoked.
  */
-export function madeByVault(all: readonly SelectedSecret[]): readonly ManualStep[] {
+export function stepsForDynamicRoles(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const roles = all.flatMap(({ secret }) =>
     (secret.dynamicRoles ?? []).slice(0, 1).map((role) => [formatObjectName(secret), role.name] as const),
   );
@@ -27,7 +27,7 @@ export function madeByVault(all: readonly SelectedSecret[]): readonly ManualStep
 }
 
 /** An ExternalSecret that uses `find` names no path, so only External Secrets knows what it reads. */
-export function foundBySearch(all: readonly SelectedSecret[]): readonly ManualStep[] {
+export function stepsForFindQueries(all: readonly SelectedSecret[]): readonly ManualStep[] {
   const names = all
     .filter(({ secret }) => secret.reads.some(({ how }) => how === 'find'))
     .map(({ secret }) => formatObjectName(secret));
@@ -38,7 +38,7 @@ export function foundBySearch(all: readonly SelectedSecret[]): readonly ManualSt
 }
 
 /** Leaked values that can't be rotated because the newest version no longer has their keys. */
-export function droppedKeys(
+export function stepsForDroppedKeys(
   { secretSync, vault }: Pick<RequestContext, 'secretSync' | 'vault'>,
   { path, target }: PlannedPath,
   { metadata, tree }: { readonly metadata: SecretMetadata; readonly tree: KeyTree },
@@ -62,7 +62,11 @@ export function droppedKeys(
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
-export function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string, error: unknown): string {
+export function explainFailure(
+  { call }: Pick<RequestContext, 'call'>,
+  target: string,
+  error: unknown,
+): string {
   const isOutage: boolean = isTransient(error);
   if (isOutage || !isRecoverable(error, call)) throw error;
   const { wrong, next } = error;
@@ -70,7 +74,11 @@ export function reasonOf({ call }: Pick<RequestContext, 'call'>, target: string,
   return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;
 }
 
-export function nextFor(target: string, name: PropertyName, location: StoredLocation | undefined): string {
+export function adviceForLocation(
+  target: string,
+  name: PropertyName,
+  location: StoredLocation | undefined,
+): string {
   switch (location) {
     case 'shared':
       return `Change it in the database or API first, then enter it: ${commandExample(`/secret set ${target} ${name}`)}.`;
@@ -84,7 +92,7 @@ export function nextFor(target: string, name: PropertyName, location: StoredLoca
 }
 
 /** Returns advice on whom to ask if the actor lacks permission for the manual step, or else an empty string. */
-export function whomToAsk(
+export function permissionAdvice(
   { permissions, actor }: Pick<RequestContext, 'permissions' | 'actor'>,
   { path, target }: PlannedPath,
   location: StoredLocation | undefined,

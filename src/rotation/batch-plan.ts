@@ -16,20 +16,20 @@ import { describePassword } from './batch-cards.ts';
 import type { BatchItem, BatchOptions } from './batch-item.ts';
 import { isPasswordReplaced, isReplaced, planItem } from './batch-item.ts';
 import {
-  droppedKeys,
-  foundBySearch,
-  madeByVault,
-  nextFor,
-  reasonOf,
-  whomToAsk,
+  adviceForLocation,
+  explainFailure,
+  permissionAdvice,
+  stepsForDroppedKeys,
+  stepsForDynamicRoles,
+  stepsForFindQueries,
 } from './batch-manual-steps.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
-import { secretsIn, targetsByPath, targetsByRole } from './batch-selection.ts';
-import type { BatchPlan, Rotation } from './batch-state.ts';
+import { selectSecrets, targetsByPath, targetsByRole } from './batch-selection.ts';
+import type { BatchPlan, ItemRotation } from './batch-state.ts';
 import { ManualStep, maxPaths } from './batch-state.ts';
 import { findReplaceable } from './kv-eligibility.ts';
 
-export interface ManyRequest extends BatchOptions {
+export interface BatchRequest extends BatchOptions {
   readonly scopes: readonly FreezeScope[];
   /** Skips values that were replaced at or after this time (ISO 8601) and are verified everywhere. */
   readonly before?: string | undefined;
@@ -41,11 +41,11 @@ type PlannedManualStep = ManualStep & { readonly code?: 'location-unknown' };
 const maxConcurrentPlans = 8;
 
 /** Decides what happens to each value in the scopes. Changes nothing. */
-export async function planMany(context: RequestContext, request: ManyRequest): Promise<BatchPlan> {
+export async function planBatch(context: RequestContext, request: BatchRequest): Promise<BatchPlan> {
   const { scopes, isLeak, reason, location, before } = request;
-  const meant = secretsIn(context, scopes);
-  const targets = targetsByPath(meant);
-  const roles = targetsByRole(meant);
+  const selected = selectSecrets(context, scopes);
+  const targets = targetsByPath(selected);
+  const roles = targetsByRole(selected);
   const scope = scopes.join(', ');
   const size = targets.size + roles.length;
   if (size > maxPaths) {
@@ -70,8 +70,8 @@ export async function planMany(context: RequestContext, request: ManyRequest): P
     rotations: plans.flatMap(({ rotation }) => rotation ?? []),
     left: [
       ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
-      ...madeByVault(meant),
-      ...foundBySearch(meant),
+      ...stepsForDynamicRoles(selected),
+      ...stepsForFindQueries(selected),
     ],
     since: before ?? new Date(context.clock.now()).toISOString(),
     settings: { ...context.settings },
@@ -80,31 +80,31 @@ export async function planMany(context: RequestContext, request: ManyRequest): P
   return { state, hasUnknownLocation };
 }
 
-interface OnePlan {
-  readonly rotation?: Rotation;
+interface ItemPlan {
+  readonly rotation?: ItemRotation;
   readonly left: readonly PlannedManualStep[];
 }
 
 async function planRole(
   context: RequestContext,
-  { before: since, ...options }: ManyRequest,
+  { before: since, ...options }: BatchRequest,
   { role, target }: PlannedRole,
-): Promise<OnePlan> {
+): Promise<ItemPlan> {
   try {
     if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
     // Throws if the rotation would be refused.
     await planItem(context, { role, target }, options);
     return { left: [], rotation: { target, role, state: 'waiting' } };
   } catch (error) {
-    return { left: [{ what: describePassword(target), next: reasonOf(context, target, error) }] };
+    return { left: [{ what: describePassword(target), next: explainFailure(context, target, error) }] };
   }
 }
 
 async function planPath(
   context: RequestContext,
-  request: ManyRequest,
+  request: BatchRequest,
   { path, target }: PlannedPath,
-): Promise<OnePlan> {
+): Promise<ItemPlan> {
   const { vault, call } = context;
   try {
     const [metadata, tree] = await Promise.all([vault.metadata(path, call), existingKeys(vault, path, call)]);
@@ -133,10 +133,11 @@ async function planPath(
             return { what, next: `${capitalise(protection.wrong)}. ${toMessage(protection.next).text}` };
           const location = locationOf(name);
           const refusal = found.lockedOut.includes(name)
-            ? await whyRefused(context, { path, target, properties: [name] }, request)
+            ? await findRefusal(context, { path, target, properties: [name] }, request)
             : undefined;
           const next =
-            refusal ?? nextFor(target, name, location) + whomToAsk(context, { path, target }, location);
+            refusal ??
+            adviceForLocation(target, name, location) + permissionAdvice(context, { path, target }, location);
           const isUnknown = refusal === undefined && location === undefined;
           return isUnknown ? { what, next, code: 'location-unknown' } : { what, next };
         }),
@@ -145,15 +146,15 @@ async function planPath(
       const next = `Chatelaine can’t address a key with unsupported characters, or a nested key with a dot. ${changeInVault(target).text}`;
       left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
     }
-    if (isLeak) left.push(...droppedKeys(context, { path, target }, { metadata, tree }));
+    if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
     if (properties.length === 0 || (since !== undefined && isReplaced(metadata, { since, isLeak })))
       return { left };
-    const refusal = await whyRefused(context, { path, target, properties }, request);
+    const refusal = await findRefusal(context, { path, target, properties }, request);
     if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
     return { left, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
     if (isKnownError(error, 'vault-missing')) return { left: [] };
-    return { left: [{ what: target, next: reasonOf(context, target, error) }] };
+    return { left: [{ what: target, next: explainFailure(context, target, error) }] };
   }
 }
 
@@ -161,7 +162,7 @@ async function planPath(
  * Returns why a single rotation of the item would be refused, or undefined. The reason depends on what sets the
  * password.
  */
-async function whyRefused(
+async function findRefusal(
   context: RequestContext,
   item: BatchItem,
   options: BatchOptions,
@@ -170,6 +171,6 @@ async function whyRefused(
     await planItem(context, item, options);
     return undefined;
   } catch (error) {
-    return reasonOf(context, item.target, error);
+    return explainFailure(context, item.target, error);
   }
 }

@@ -19,7 +19,7 @@ export interface SelectedSecret {
   readonly roles: readonly StaticRole[];
 }
 
-function allOf(secret: SyncedSecret): SelectedSecret {
+function selectWholeSecret(secret: SyncedSecret): SelectedSecret {
   return { secret, paths: pathsOf(secret), roles: secret.staticRoles ?? [] };
 }
 
@@ -27,7 +27,7 @@ function allOf(secret: SyncedSecret): SelectedSecret {
  * Finds the secrets in the scopes. A scope is a namespace, secret, path or workload, a pattern for these, or a user.
  * A user selects everything that their grants cover.
  */
-export function secretsIn(
+export function selectSecrets(
   context: RequestContext,
   scopes: readonly FreezeScope[],
 ): readonly SelectedSecret[] {
@@ -37,21 +37,21 @@ export function secretsIn(
     const person = /^@?([UW][A-Z0-9]{7,20})$/.exec(scope)?.[1];
     if (person !== undefined) {
       const actor = { id: person, name: person, surface: 'slack' } as const;
-      const theirs = new Set(
+      const visibleToUser = new Set(
         secretsVisibleTo({ actor, secretSync, workloads, permissions, mount: vault.mount }).all(),
       );
-      return all.filter((each) => theirs.has(each)).map(allOf);
+      return all.filter((each) => visibleToUser.has(each)).map(selectWholeSecret);
     }
-    const isMeant = compilePattern(scope);
+    const pattern = compilePattern(scope);
     const found = all.flatMap((secret): readonly SelectedSecret[] => {
       const users = workloads.workloadsUsing(secret.namespace, secret.targetSecret).map(formatObjectName);
       const names = [secret.namespace, formatObjectName(secret), ...users];
-      const everything = allOf(secret);
-      if (names.some((name) => isMeant.test(name))) return [everything];
+      const everything = selectWholeSecret(secret);
+      if (names.some((name) => pattern.test(name))) return [everything];
       const paths = everything.paths.filter(
-        (path) => isMeant.test(path) || isMeant.test(`${vault.mount}/${path}`),
+        (path) => pattern.test(path) || pattern.test(`${vault.mount}/${path}`),
       );
-      const roles = everything.roles.filter((role) => isMeant.test(credentialsPath(role)));
+      const roles = everything.roles.filter((role) => pattern.test(credentialsPath(role)));
       return paths.length + roles.length === 0 ? [] : [{ secret, paths, roles }];
     });
     if (found.length > 0) return found;

@@ -33,7 +33,7 @@ export const RoleRotation = z.strictObject({ ...progress, role: StaticRoleState.
 
 export type RoleRotation = z.infer<typeof RoleRotation>;
 
-export type Rotation = PathRotation | RoleRotation;
+export type ItemRotation = PathRotation | RoleRotation;
 
 /** A value that the batch can't replace (`what`), with instructions for replacing it manually (`next`). */
 export const ManualStep = z.strictObject({ what: z.string(), next: z.string() });
@@ -79,6 +79,6 @@ export function isRoleItem<Item extends object>(
   return 'role' in item;
 }
 
-export function vaultPathOfItem(item: Rotation): string {
+export function vaultPathOfItem(item: ItemRotation): string {
   return isRoleItem(item) ? credentialsPath(item.role) : item.path;
 }

@@ -5,15 +5,15 @@ import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { rotateManyCard } from './batch-cards.ts';
+import { batchCard } from './batch-cards.ts';
 import { batchFacts } from './batch-facts.ts';
 import { findEarlierResult, planItem } from './batch-item.ts';
-import { reasonOf } from './batch-manual-steps.ts';
-import type { Rotation } from './batch-state.ts';
+import { explainFailure } from './batch-manual-steps.ts';
+import type { ItemRotation } from './batch-state.ts';
 import { BatchState, vaultPathOfItem } from './batch-state.ts';
 import type { BatchResult } from './kind-definition.ts';
 import { kindOfBatchState, rotationLocks } from './kinds.ts';
-import { reportCards } from './leak-report.ts';
+import { leakReportCards } from './leak-report.ts';
 
 /**
  * Rotates many secrets in sequence, each in the same way as a single rotation. Each is verified before the next
@@ -22,7 +22,7 @@ import { reportCards } from './leak-report.ts';
 export const rotateBatch = defineOperation({
   kind: 'rotate-many',
   state: BatchState,
-  card: rotateManyCard,
+  card: batchCard,
   facts: batchFacts,
   check(context) {
     const { permissions, actor, state } = context;
@@ -40,7 +40,7 @@ export const rotateBatch = defineOperation({
   },
   isPending: ({ current, rotations }) =>
     current === undefined && rotations.every(({ state }) => state === 'waiting'),
-  repliesAtEnd: (state, end) => (state.isLeak ? reportCards(state, end) : []),
+  repliesAtEnd: (state, end) => (state.isLeak ? leakReportCards(state, end) : []),
   steps: [{ name: 'rotate', run: rotateAll }],
 });
 
@@ -51,7 +51,7 @@ async function rotateAll(context: StepContext<BatchState>): Promise<void> {
     const rotation = rotations[index];
     if (rotation === undefined) return;
     const result = await rotateItem(context, rotation, index).catch((error: unknown) => {
-      return { state: 'failed' as const, why: reasonOf(context, rotation.target, error) };
+      return { state: 'failed' as const, why: explainFailure(context, rotation.target, error) };
     });
     await context.save({ current: undefined, rotations: rotations.with(index, { ...rotation, ...result }) });
   }
@@ -60,7 +60,7 @@ async function rotateAll(context: StepContext<BatchState>): Promise<void> {
 /** Plans the item's rotation, unless the journal already has one, and runs all of its steps. */
 async function rotateItem(
   context: StepContext<BatchState>,
-  item: Rotation,
+  item: ItemRotation,
   index: number,
 ): Promise<BatchResult> {
   const batch = context.state;

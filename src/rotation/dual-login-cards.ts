@@ -7,7 +7,7 @@ import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
-import { restartedWords } from '../delivery/workload-cards.ts';
+import { describeRestarts } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { DualLoginState } from './dual-login.ts';
@@ -17,8 +17,8 @@ export function dualLoginCard(state: DualLoginState, status: OperationStatus): C
   const { target, user, role, old, isUndo } = state;
   const isSwitching = state.turn !== 'waiting';
   return deliveryCard(state, status, {
-    working: working(state),
-    writeSteps: [...(isUndo ? [] : [rotationStep(state)]), turnStep(state)],
+    working: workingWording(state),
+    writeSteps: [...(isUndo ? [] : [rotationStep(state)]), switchStep(state)],
     newValue: 'the other login',
     noun: 'login',
     details: [
@@ -36,9 +36,15 @@ export function dualLoginCard(state: DualLoginState, status: OperationStatus): C
   });
 }
 
-function working({ target, user, old, consumers, isUndo }: DualLoginState): DeliveryWording['working'] {
+function workingWording({
+  target,
+  user,
+  old,
+  consumers,
+  isUndo,
+}: DualLoginState): DeliveryWording['working'] {
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
-  const goOver =
+  const switchClause =
     restarted.length === 0
       ? `apps go over to ${user}`
       : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
@@ -47,21 +53,21 @@ function working({ target, user, old, consumers, isUndo }: DualLoginState): Deli
       ? `Going back to the previous database login of ${target}`
       : `Rotating the database password of ${target}`,
     lines: [
-      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${goOver}. ${old.user} can log in all the while.`,
+      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${switchClause}. ${old.user} can log in all the while.`,
     ],
   };
 }
 
-function notSwitched({ target, old, rotation, isUndo }: DualLoginState, fault: StopReason): Conclusion {
+function notSwitched({ target, old, rotation, isUndo }: DualLoginState, error: StopReason): Conclusion {
   const title = isUndo
     ? `${target} still has its newest database login`
     : `The database password of ${target} was not rotated`;
   // At most the idle user's password has changed, and no app uses that password.
-  if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(fault) };
+  if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(error) };
   return {
     state: 'failure',
     title,
-    lines: [`${sentence(fault.wrong)} Apps go on as ${old.user}, whose password works.`],
+    lines: [`${sentence(error.wrong)} Apps go on as ${old.user}, whose password works.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
   };
 }
@@ -72,21 +78,24 @@ function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
 
 function switched(state: DualLoginState): Conclusion {
   const { target, user, old, isUndo } = state;
-  const end: Action = { label: 'End the old password', command: `secret rotate ${target} ${old.role.name}` };
+  const revoke: Action = {
+    label: 'End the old password',
+    command: `secret rotate ${target} ${old.role.name}`,
+  };
   return {
     state: 'success',
     title: isUndo
       ? `${target} has its previous database login again`
       : `The database password of ${target} is rotated`,
     lines: [
-      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${restartedWords(state)}`,
+      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
       `The password of ${old.user} still works. End it if somebody else may know it.`,
     ],
-    actions: [end, ...undoActions(state)],
+    actions: [revoke, ...undoActions(state)],
   };
 }
 
-function turnStep({ turn, user }: DualLoginState): Step {
+function switchStep({ turn, user }: DualLoginState): Step {
   switch (turn) {
     case 'waiting':
       return { state: 'waiting', text: `have the Secret take ${user}` };

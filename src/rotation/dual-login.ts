@@ -10,7 +10,7 @@ import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
 import type { DeliveryState } from '../delivery/state.ts';
-import { provenMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { DualLoginSide } from '../ports/secret-sync.ts';
 import { credentialsPath } from '../ports/vault.ts';
@@ -39,7 +39,7 @@ export const DualLoginState = z.strictObject({
 export type DualLoginState = z.infer<typeof DualLoginState>;
 
 /** Whether the user asked for a switch, or named a secret that has nothing but a dual login. */
-function isSwitchMeant({ secret, properties, role, overlap }: RotationRequest): boolean {
+function isSwitchRequested({ secret, properties, role, overlap }: RotationRequest): boolean {
   const isWholeSecret = role === undefined && properties.length === 0 && secret.paths.length === 0;
   return overlap === true || (isWholeSecret && secret.target.dualLogin !== undefined);
 }
@@ -52,16 +52,16 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
   const { secret, mode, reason, regenerate, isUndo = false } = request;
   const { vault, call } = context;
   const target = secret.name;
-  const turn = await requireActiveLogin(context, secret);
-  const { path, active: old, idle: next } = turn;
+  const login = await requireActiveLogin(context, secret);
+  const { path, active: old, idle: next } = login;
   checkPermission({ ...context, state: { target, path, role: next.role, old, isUndo } });
-  if (isUndo) assertWorks(target, turn);
-  else assertIdle(target, turn);
-  const [{ user, lastRotation }, was] = await Promise.all([
+  if (isUndo) assertIdlePasswordWorks(target, login);
+  else assertIdle(target, login);
+  const [{ user, lastRotation }, oldStatus] = await Promise.all([
     vault.staticRole(next.role, call),
     vault.staticRole(old.role, call),
   ]);
-  assertNamed(target, next, { user, other: old });
+  assertUsernameSwitches(target, next, { user, other: old });
   const readers = context.secretSync.readersOfRole(next.role);
   const doing = `switching the login of ${target}`;
   const delivery = await planDelivery(context, recipientsOfCredentials(context, readers), {
@@ -70,7 +70,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     doing,
     regenerate,
     assertAcceptable(plan) {
-      assertAllSwitch(target, plan, was.user);
+      assertAllSwitch(target, plan, oldStatus.user);
       if (!isUndo) assertPasswordArrives(readers, doing);
     },
   });
@@ -86,7 +86,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
     path,
     inUse: old.key,
     key: next.key,
-    old: { role: old.role, user: was.user },
+    old: { role: old.role, user: oldStatus.user },
     turn: 'waiting',
   };
 }
@@ -104,7 +104,7 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
  * Refuses an undo if the idle login's password may not work. A normal switch needs no such check, because it sets a
  * new password first.
  */
-function assertWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLogin): void {
+function assertIdlePasswordWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLogin): void {
   if (!isIdlePasswordUncertain) return;
   throw dualLoginError(target, {
     wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
@@ -116,7 +116,7 @@ function assertWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLo
  * Checks that the template switches the username too. Threat: a Secret with one user's name and the other user's
  * password.
  */
-function assertNamed(
+function assertUsernameSwitches(
   target: string,
   { text }: DualLoginSide,
   { user, other }: { readonly user: string; readonly other: DualLoginSide },
@@ -128,7 +128,7 @@ function assertNamed(
   });
 }
 
-type Checked = Pick<DualLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
+type PermissionScope = Pick<DualLoginState, 'target' | 'path' | 'role' | 'isUndo'> & {
   readonly old: Pick<DualLoginState['old'], 'role'>;
 };
 
@@ -140,11 +140,11 @@ function checkPermission({
   state: { target, path, role, old, isUndo },
   permissions,
   actor,
-}: Pick<StepContext<Checked>, 'state' | 'permissions' | 'actor'>): void {
+}: Pick<StepContext<PermissionScope>, 'state' | 'permissions' | 'actor'>): void {
   const namespace = namespaceOf(target);
-  const right = isUndo ? 'set' : 'rotate';
-  permissions.require(actor, right, { namespace, path });
-  for (const each of [role, old.role]) permissions.require(actor, right, { namespace, role: each });
+  const permission = isUndo ? 'set' : 'rotate';
+  permissions.require(actor, permission, { namespace, path });
+  for (const each of [role, old.role]) permissions.require(actor, permission, { namespace, role: each });
 }
 
 /**
@@ -152,7 +152,7 @@ function checkPermission({
  * can log in throughout, even if the operation stops partway.
  */
 export const dualLoginRotation = defineRotation({
-  applies: isSwitchMeant,
+  applies: isSwitchRequested,
   plan: planSwitch,
   locks: ({ role, old }) => [credentialsPath(role), credentialsPath(old.role)],
   // No app uses the old login any more, so the batch can now rotate its password as a static role.
@@ -163,12 +163,12 @@ export const dualLoginRotation = defineRotation({
     facts: switchFacts,
     check: checkPermission,
     touches: touchedBySwitch,
-    provenMs,
+    timeToVerifyMs,
     isPending: ({ rotation, turn, isUndo }) => turn === 'waiting' && (isUndo || rotation.state === 'waiting'),
     steps: deliverySteps<DualLoginState>({
       write: [
         { name: 'rotate', run: setInDatabase },
-        { name: 'switch', run: switchTurn },
+        { name: 'switch', run: switchActiveLogin },
       ],
       // The previous login may get a new password only after this has been recorded.
       onVerified: (context) => recordVerifiedLogin(context, { ...context.state, operation: context.id }),
@@ -181,7 +181,7 @@ function touchedBySwitch(state: DualLoginState): readonly string[] {
 }
 
 /** Records the other login as the active one. Safe to repeat. */
-async function switchTurn(context: StepContext<DualLoginState>): Promise<void> {
+async function switchActiveLogin(context: StepContext<DualLoginState>): Promise<void> {
   const { state } = context;
   if (state.turn === 'done') return;
   // The restart annotations use this operation's ID, so that a later sync can tell which workloads have the new

@@ -9,7 +9,7 @@ import { describeDuration } from '../core/time.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { restartedWords } from '../delivery/workload-cards.ts';
+import { describeRestarts } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { newUserPath } from '../ports/vault.ts';
 import { DynamicRoleState } from './dynamic-role.ts';
@@ -18,7 +18,7 @@ import { DynamicRoleState } from './dynamic-role.ts';
  * Describes when the old user expires. Vault revokes it together with the token that requested it, and the bot
  * doesn't have permission to read that token's lifetime.
  */
-export function describeEnd(longestMs: number | undefined): string {
+export function describeExpiry(longestMs: number | undefined): string {
   const latest =
     longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
   return `ends with the token in Vault that External Secrets got it by${latest}`;
@@ -26,28 +26,28 @@ export function describeEnd(longestMs: number | undefined): string {
 
 export function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus): Card {
   const { target, readers } = state;
-  const end = describeEnd(state.longestMs);
+  const expiry = describeExpiry(state.longestMs);
   const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
   return deliveryCard(state, status, {
-    working: working(state),
+    working: workingWording(state),
     newValue: 'a new user',
     noun: 'user',
     details: detailsOf(state),
     failure: readers.some(isUpToDate) ? undefined : noNewUser(state, status.fault),
     incomplete: {
-      explain: (reason) => `${reason} The old one ${end}, and locks out who still has it.`,
+      explain: (reason) => `${reason} The old one ${expiry}, and locks out who still has it.`,
       stoppedTitle: `Not every app has the new user of ${target}`,
       hasPlainSyncButton: true,
     },
     complete: {
       state: 'success',
       title: `${target} has a new user`,
-      lines: [`Live in ${names}.${restartedWords(state)} The old one ${end}.`],
+      lines: [`Live in ${names}.${describeRestarts(state)} The old one ${expiry}.`],
     },
   });
 }
 
-function working({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
+function workingWording({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
   const then =
     restarted.length === 0
@@ -78,12 +78,12 @@ function noNewUser(
   { target, readers, longestMs }: DynamicRoleState,
   fault: StopReason | undefined,
 ): Conclusion {
-  const end = describeEnd(longestMs);
+  const expiry = describeExpiry(longestMs);
   const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
   return {
     state: 'failure',
     title: `${target} got no new user`,
-    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${end}.`],
+    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${expiry}.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
 }

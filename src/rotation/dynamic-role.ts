@@ -10,7 +10,7 @@ import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
-import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
+import { deliveryFields, timeToVerifyMs, touchedByDelivery } from '../delivery/state.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import type { DynamicRole } from '../ports/vault.ts';
 import { newUserPath } from '../ports/vault.ts';
@@ -30,7 +30,10 @@ export const DynamicRoleState = z.strictObject({
 export type DynamicRoleState = z.infer<typeof DynamicRoleState>;
 
 /** Finds the workloads to restart with the new user, or throws if the rotation is refused. Changes nothing. */
-async function planUserRotation(context: PlanContext, request: RotationRequest): Promise<DynamicRoleState> {
+async function planDynamicRoleRotation(
+  context: PlanContext,
+  request: RotationRequest,
+): Promise<DynamicRoleState> {
   assertNoValueOptions(request);
   const { secret, mode, reason, regenerate } = request;
   const { name, target, dynamicRoles } = secret;
@@ -44,7 +47,7 @@ async function planUserRotation(context: PlanContext, request: RotationRequest):
       next: `Change that in Git first: ${target.updateBlocker.fix}.`,
     });
   }
-  const lives = await Promise.all(dynamicRoles.map((role) => longestLife(context, role)));
+  const lifetimes = await Promise.all(dynamicRoles.map((role) => readMaxLifetimeMs(context, role)));
   const delivery = await planDelivery(context, recipientsOfCredentials(context, [target]), {
     mode,
     doing: `rotating the user of ${name}`,
@@ -54,7 +57,7 @@ async function planUserRotation(context: PlanContext, request: RotationRequest):
   return {
     ...delivery,
     target: name,
-    longestMs: lives.includes(undefined) ? undefined : Math.max(...lives.map((each) => each ?? 0)),
+    longestMs: lifetimes.includes(undefined) ? undefined : Math.max(...lifetimes.map((each) => each ?? 0)),
     roles: [...dynamicRoles],
     reason,
   };
@@ -65,17 +68,17 @@ async function planUserRotation(context: PlanContext, request: RotationRequest):
  * valid during the restart.
  */
 export const dynamicRoleRotation = defineRotation({
-  applies: ({ secret, properties }) => isUserMeant(secret, properties),
-  plan: planUserRotation,
+  applies: ({ secret, properties }) => isDynamicRoleRequested(secret, properties),
+  plan: planDynamicRoleRotation,
   locks: ({ target }) => [`users/${target}`],
   operation: {
     kind: 'rotate-user',
     state: DynamicRoleState,
-    facts: userFacts,
+    facts: dynamicRoleFacts,
     check: ({ state, permissions, actor }) =>
       permissions.require(actor, 'rotate', { namespace: namespaceOf(state.target) }),
     touches: (state) => [...touchedByDelivery(state), ...state.roles.map(newUserPath)],
-    provenMs,
+    timeToVerifyMs,
     isPending: ({ readers }) => readers.every(({ state }) => state === 'waiting'),
     steps: deliverySteps(),
   },
@@ -85,7 +88,7 @@ export const dynamicRoleRotation = defineRotation({
  * Returns the maximum lifetime of the role's users, or undefined if it can't be read. The value is only
  * informational.
  */
-export async function longestLife(
+export async function readMaxLifetimeMs(
   { vault, call }: Pick<PlanContext, 'vault' | 'call'>,
   role: DynamicRole,
 ): Promise<number | undefined> {
@@ -98,7 +101,7 @@ export async function longestLife(
 }
 
 /** Whether the request is for dynamic credentials: either it names a dynamic role, or the secret reads nothing else. */
-function isUserMeant(
+function isDynamicRoleRequested(
   { paths, staticRoles, dynamicRoles }: Secret,
   [property, another]: readonly string[],
 ): boolean {
@@ -106,6 +109,6 @@ function isUserMeant(
   return another === undefined && dynamicRoles.some(({ name }) => name === property);
 }
 
-function userFacts(state: DynamicRoleState): ResultFacts {
+function dynamicRoleFacts(state: DynamicRoleState): ResultFacts {
   return { ...deliveryFacts(state), roles: state.roles.map((role) => ({ ...role, type: 'dynamic' })) };
 }

@@ -19,7 +19,7 @@ import { readRotationPolicies } from '../secrets/rotation-policy.ts';
 import { readVersionRecords } from '../secrets/version-metadata.ts';
 import { RolePolicies, RolePolicy, roleRotationPolicy } from './role-policies.ts';
 
-interface PathSurvey {
+interface ReadSummary {
   /** How many paths were read, and how many could not be. */
   readonly checked: number;
   readonly unreadable: number;
@@ -27,7 +27,7 @@ interface PathSurvey {
   readonly why?: string | undefined;
 }
 
-export interface RotationReport extends PathSurvey {
+export interface RotationReport extends ReadSummary {
   /** Sorted with the longest overdue first. */
   readonly overdue: readonly OverdueRotation[];
 }
@@ -54,7 +54,7 @@ export interface OverdueRotation extends RotationPolicy {
 type PathReaders = Pick<OverdueRotation, 'names' | 'path'>;
 
 /** Chooses which of the path's ExternalSecrets to name in messages and commands. */
-export function readerOf({ names, path }: PathReaders): string {
+export function preferredReader({ names, path }: PathReaders): string {
   // Prefer the ExternalSecret with the same name as the path.
   return names.find((name) => name === path) ?? names[0] ?? '';
 }
@@ -62,7 +62,7 @@ export function readerOf({ names, path }: PathReaders): string {
 /** Returns the name to display, such as `media/jellyfin (+2)` if two more ExternalSecrets read the same path. */
 export function overdueName(rotation: PathReaders): string {
   const others = rotation.names.length - 1;
-  return others < 1 ? readerOf(rotation) : `${readerOf(rotation)} (+${others})`;
+  return others < 1 ? preferredReader(rotation) : `${preferredReader(rotation)} (+${others})`;
 }
 
 const maxConcurrentReads = 8;
@@ -75,7 +75,7 @@ const cacheMs = 60_000;
 const maxOutageErrors = 16;
 
 /** The cached part of a path's metadata. */
-interface KnownPath {
+interface CachedPath {
   readonly policies: readonly RotationPolicy[];
   /** The most recent versions, newest first. */
   readonly written: readonly Omit<DatedVersion, keyof PathReaders>[];
@@ -96,7 +96,7 @@ export class MetadataInventory {
   readonly #clock: Clock;
   readonly #limit = pLimit(maxConcurrentReads);
   /** Created on first use, because it allocates memory for all entries and most processes never need it. */
-  #cache: LRUCache<VaultPath, KnownPath> | undefined;
+  #cache: LRUCache<VaultPath, CachedPath> | undefined;
 
   constructor({
     vault,
@@ -115,18 +115,18 @@ export class MetadataInventory {
   /** Lists the overdue rotations. Read errors are counted in the report. An aborted call throws. */
   async overdue(secrets: readonly SyncedSecret[], call: Call): Promise<RotationReport> {
     const now = this.#clock.now();
-    const [ofPaths, ofRoles] = await Promise.all([
-      this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
-        const { policies } = await this.#know(path, readers, call);
+    const [pathResults, roleResults] = await Promise.all([
+      this.#readEach(readersByPath(secrets), call, async (path, readers) => {
+        const { policies } = await this.#load(path, readers, call);
         return policies.map((each) => ({ ...each, path, names: readers.map(formatObjectName) }));
       }),
       this.#rolesWithPolicy(secrets, call),
     ]);
-    const overdue = [...ofPaths.found, ...ofRoles.found].filter(({ due }) => Date.parse(due) <= now);
+    const overdue = [...pathResults.found, ...roleResults.found].filter(({ due }) => Date.parse(due) <= now);
     return {
-      checked: ofPaths.checked + ofRoles.checked,
-      unreadable: ofPaths.unreadable + ofRoles.unreadable,
-      why: ofPaths.why ?? ofRoles.why,
+      checked: pathResults.checked + roleResults.checked,
+      unreadable: pathResults.unreadable + roleResults.unreadable,
+      why: pathResults.why ?? roleResults.why,
       overdue: overdue.toSorted((a, b) => a.due.localeCompare(b.due)),
     };
   }
@@ -138,7 +138,7 @@ export class MetadataInventory {
   async #rolesWithPolicy(
     secrets: readonly SyncedSecret[],
     call: Call,
-  ): Promise<PathSurvey & { readonly found: readonly OverdueRotation[] }> {
+  ): Promise<ReadSummary & { readonly found: readonly OverdueRotation[] }> {
     const readers = readersByRole(secrets);
     if (readers.size === 0) return { found: [], checked: 0, unreadable: 0 };
     const policies = await this.#rolePolicies.list(call).catch((error: unknown) => {
@@ -148,7 +148,7 @@ export class MetadataInventory {
     if (isKnownError(policies))
       return { found: [], checked: 0, unreadable: readers.size, why: policies.wrong };
     const wanted = new Map([...readers].filter(([path]) => policies(path) !== undefined));
-    return this.#ofEach(wanted, call, async (path, all) => {
+    return this.#readEach(wanted, call, async (path, all) => {
       const policy = policies(path);
       if (policy === undefined) return [];
       if ('problem' in policy) throw rejectedError(policy);
@@ -164,7 +164,7 @@ export class MetadataInventory {
    * Returns a static role's rotation policy, or undefined if it has none. Throws API server errors and
    * record-rejected.
    */
-  async policyOf(
+  async rolePolicy(
     role: StaticRole,
     status: StaticRoleStatus,
     call: Call,
@@ -175,7 +175,7 @@ export class MetadataInventory {
   }
 
   /** Saves a static role's rotation policy, or removes it if `days` is undefined. Throws API server errors. */
-  async remember(
+  async saveRolePolicy(
     { days, ...policy }: Omit<RolePolicy, 'days'> & { readonly days: number | undefined },
     call: Call,
   ): Promise<void> {
@@ -191,14 +191,18 @@ export class MetadataInventory {
     secrets: readonly SyncedSecret[],
     since: number,
     call: Call,
-  ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
-    const { found, ...survey } = await this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
-      const names = readers.map(formatObjectName);
-      return writtenVersions(await this.#vault.metadata(path, call))
-        .filter(({ at }) => Date.parse(at) >= since)
-        .map((each) => ({ ...each, path, names }));
-    });
-    return { ...survey, versions: newestFirst(found) };
+  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+    const { found, ...summary } = await this.#readEach(
+      readersByPath(secrets),
+      call,
+      async (path, readers) => {
+        const names = readers.map(formatObjectName);
+        return writtenVersions(await this.#vault.metadata(path, call))
+          .filter(({ at }) => Date.parse(at) >= since)
+          .map((each) => ({ ...each, path, names }));
+      },
+    );
+    return { ...summary, versions: newestFirst(found) };
   }
 
   /**
@@ -208,20 +212,24 @@ export class MetadataInventory {
   async latest(
     secrets: readonly SyncedSecret[],
     call: Call,
-  ): Promise<PathSurvey & { readonly versions: readonly DatedVersion[] }> {
-    const { found, ...survey } = await this.#ofEach(readersByPath(secrets), call, async (path, readers) => {
-      const { written } = await this.#know(path, readers, call);
-      const names = readers.map(formatObjectName);
-      return written.map((each) => ({ ...each, path, names }));
-    });
-    return { ...survey, versions: newestFirst(found).slice(0, maxLatest) };
+  ): Promise<ReadSummary & { readonly versions: readonly DatedVersion[] }> {
+    const { found, ...summary } = await this.#readEach(
+      readersByPath(secrets),
+      call,
+      async (path, readers) => {
+        const { written } = await this.#load(path, readers, call);
+        const names = readers.map(formatObjectName);
+        return written.map((each) => ({ ...each, path, names }));
+      },
+    );
+    return { ...summary, versions: newestFirst(found).slice(0, maxLatest) };
   }
 
-  async #ofEach<T, Path extends string>(
+  async #readEach<T, Path extends string>(
     readers: ReadonlyMap<Path, readonly SyncedSecret[]>,
     call: Call,
     read: (path: Path, readers: readonly SyncedSecret[]) => Promise<readonly T[]>,
-  ): Promise<PathSurvey & { readonly found: readonly T[] }> {
+  ): Promise<ReadSummary & { readonly found: readonly T[] }> {
     const failed: string[] = [];
     let [readable, outageErrors] = [0, 0];
     const found = await Promise.all(
@@ -257,7 +265,7 @@ export class MetadataInventory {
     this.#cache?.delete(path);
   }
 
-  async #know(path: VaultPath, readers: readonly SyncedSecret[], call: Call): Promise<KnownPath> {
+  async #load(path: VaultPath, readers: readonly SyncedSecret[], call: Call): Promise<CachedPath> {
     const syncs = readers.map(({ uid, syncedResourceVersion }) => `${uid} ${syncedResourceVersion}`);
     const cached = this.#cache?.get(path);
     if (cached !== undefined && syncs.every((sync) => cached.syncs.includes(sync))) return cached;
@@ -266,18 +274,18 @@ export class MetadataInventory {
     const policies = readRotationPolicies(metadata);
     const written = newestFirst(writtenVersions(metadata)).slice(0, maxLatest);
     // Earlier syncs are kept, because each user sees a different subset of a path's ExternalSecrets.
-    const known = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
+    const entry = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
     this.#cache ??= new LRUCache({
       max: maxCachedPaths,
       ttl: cacheMs,
       perf: { now: () => this.#clock.monotonic() },
     });
-    this.#cache.set(path, known);
-    return known;
+    this.#cache.set(path, entry);
+    return entry;
   }
 }
 
-function writtenVersions({ versions, custom }: SecretMetadata): KnownPath['written'] {
+function writtenVersions({ versions, custom }: SecretMetadata): CachedPath['written'] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   return versions.map(({ version, createdTime: at }) => ({ version, at, by: records.get(version)?.actor }));
 }
@@ -296,11 +304,11 @@ function readersByRole(secrets: readonly SyncedSecret[]): ReadonlyMap<string, re
 
 function readersBy<Path extends string>(
   secrets: readonly SyncedSecret[],
-  placesOf: (secret: SyncedSecret) => readonly Path[],
+  pathsOfSecret: (secret: SyncedSecret) => readonly Path[],
 ): ReadonlyMap<Path, readonly SyncedSecret[]> {
   const readers = new Map<Path, SyncedSecret[]>();
   for (const secret of secrets) {
-    for (const path of placesOf(secret)) {
+    for (const path of pathsOfSecret(secret)) {
       const all = readers.get(path);
       if (all === undefined) readers.set(path, [secret]);
       else all.push(secret);

@@ -88,10 +88,10 @@ export function unverifiedResult(delivery: DeliveryState, noun: string): BatchRe
  */
 export function assertNoValueOptions(
   { secret, recipeOptions = {}, location }: RotationRequest,
-  extraWords: readonly string[] = [],
+  extraArguments: readonly string[] = [],
 ): void {
   const unusable = [
-    ...extraWords,
+    ...extraArguments,
     ...Object.keys(recipeOptions),
     ...(location === undefined ? [] : ['location']),
   ];

@@ -49,6 +49,6 @@ export function kindOfBatchState(state: unknown): BatchKind {
 }
 
 /** Builds the locks for the paths that a kind's `locks` returned. */
-export function rotationLocks(vault: Vault, target: string, places: readonly string[]): readonly Lock[] {
-  return places.map((place) => vaultLock(vault, place, `rotating ${target}`));
+export function rotationLocks(vault: Vault, target: string, paths: readonly string[]): readonly Lock[] {
+  return paths.map((path) => vaultLock(vault, path, `rotating ${target}`));
 }

@@ -4,9 +4,9 @@ import type { Card } from '../core/card.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { describeRecipe } from '../secrets/generate.ts';
 import { versionCard } from '../secrets/version-cards.ts';
-import { RotateState } from './kv.ts';
+import { KvRotationState } from './kv.ts';
 
-export function kvCard(state: RotateState, status: OperationStatus): Card {
+export function kvCard(state: KvRotationState, status: OperationStatus): Card {
   const recipes = [...new Set(state.properties.map(({ recipe }) => describeRecipe(recipe)))];
   return versionCard(state, status, {
     doing: 'Rotating',

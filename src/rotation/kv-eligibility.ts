@@ -4,8 +4,8 @@ import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { say, suggest } from '../core/message.ts';
 import type { PropertyName, VaultPath } from '../core/names.ts';
-import type { DatabaseSide } from '../delivery/database-usage.ts';
-import { findDatabaseSide, isSetInDatabase, locksOut } from '../delivery/database-usage.ts';
+import type { DatabaseUsage } from '../delivery/database-usage.ts';
+import { findDatabaseUsage, isSetInDatabase, locksOut } from '../delivery/database-usage.ts';
 import type { KeyTree, SecretMetadata } from '../ports/vault.ts';
 import type { Location, StoredLocation } from '../secrets/locations.ts';
 import { readLocations } from '../secrets/locations.ts';
@@ -24,7 +24,7 @@ export function isAppliedToDatabase(
   {
     locations,
     databases,
-  }: { readonly locations: ReadonlyMap<string, StoredLocation>; readonly databases: DatabaseSide },
+  }: { readonly locations: ReadonlyMap<string, StoredLocation>; readonly databases: DatabaseUsage },
 ): boolean {
   return locations.get(name) !== 'external' && isSetInDatabase(name, databases);
 }
@@ -114,7 +114,7 @@ export async function findReplaceable(
   },
 ): Promise<Replaceable> {
   const change = { readers: context.secretSync.readersOf(path), path, properties };
-  const databases = await findDatabaseSide(context, change, context.call);
+  const databases = await findDatabaseUsage(context, change, context.call);
   const locations = knownLocations(custom, properties, location);
   const lockedOut = properties.filter((name) => locksOut(name, databases));
   const stored = readLocations(custom, properties);
@@ -139,11 +139,11 @@ export async function findReplaceable(
 export function knownLocations(
   custom: SecretMetadata['custom'],
   properties: readonly PropertyName[],
-  given: Location | undefined,
+  fallback: Location | undefined,
 ): ReadonlyMap<string, StoredLocation> {
   const stored = readLocations(custom, properties);
-  if (given === undefined) return stored;
-  return new Map([...properties.map((name): [string, StoredLocation] => [name, given]), ...stored]);
+  if (fallback === undefined) return stored;
+  return new Map([...properties.map((name): [string, StoredLocation] => [name, fallback]), ...stored]);
 }
 
 /** Replacing one half of a key pair would break the other. Throws not-rotatable. */

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
-import { provenMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
@@ -32,7 +32,7 @@ import {
 } from './kv-eligibility.ts';
 
 /** Holds the recipes for the new values, never the values themselves. */
-export const RotateState = z.strictObject({
+export const KvRotationState = z.strictObject({
   ...versionFields,
   properties: z.array(
     z.strictObject({
@@ -44,21 +44,21 @@ export const RotateState = z.strictObject({
   location: z.enum(rotationLocations).optional(),
 });
 
-export type RotateState = z.infer<typeof RotateState>;
+export type KvRotationState = z.infer<typeof KvRotationState>;
 
 /** Generates new values for keys of one path, and delivers them through External Secrets. */
 export const kvRotation = defineRotation({
   applies: () => true,
-  plan: planRotation,
+  plan: planKvRotation,
   locks: ({ path }) => [path],
   finishInBatch,
   operation: {
     kind: 'rotate',
-    state: RotateState,
+    state: KvRotationState,
     facts: versionFacts,
     check: checkPermission,
     touches: touchedByVersion,
-    provenMs,
+    timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
     steps: versionSteps({ name: 'write', run: write }, metadataOfRotation),
   },
@@ -69,20 +69,20 @@ function checkPermission({
   state,
   permissions,
   actor,
-}: Pick<StepContext<RotateState>, 'state' | 'permissions' | 'actor'>): void {
+}: Pick<StepContext<KvRotationState>, 'state' | 'permissions' | 'actor'>): void {
   const namespace = namespaceOf(state.target);
   permissions.require(actor, 'rotate', { namespace, path: state.path });
   if (state.location !== undefined) permissions.require(actor, 'policy', { namespace, path: state.path });
 }
 
 /** Generates the values. After a crash it generates new ones, because values are never journaled. */
-function write(context: StepContext<RotateState>): Promise<void> {
+function write(context: StepContext<KvRotationState>): Promise<void> {
   const { properties } = context.state;
   const values = new Map(properties.map(({ name, recipe }) => [name, generate(recipe, randomBytes)]));
   return writeVersion(context, values);
 }
 
-function metadataOfRotation(state: RotateState, custom: CustomMetadata): MetadataPatch {
+function metadataOfRotation(state: KvRotationState, custom: CustomMetadata): MetadataPatch {
   const recipes = new Map(state.properties.map(({ name, recipe }) => [name, recipe]));
   return { ...recipesPatch(custom, recipes), ...newLocationsPatch(custom, state) };
 }
@@ -90,7 +90,7 @@ function metadataOfRotation(state: RotateState, custom: CustomMetadata): Metadat
 /** Stores the requester's answer for keys whose location wasn't known. */
 function newLocationsPatch(
   custom: Readonly<Record<string, string>>,
-  { properties, location }: Pick<RotateState, 'properties' | 'location'>,
+  { properties, location }: Pick<KvRotationState, 'properties' | 'location'>,
 ): MetadataPatch {
   const all = properties.map(({ name }) => name);
   const known = readLocations(custom, all);
@@ -103,7 +103,7 @@ function newLocationsPatch(
 const planWords = { verb: 'rotate', doing: 'rotating', done: 'rotated', newFlags: '' } as const;
 
 /** Finds everything that a rotation will affect, or throws if the rotation is refused. Changes nothing. */
-async function planRotation(context: VersionContext, request: RotationRequest): Promise<RotateState> {
+async function planKvRotation(context: VersionContext, request: RotationRequest): Promise<KvRotationState> {
   const { secret, location, recipeOptions = {} } = request;
   const path = singlePath(secret, context.vault.mount);
   const plan = await planVersion(context, { ...request, path, words: planWords });
@@ -115,15 +115,15 @@ async function planRotation(context: VersionContext, request: RotationRequest): 
     findProtections(context, { target: secret.name, path, custom, properties, existing, hasFormat }),
   );
   assertNotLockedOut(secret.name, databases, existing);
-  const ours = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
-  assertRotatable({ target: secret.name, properties: ours, existing, locations });
+  const notSetInDatabase = properties.filter((name) => !isAppliedToDatabase(name, { locations, databases }));
+  assertRotatable({ target: secret.name, properties: notSetInDatabase, existing, locations });
   assertNotInKeyPair(secret.name, properties, custom);
   const readers = context.secretSync.readersOf(path);
   const arrival = {
     doing: `rotating ${secret.name}`,
     isLengthChosen: recipeOptions.length !== undefined,
   };
-  const state: RotateState = {
+  const state: KvRotationState = {
     ...plan.state,
     properties: properties.map((name) => ({
       ...chooseKey(plan.tree, name),
@@ -157,7 +157,7 @@ function recipeFor(
 }
 
 /** After a leak, deletes the old versions as soon as the new version is verified everywhere. */
-async function finishInBatch(context: StepContext<RotateState>, isLeak: boolean): Promise<BatchResult> {
+async function finishInBatch(context: StepContext<KvRotationState>, isLeak: boolean): Promise<BatchResult> {
   const { path, properties, readers, write } = context.state;
   const unverified = unverifiedResult(context.state, 'value');
   if (unverified !== undefined) return unverified;

@@ -2,7 +2,7 @@
 
 import type { Card } from '../core/card.ts';
 import type { OperationEnd } from '../engine/operation.ts';
-import { describe, stillOpen } from './batch-cards.ts';
+import { describeItem, remainingManualSteps } from './batch-cards.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
 /** The longest text that every surface can show in one card without truncating it. */
@@ -12,17 +12,20 @@ const maxReportLength = 8_000;
  * Builds the full report, to be copied into the incident record: names, versions, times and remaining tasks, but
  * never a value. It is posted as messages, because a file upload would require another Slack scope.
  */
-export function reportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
+export function leakReportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
   const { scope, rotations, since, reason } = state;
   const waiting = rotations.filter((each) => each.state === 'waiting');
-  const open = [...stillOpen(state), ...waiting.map((each) => ({ what: describe(each), next: 'not begun' }))];
+  const open = [
+    ...remainingManualSteps(state),
+    ...waiting.map((each) => ({ what: describeItem(each), next: 'not begun' })),
+  ];
   const lines = [
-    `Begun ${utc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${reason}`}`,
+    `Begun ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${reason}`}`,
     ...rotations
       .filter((each) => each.state === 'rotated')
       .map((each) => {
         const replaced = isRoleItem(each) ? 'replaced' : `replaced by v${each.version}`;
-        return `• ${describe(each)}: ${replaced}, the old ones worthless since ${utc(each.at ?? since)}`;
+        return `• ${describeItem(each)}: ${replaced}, the old ones worthless since ${formatUtc(each.at ?? since)}`;
       }),
     open.length === 0 ? 'Nothing is left to do.' : 'Left to do:',
     ...open.map(({ what, next }) => `• ${what}: ${next.replaceAll('`', '')}`),
@@ -48,6 +51,6 @@ export function reportCards(state: BatchState, { actor, requestId }: OperationEn
 }
 
 /** Formats a time in UTC, because the report may be read in several time zones. */
-function utc(time: string): string {
+function formatUtc(time: string): string {
   return `${time.slice(0, 16).replace('T', ' ')} UTC`;
 }

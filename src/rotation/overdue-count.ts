@@ -6,7 +6,7 @@ import { everyWhileLeading } from '../engine/loops.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { reminderTimeoutMs } from './reminder.ts';
 
-type CountOptions = Pick<ReminderOptions, 'survey' | 'cluster' | 'secretSync' | 'role' | 'clock' | 'log'>;
+type CountOptions = Pick<ReminderOptions, 'inventory' | 'cluster' | 'secretSync' | 'role' | 'clock' | 'log'>;
 
 /** The interval is short so that a new leader has a count soon after its election. */
 const countCheckMs = 10_000;
@@ -43,9 +43,9 @@ export class OverdueCount {
   }
 
   async #update(call: Call): Promise<void> {
-    const { survey, cluster, secretSync, clock } = this.#options;
+    const { inventory, cluster, secretSync, clock } = this.#options;
     if (!cluster.health().ready || clock.monotonic() < (this.#last?.nextAt ?? 0)) return;
-    const { overdue, checked, unreadable } = await survey.overdue(secretSync.externalSecrets(), call);
+    const { overdue, checked, unreadable } = await inventory.overdue(secretSync.externalSecrets(), call);
     const hasAnswer = checked > 0 || unreadable === 0;
     const pauseMs = Math.max(minCountPauseMs, (checked + unreadable) * countPauseMsPerPath);
     this.#last = {

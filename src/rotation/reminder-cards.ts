@@ -4,7 +4,7 @@ import type { Card } from '../core/card.ts';
 import { count } from '../core/text.ts';
 import { describeAge } from '../core/time.ts';
 import type { RotationReport } from './inventory.ts';
-import { overdueName, readerOf } from './inventory.ts';
+import { overdueName, preferredReader } from './inventory.ts';
 
 const maxRows = 40;
 
@@ -12,7 +12,7 @@ const maxRows = 40;
 export function reminderCard({ overdue, unreadable }: RotationReport, now: number): Card {
   const [worst] = overdue;
   const more = overdue.length - maxRows;
-  const name = worst === undefined ? '' : readerOf(worst);
+  const name = worst === undefined ? '' : preferredReader(worst);
   const property = worst?.property === undefined ? '' : `${worst.property} of `;
   return {
     state: 'warning',

@@ -17,7 +17,7 @@ import type { WeeklySchedule } from './reminder-slot.ts';
 import { weeklySlot } from './reminder-slot.ts';
 
 export interface ReminderOptions {
-  readonly survey: MetadataInventory;
+  readonly inventory: MetadataInventory;
   readonly cluster: Pick<Cluster, 'health'>;
   readonly secretSync: Pick<SecretSync, 'externalSecrets'>;
   readonly records: RecordStore;
@@ -76,7 +76,7 @@ async function postWeeklyList(
   slot: string,
   call: Call,
 ): Promise<void> {
-  const report = await options.survey.overdue(options.secretSync.externalSecrets(), call);
+  const report = await options.inventory.overdue(options.secretSync.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if ((report.checked === 0 && report.unreadable > 0) || options.role() !== 'leader') return;
   const reminders = options.records.of(lastReminder);

@@ -16,7 +16,7 @@ import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-cards.ts';
 import type { RotationLocation } from '../secrets/locations.ts';
 import type { RecipeOptions } from './kind-definition.ts';
-import { answerMany } from './start-batch.ts';
+import { previewOrStartBatch } from './start-batch.ts';
 import type { RotationContext } from './start-rotation.ts';
 import { startRotation } from './start-rotation.ts';
 
@@ -40,18 +40,25 @@ interface RotateContext extends RotationContext {
 
 export function rotateTarget(context: RotateContext, args: RotateArguments): Promise<Answer> {
   const { confirm: _confirm, before: _before, ...forOne } = args;
-  return /[*,]/.test(args.target) ? rotateSeveral(context, args) : rotateOne(context, forOne);
+  return /[*,]/.test(args.target) ? rotateAsBatch(context, args) : rotateOne(context, forOne);
 }
 
-async function rotateSeveral(
+async function rotateAsBatch(
   context: RequestContext,
   { target, properties, reason, location, confirm, before, ...rest }: RotateArguments,
 ): Promise<Answer> {
   const scopes = z.array(FreezeScope).max(20).safeParse(target.split(','));
   const unusable = [...properties, ...Object.keys(withoutUndefined(rest))];
   if (!scopes.success || unusable.length > 0 || (location !== undefined && location !== 'vault-only'))
-    throw notForMany(target, unusable);
-  return answerMany(context, { scopes: scopes.data, reason, location, isLeak: false, confirm, before });
+    throw invalidBatchArguments(target, unusable);
+  return previewOrStartBatch(context, {
+    scopes: scopes.data,
+    reason,
+    location,
+    isLeak: false,
+    confirm,
+    before,
+  });
 }
 
 async function rotateOne(
@@ -95,10 +102,10 @@ async function rotateOne(
 function askLocation(
   context: RotateContext,
   secret: Secret,
-  fault: ChatelaineError,
+  error: ChatelaineError,
   { properties, ...flags }: Omit<RotateArguments, 'target'>,
 ): Card {
-  const unknown = z.array(PropertyName).parse(fault.candidates ?? properties);
+  const unknown = z.array(PropertyName).parse(error.candidates ?? properties);
   const names = findSuspectedEncryptionKeys(context, singlePath(secret, context.vault.mount), unknown);
   if (names.length === 0) {
     const keys = properties.length > 0 ? properties : unknown;
@@ -109,7 +116,7 @@ function askLocation(
   return encryptionKeyQuestion({ target: secret.name, names, isMarked: false, confirmCommand });
 }
 
-function notForMany(target: string, unusable: readonly string[]): ChatelaineError {
+function invalidBatchArguments(target: string, unusable: readonly string[]): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: `rotating ${target}`,
@@ -122,8 +129,8 @@ function notForMany(target: string, unusable: readonly string[]): ChatelaineErro
   });
 }
 
-function withoutUndefined<T extends object>(given: T): { [Key in keyof T]?: NonNullable<T[Key]> } {
-  return Object.fromEntries(Object.entries(given).filter(([, value]) => value !== undefined)) as {
+function withoutUndefined<T extends object>(object: T): { [Key in keyof T]?: NonNullable<T[Key]> } {
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined)) as {
     [Key in keyof T]?: NonNullable<T[Key]>;
   };
 }

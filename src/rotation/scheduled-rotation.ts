@@ -13,15 +13,18 @@ import type { StartContext } from '../engine/start.ts';
 import { start } from '../engine/start.ts';
 import { rotateBatch } from './batch.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
-import type { Rotation } from './batch-state.ts';
+import type { ItemRotation } from './batch-state.ts';
 import { BatchState, isRoleItem, maxPaths } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
-import { readerOf } from './inventory.ts';
+import { preferredReader } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
 
-export interface AutoRotationOptions
-  extends Pick<ReminderOptions, 'survey' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'> {
+export interface ScheduledRotationOptions
+  extends Pick<
+    ReminderOptions,
+    'inventory' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'
+  > {
   readonly hours: DailyHours;
   /** Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. */
   readonly rotate: (due: readonly OverdueRotation[], by: string, night: string, call: Call) => Promise<void>;
@@ -29,7 +32,7 @@ export interface AutoRotationOptions
 }
 
 /** The date of the last night on which scheduled rotations ran. */
-export const lastNight: RecordKind<string> = {
+export const lastScheduledRun: RecordKind<string> = {
   role: 'auto-rotations',
   schema: z.string().max(10),
   replacesUnsigned: true,
@@ -39,7 +42,7 @@ export const lastNight: RecordKind<string> = {
  * Once a night, rotates the due values whose policy allows automatic rotation, in sequence. The leader claims the
  * night first. If it then dies, the remaining values stay due until the next night.
  */
-export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
+export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
   const { hours, clock, role } = options;
   const isLeader = (): boolean => role() === 'leader';
   const night = (): string | undefined => {
@@ -54,7 +57,7 @@ export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
     async work(call) {
       const tonight = night();
       if (tonight === undefined) return;
-      const due = Map.groupBy(await claimDue(options, tonight, call), ({ autoBy }) => autoBy ?? '');
+      const due = Map.groupBy(await claimDueRotations(options, tonight, call), ({ autoBy }) => autoBy ?? '');
       for (const [by, rotations] of due) {
         if (night() === undefined || !isLeader()) return;
         await options.rotate(rotations, by, tonight, call);
@@ -67,17 +70,17 @@ export function rotateWhatIsDue(options: AutoRotationOptions): Loop {
  * Claims the night and returns its rotations. Returns none if the night is already claimed, or if the cluster or
  * Vault can't be read yet.
  */
-async function claimDue(
-  { records, survey, cluster, secretSync }: AutoRotationOptions,
+async function claimDueRotations(
+  { records, inventory, cluster, secretSync }: ScheduledRotationOptions,
   night: string,
   call: Call,
 ): Promise<readonly OverdueRotation[]> {
   if (!cluster.health().ready) return [];
-  const nights = records.of(lastNight);
+  const nights = records.of(lastScheduledRun);
   const last = await nights.get(call);
   // An unreadable record may be another release's claim on this night.
   if (last?.record === night || last?.rejected?.problem === 'unreadable') return [];
-  const { overdue, checked, unreadable } = await survey.overdue(secretSync.externalSecrets(), call);
+  const { overdue, checked, unreadable } = await inventory.overdue(secretSync.externalSecrets(), call);
   // Vault is sealed or unreachable: try again later.
   if (checked === 0 && unreadable > 0) return [];
   const claimed = await nights.save(last, night, call);
@@ -85,7 +88,7 @@ async function claimDue(
 }
 
 /** Builds the initial state of the batch for a night's due rotations. */
-export function stateOfDue(
+export function scheduledBatchState(
   due: readonly ((PlannedPath & { readonly property: PropertyName }) | PlannedRole)[],
   { since, settings }: Pick<BatchState, 'since' | 'settings'>,
 ): BatchState {
@@ -94,7 +97,7 @@ export function stateOfDue(
     due.flatMap((each) => (isRoleItem(each) ? [] : [each])),
     ({ path }) => path,
   );
-  const rotations: readonly Rotation[] = [
+  const rotations: readonly ItemRotation[] = [
     ...[...byPath].map(([path, all]) => ({
       path,
       target: all[0]?.target ?? path,
@@ -123,11 +126,11 @@ export async function startDueRotations(
     role === undefined
       ? {
           path: VaultPath.parse(each.path),
-          target: readerOf(each),
+          target: preferredReader(each),
           property: PropertyName.parse(each.property),
         }
-      : { role, target: readerOf(each) },
+      : { role, target: preferredReader(each) },
   );
   const since = new Date(context.clock.now()).toISOString();
-  await start(context, rotateBatch, stateOfDue(all, { since, settings: context.settings }));
+  await start(context, rotateBatch, scheduledBatchState(all, { since, settings: context.settings }));
 }

@@ -5,15 +5,15 @@ import type { RequestContext } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import { rotateBatch } from './batch.ts';
 import { previewCard } from './batch-cards.ts';
-import type { ManyRequest } from './batch-plan.ts';
-import { planMany } from './batch-plan.ts';
+import type { BatchRequest } from './batch-plan.ts';
+import { planBatch } from './batch-plan.ts';
 
 /** Previews the batch, or runs it if the user has confirmed. */
-export async function answerMany(
+export async function previewOrStartBatch(
   context: RequestContext,
-  { confirm = false, ...request }: ManyRequest & { readonly confirm?: boolean | undefined },
+  { confirm = false, ...request }: BatchRequest & { readonly confirm?: boolean | undefined },
 ): Promise<Answer> {
-  const { state, hasUnknownLocation } = await planMany(context, request);
+  const { state, hasUnknownLocation } = await planBatch(context, request);
   if (!confirm || state.rotations.length === 0) {
     const card = previewCard({ state, hasUnknownLocation });
     // The user asked for a rotation that didn't happen, so a script must not see success.

@@ -7,14 +7,14 @@ import { nameOrCount, plural } from '../core/text.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { partitionByAction, restartedWords } from '../delivery/workload-cards.ts';
+import { describeRestarts, partitionByAction } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { StaticRoleState } from './static-role.ts';
 
 export function staticRoleCard(state: StaticRoleState, status: OperationStatus): Card {
   const { target, role, rotation } = state;
   return deliveryCard(state, status, {
-    working: working(state),
+    working: workingWording(state),
     writeSteps: [rotationStep(state)],
     newValue: 'the new password',
     noun: 'password',
@@ -26,11 +26,11 @@ export function staticRoleCard(state: StaticRoleState, status: OperationStatus):
       stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
       hasPlainSyncButton: true,
     },
-    complete: live(state),
+    complete: rotatedConclusion(state),
   });
 }
 
-function working({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
+function workingWording({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
   const acted = consumers.filter(({ by }) => by !== 'nobody');
   const restarted = partitionByAction(acted).restarted.map(formatObjectName);
   const then =
@@ -43,12 +43,12 @@ function working({ target, user, consumers }: StaticRoleState): DeliveryWording[
   };
 }
 
-function notRotated({ target, role, path, rotation }: StaticRoleState, fault: StopReason): Conclusion {
+function notRotated({ target, role, path, rotation }: StaticRoleState, error: StopReason): Conclusion {
   if (rotation.state === 'waiting') {
     return {
       state: 'failure',
       title: `The database password of ${target} was not rotated`,
-      lines: errorLines(fault),
+      lines: errorLines(error),
     };
   }
   // This is the idle role of a dual login. No app uses it, so the only concern is that the old password may still
@@ -57,19 +57,19 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, fault: St
     return {
       state: 'warning',
       title: `The old database password of ${target} may still work`,
-      lines: errorLines(fault),
+      lines: errorLines(error),
       actions: [{ label: 'End it again', command: `secret rotate ${target} ${role.name}` }],
     };
   }
   return {
     state: 'warning',
     title: `The database password of ${target} may have changed`,
-    lines: errorLines(fault),
+    lines: errorLines(error),
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
 }
 
-function live(state: StaticRoleState): Conclusion {
+function rotatedConclusion(state: StaticRoleState): Conclusion {
   const { target, user, readers } = state;
   if (readers.length === 0) {
     return {
@@ -82,7 +82,7 @@ function live(state: StaticRoleState): Conclusion {
   return {
     state: 'success',
     title: `The database password of ${target} is rotated`,
-    lines: [`Vault set it for ${user}. Live in ${names}.${restartedWords(state)}`],
+    lines: [`Vault set it for ${user}. Live in ${names}.${describeRestarts(state)}`],
   };
 }
 

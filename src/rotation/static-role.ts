@@ -10,13 +10,13 @@ import type { ResultFacts } from '../core/result.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { plural } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
-import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
+import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
 import { deliveryFacts, writeStates } from '../delivery/facts.ts';
 import { deliverySteps } from '../delivery/pipeline.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { recipientsOfCredentials } from '../delivery/recipients.ts';
-import { deliveryFields, provenMs, touchedByDelivery } from '../delivery/state.ts';
+import { deliveryFields, timeToVerifyMs, touchedByDelivery } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
@@ -50,25 +50,28 @@ export const StaticRoleState = z.strictObject({
 export type StaticRoleState = z.infer<typeof StaticRoleState>;
 
 /** Finds everything that a new password will affect, or throws if the rotation is refused. Changes nothing. */
-async function planRoleRotation(context: PlanContext, request: RotationRequest): Promise<StaticRoleState> {
+async function planStaticRoleRotation(
+  context: PlanContext,
+  request: RotationRequest,
+): Promise<StaticRoleState> {
   const { secret, mode, reason, regenerate, role = chooseRole(request) } = request;
   assertNoValueOptions(request);
   const { permissions, actor, vault, secretSync, call } = context;
   const target = secret.name;
   permissions.require(actor, 'rotate', { namespace: secret.target.namespace, role });
   const { user, lastRotation } = await vault.staticRole(role, call);
-  const turn = await findDualLoginOfIdleRole(context, role);
+  const idleLogin = await findDualLoginOfIdleRole(context, role);
   const readers = secretSync.readersOfRole(role);
   const doing = `rotating ${target}`;
   // No app uses the idle role of a dual login, so its new password changes no Secret.
-  const recipients = recipientsOfCredentials(context, turn === undefined ? readers : []);
+  const recipients = recipientsOfCredentials(context, idleLogin === undefined ? readers : []);
   const delivery = await planDelivery(context, recipients, {
     mode,
     doing,
     regenerate,
     assertAcceptable(plan) {
-      assertAllFollow({ doing: 'rotating', target }, plan, mode !== 'none');
-      assertNoneFails(target, recipients.readers);
+      assertAllGetNewPassword({ doing: 'rotating', target }, plan, mode !== 'none');
+      assertNothingFailing(target, recipients.readers);
       assertPasswordArrives(readers, doing);
     },
   });
@@ -78,8 +81,8 @@ async function planRoleRotation(context: PlanContext, request: RotationRequest):
     role,
     user,
     reason,
-    path: turn?.path,
-    inUse: turn?.active.key,
+    path: idleLogin?.path,
+    inUse: idleLogin?.active.key,
     before: lastRotation,
     rotation: { state: 'waiting' },
   };
@@ -90,8 +93,8 @@ async function planRoleRotation(context: PlanContext, request: RotationRequest):
  * password.
  */
 export const staticRoleRotation = defineRotation({
-  applies: isRoleMeant,
-  plan: planRoleRotation,
+  applies: isStaticRoleRequested,
+  plan: planStaticRoleRotation,
   locks: ({ role }) => [credentialsPath(role)],
   // The database refuses the old password, so a leak leaves nothing to delete.
   finishInBatch: async ({ state, clock }) =>
@@ -99,14 +102,14 @@ export const staticRoleRotation = defineRotation({
   operation: {
     kind: 'rotate-role',
     state: StaticRoleState,
-    facts: roleFacts,
+    facts: staticRoleFacts,
     check: ({ state, permissions, actor }) =>
       permissions.require(actor, 'rotate', {
         namespace: namespaceOf(state.target),
         role: state.role,
       }),
     touches: touchedByRole,
-    provenMs,
+    timeToVerifyMs,
     isPending: ({ rotation }) => rotation.state === 'waiting',
     steps: deliverySteps({ write: [{ name: 'rotate', run: setInDatabase }] }),
   },
@@ -117,7 +120,7 @@ export function touchedByRole(state: StaticRoleState): readonly string[] {
 }
 
 /** Long enough for a typical database restart. */
-const patienceMs = 3 * 60_000;
+const rotationTimeoutMs = 3 * 60_000;
 
 /**
  * Asks Vault to set a new password, and waits until it has. Safe to repeat: at worst, Vault sets one more password.
@@ -136,9 +139,9 @@ export async function setInDatabase(context: StepContext<StaticRoleState>): Prom
   if (setAt === undefined && state.path !== undefined)
     await recordChangingRole(context, state.path, state.role);
   while (setAt === undefined) {
-    if (tookMs() >= patienceMs) throw notSet(state);
+    if (tookMs() >= rotationTimeoutMs) throw rotationTimedOut(state);
     await requestRotation(context);
-    setAt = await waitForRotation(context, lookMs);
+    setAt = await waitForRotation(context, waitPerRequestMs);
   }
   if (state.path !== undefined) await recordChangingRole(context, state.path, undefined);
   // The rotation time goes into the restart annotation, so that a later sync can tell which password the pods have.
@@ -160,11 +163,11 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
   }
 }
 
-function notSet({ target, user, role, path }: StaticRoleState): ChatelaineError {
+function rotationTimedOut({ target, user, role, path }: StaticRoleState): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `rotating the database password of ${target}`,
-    wrong: `Vault was asked for ${describeDuration(patienceMs)}, and has set no new one`,
+    wrong: `Vault was asked for ${describeDuration(rotationTimeoutMs)}, and has set no new one`,
     state: 'The old one works until Vault, which goes on trying, has set the new one.',
     next:
       path === undefined
@@ -174,18 +177,18 @@ function notSet({ target, user, role, path }: StaticRoleState): ChatelaineError 
 }
 
 /** How long to wait after each request. Vault retries automatically a few seconds after the database is back. */
-const lookMs = 20_000;
+const waitPerRequestMs = 20_000;
 
-const pauseMs = 500;
+const pollIntervalMs = 500;
 
 /** Polls until Vault reports a rotation that happened after planning. Returns its time, or undefined on timeout. */
 async function waitForRotation(
   { vault, clock, call, state }: StepContext<StaticRoleState>,
-  milliseconds: number,
+  timeoutMs: number,
 ): Promise<string | undefined> {
-  return poll({ clock, call }, { intervalMs: pauseMs, timeoutMs: milliseconds }, async () => {
-    const ask = () => vault.staticRole(state.role, call);
-    const { lastRotation } = await retryWhileUnavailable(clock, call, ask, { timeoutMs: 60_000 });
+  return poll({ clock, call }, { intervalMs: pollIntervalMs, timeoutMs }, async () => {
+    const readRole = () => vault.staticRole(state.role, call);
+    const { lastRotation } = await retryWhileUnavailable(clock, call, readRole, { timeoutMs: 60_000 });
     return lastRotation === state.before ? undefined : lastRotation;
   });
 }
@@ -196,7 +199,7 @@ function namedRole({ secret, properties }: RotationRequest): StaticRole | undefi
 }
 
 /** If a secret has both a static role and KV keys, arguments that don't name the role are keys. */
-function isRoleMeant(request: RotationRequest): boolean {
+function isStaticRoleRequested(request: RotationRequest): boolean {
   const { secret, properties, role = namedRole(request) } = request;
   const areKeysNamed = secret.paths.length > 0 && properties.length > 0;
   return role !== undefined || (secret.staticRoles.length > 0 && !areKeysNamed);
@@ -220,7 +223,7 @@ function chooseRole(request: RotationRequest): StaticRole {
   });
 }
 
-function roleFacts(state: StaticRoleState): ResultFacts {
+function staticRoleFacts(state: StaticRoleState): ResultFacts {
   const { role, user, rotation } = state;
   const write = writeStates[rotation.state];
   return { ...deliveryFacts(state), roles: [{ ...role, type: 'static', user, write }] };

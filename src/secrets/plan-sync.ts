@@ -1,7 +1,7 @@
 /** Plans a sync from the newest values in Vault. */
 
 import { isRecoverable } from '../core/interruption.ts';
-import { findDatabaseSide, planDatabaseUsers } from '../delivery/database-usage.ts';
+import { findDatabaseUsage, planDatabaseUsers } from '../delivery/database-usage.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
@@ -124,7 +124,7 @@ async function planDatabases(
       .filter(({ isProven }) => !isProven)
       .map(async ({ path, seenBefore }) =>
         planDatabaseUsers(
-          await findDatabaseSide(context, { readers, path }, context.call),
+          await findDatabaseUsage(context, { readers, path }, context.call),
           isRestartForced,
         ).map((each) => {
           const before = seenBefore.get(databaseUserKey(each));

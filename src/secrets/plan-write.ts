@@ -5,9 +5,9 @@ import { ChatelaineError, isKnownError } from '../core/errors.ts';
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName, PropertyName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
-import { assertAllFollow, assertNoneFails } from '../delivery/database-refusals.ts';
-import type { DatabaseSide } from '../delivery/database-usage.ts';
-import { findDatabaseSide, isSetInDatabase } from '../delivery/database-usage.ts';
+import { assertAllGetNewPassword, assertNothingFailing } from '../delivery/database-refusals.ts';
+import type { DatabaseUsage } from '../delivery/database-usage.ts';
+import { findDatabaseUsage, isSetInDatabase } from '../delivery/database-usage.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import { isAffected, reasonForNoUpdates, recipientsOfKeys } from '../delivery/recipients.ts';
@@ -51,7 +51,7 @@ export interface VersionPlan {
   readonly existing: readonly PropertyName[];
   readonly tree: KeyTree;
   readonly custom: SecretMetadata['custom'];
-  readonly databases: DatabaseSide;
+  readonly databases: DatabaseUsage;
 }
 
 /**
@@ -89,17 +89,17 @@ export async function planVersion(context: VersionContext, request: VersionReque
     { target, words },
     affected.map((reader) => ({ reader, updateBlocker: reasonForNoUpdates(reader, path, properties) })),
   );
-  const databases = await findDatabaseSide(context, { readers: affected, path, properties }, context.call);
+  const databases = await findDatabaseUsage(context, { readers: affected, path, properties }, context.call);
   const delivery = await planDelivery(context, recipientsOfKeys(context, { path, properties, databases }), {
     mode,
     doing: `${words.doing} ${target}`,
     regenerate: request.regenerate,
     assertAcceptable(plan) {
       if (!properties.some((name) => isSetInDatabase(name, databases))) return;
-      assertAllFollow({ target, doing: words.doing }, plan, mode !== 'none');
+      assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
       // Only a rotation is refused for failing workloads: a first or entered value may be the fix.
       if (words.verb === 'rotate' && created.length === 0)
-        assertNoneFails(target, affected, databases.carriers.users);
+        assertNothingFailing(target, affected, databases.trusted.users);
     },
   });
   const state = {

@@ -7,9 +7,9 @@ import { say, suggest } from '../core/message.ts';
 import { VaultPath } from '../core/names.ts';
 import { poll } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
-import { noteSeenSecrets } from '../delivery/await-databases.ts';
+import { recordDatabaseBaselines } from '../delivery/await-databases.ts';
 import { recordRolloutBaselines } from '../delivery/prepare-step.ts';
-import { provenMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/state.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation, lockWithRetry } from '../engine/operation.ts';
 import { commandByHand } from './command-by-hand.ts';
@@ -38,7 +38,7 @@ export const setByHand = defineOperation({
   facts: versionFacts,
   check: checkSet,
   touches: touchedByVersion,
-  provenMs,
+  timeToVerifyMs,
   steps: versionSteps({ name: 'wait', run: wait }),
 });
 
@@ -103,7 +103,7 @@ async function awaitVersion(context: StepContext<SetByHandState>): Promise<boole
   return poll(context, { intervalMs: () => Math.max(0, Math.min(pollMs, timeLeftMs())) }, async () => {
     const baselines = {
       consumers: await recordRolloutBaselines(context),
-      databaseUsers: await noteSeenSecrets(context, 'anew').catch(keepUnlessAborted(context)),
+      databaseUsers: await recordDatabaseBaselines(context, 'all').catch(keepUnlessAborted(context)),
     };
     const version = await currentVersion(context, path);
     if (version !== undefined && version > before) return true;

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
-import { provenMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/state.ts';
 import type { Operation, Operations, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
@@ -29,7 +29,7 @@ export function setOperation(pendingValues: PendingValues): Operation {
     card: setCard,
     check: checkSet,
     touches: touchedByVersion,
-    provenMs,
+    timeToVerifyMs,
     isPending: ({ write }) => write.state === 'waiting',
     steps: versionSteps<SetState>({ name: 'write', run: (context) => write(context, pendingValues) }),
   });

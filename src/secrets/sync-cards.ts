@@ -5,11 +5,11 @@ import { formatWords, sentence } from '../core/card.ts';
 import { adviceLine } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { nextLines, syncAction } from '../delivery/advice-cards.ts';
+import { adviceLines, syncAction } from '../delivery/advice-cards.ts';
 import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { restartedWords } from '../delivery/workload-cards.ts';
+import { describeRestarts } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { SyncState } from './sync-state.ts';
 
@@ -33,7 +33,7 @@ function stopped(state: SyncState, fault: StopReason): Conclusion {
     title: `${target} was ${isPartly ? 'only partly' : 'not'} synced`,
     lines: [
       formatWords(`${sentence(fault.wrong)} ${isFrozen ? '' : fault.state}`.trim()),
-      ...(isFrozen ? nextLines(state, target, isFrozen) : [adviceLine(fault)]),
+      ...(isFrozen ? adviceLines(state, target, isFrozen) : [adviceLine(fault)]),
     ],
     actions: [syncAction(target, isFrozen)],
   };
@@ -46,7 +46,7 @@ function synced(state: SyncState): Conclusion {
     return {
       state: readers.length === 0 ? 'warning' : 'success',
       title: `${target} is up to date`,
-      lines: [`${has}${restartedWords(state)}`],
+      lines: [`${has}${describeRestarts(state)}`],
     };
   }
   const names = nameOrCount(unknown, 'workload');

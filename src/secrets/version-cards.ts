@@ -5,12 +5,12 @@ import { sentence } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { canSync, nextLines, syncAction } from '../delivery/advice-cards.ts';
+import { adviceLines, canSync, syncAction } from '../delivery/advice-cards.ts';
 import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { partitionByAction, restartedWords } from '../delivery/workload-cards.ts';
+import { describeRestarts, partitionByAction } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import type { VersionState } from './version-state.ts';
 import { describeProperties, describeSubject } from './version-state.ts';
@@ -127,7 +127,7 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
       lines: [
         `${versionName(state)} is in Vault, then the work stopped. ${sentence(fault.wrong)}`,
         ...unknownWriterLines(state, words),
-        ...nextLines(state, state.target, isFrozen),
+        ...adviceLines(state, state.target, isFrozen),
       ],
       actions: [...(canSync(state) ? [syncAction(state.target, isFrozen)] : []), status],
     };
@@ -168,7 +168,7 @@ function deliveredCard(state: VersionState, words: VersionWords): Conclusion {
   const delivered =
     readers.length === 0
       ? `${version} is in Vault. Nothing in this cluster reads it through External Secrets.`
-      : `${databaseWords(state)}Live as ${version} in ${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')}.${restartedWords(state)}`;
+      : `${databaseWords(state)}Live as ${version} in ${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')}.${describeRestarts(state)}`;
   return {
     state: unknown.length === 0 ? 'success' : 'warning',
     title:

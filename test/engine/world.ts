@@ -22,7 +22,7 @@ import type { CardChange, OperationSurface, StoredRequest } from '../../src/port
 import type { Vault } from '../../src/ports/vault.ts';
 import type { RolloutBaseline, Workloads } from '../../src/ports/workloads.ts';
 import { rotationOperations } from '../../src/rotation/kinds.ts';
-import type { RotateState } from '../../src/rotation/kv.ts';
+import type { KvRotationState } from '../../src/rotation/kv.ts';
 import { sync } from '../../src/secrets/sync.ts';
 import { FakeCertificates } from '../support/fake-certificates.ts';
 import { clusterPorts } from '../support/fake-cluster.ts';
@@ -256,7 +256,7 @@ export class Replica {
 const media = 'media' as Namespace;
 
 /** A rotation of media/jellyfin with two readers, one workload of the bot's and one of Reloader's. */
-export function rotateState(): RotateState {
+export function rotateState(): KvRotationState {
   const name = (text: string): ResourceName => text as ResourceName;
   return {
     target: 'media/jellyfin',
@@ -312,7 +312,7 @@ export function rotateState(): RotateState {
 export function startRotation(
   replica: Replica,
   id = 'request1',
-  change: Partial<RotateState> = {},
+  change: Partial<KvRotationState> = {},
 ): Promise<Card | undefined> {
   return replica.operations.start({
     id,

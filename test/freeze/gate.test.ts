@@ -7,7 +7,7 @@ import type { Namespace, ResourceName } from '../../src/core/names.ts';
 import type { Freeze } from '../../src/freeze/state.ts';
 import { Freezes } from '../../src/freeze/store.ts';
 import { everything, FreezeScope } from '../../src/permissions/freeze-scope.ts';
-import type { RotateState } from '../../src/rotation/kv.ts';
+import type { KvRotationState } from '../../src/rotation/kv.ts';
 import {
   fault,
   leaveJournal,
@@ -161,7 +161,7 @@ describe('a freeze in the middle of a step', () => {
   /** Freezes at the first call that begins with a word, and returns how many of them were made in all. */
   async function madeOf(
     word: string,
-    change: Partial<RotateState>,
+    change: Partial<KvRotationState>,
   ): Promise<readonly [number, Card | undefined]> {
     const world = new World();
     const a = replica(world, 'a', {

@@ -71,7 +71,7 @@ test('in quiet hours a sealed Vault is told, and what can wait comes when they e
       weekly: { day: 'monday', hour: 9, zone: 'UTC' },
       awaitingValues: async () => new Set(),
       missingProperties: async () => [],
-      survey: new MetadataInventory({ vault, clock, records }),
+      inventory: new MetadataInventory({ vault, clock, records }),
       snapshots: { snapshots, pollMs: 1_000, rules: { maxAgeMs: 24 * 3_600_000, graceMs: 0 } },
       pollMs: 1_000,
       calmMs: 300_000,

@@ -128,7 +128,7 @@ export async function startWatchWorld(options: WatchWorldOptions = {}): Promise<
           weekly: { day: 'monday', hour: 9, zone: 'UTC' },
           awaitingValues: async () => new Set(['media/merged']),
           missingProperties: async () => ['api-key', 'token'],
-          survey: new MetadataInventory({
+          inventory: new MetadataInventory({
             vault: adapter.vault,
             clock: systemClock,
             records: recordsIn(reached),

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
-import { stateOfDue } from '../../src/rotation/scheduled-rotation.ts';
+import { scheduledBatchState } from '../../src/rotation/scheduled-rotation.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import type { House } from '../support/house.ts';
 import { admin, canary, openHouse, shownText } from '../support/house.ts';
@@ -11,7 +11,7 @@ function runSchedule({ operations }: House) {
   const property = PropertyName.parse('token');
   const due = paths.map((target) => ({ target, path: VaultPath.parse(target), property }));
   const settings = { rotationsPerDay: 5, pauseSeconds: 0, syncSeconds: 5, rolloutSeconds: 5 };
-  const state = stateOfDue(due, { since: new Date().toISOString(), settings });
+  const state = scheduledBatchState(due, { since: new Date().toISOString(), settings });
   const request = { actor: admin, requestId: 'ab12cd34', replyTo: { surface: 'test' }, locks: [] };
   return operations.start({ ...request, id: 'ab12cd34', kind: 'rotate-many', state });
 }

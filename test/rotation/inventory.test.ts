@@ -14,7 +14,7 @@ const yearAgo = (): number => Date.now() - 365 * 24 * 3_600_000;
 
 const records = recordsIn(new FakeLeases());
 
-describe('a survey of rotations', () => {
+describe('the metadata inventory', () => {
   test('of a thousand paths reads a few in parallel, and each once a minute', async () => {
     const vault = new FakeVault(yearAgo);
     const secrets = Array.from({ length: 1_200 }, (_, index) => {
@@ -33,15 +33,15 @@ describe('a survey of rotations', () => {
         return vault.metadata(...given);
       },
     };
-    const survey = new MetadataInventory({ vault: slow, clock: systemClock, records });
-    const found = await survey.overdue(secrets, call);
+    const inventory = new MetadataInventory({ vault: slow, clock: systemClock, records });
+    const found = await inventory.overdue(secrets, call);
     expect(found).toMatchObject({ checked: 1_200, unreadable: 0 });
     expect(found.overdue).toHaveLength(12);
     expect(most).toBeLessThanOrEqual(8);
-    await survey.overdue(secrets, call);
+    await inventory.overdue(secrets, call);
     expect(asked).toBe(1_200);
-    survey.forget(VaultPath.parse(found.overdue[0]!.path));
-    await survey.overdue(secrets, call);
+    inventory.forget(VaultPath.parse(found.overdue[0]!.path));
+    await inventory.overdue(secrets, call);
     expect(asked).toBe(1_201);
   });
 
@@ -56,10 +56,10 @@ describe('a survey of rotations', () => {
       write('media/a');
       write('media/b');
     }
-    const survey = new MetadataInventory({ vault, clock: systemClock, records });
+    const inventory = new MetadataInventory({ vault, clock: systemClock, records });
     const secrets = ['a', 'b'].map((each) => externalSecret(`media/${each}`, [`media/${each}#key`]));
     const newest = async (of = secrets): Promise<readonly string[]> =>
-      (await survey.latest(of, call)).versions.map(({ path, version }) => `${path} v${version}`);
+      (await inventory.latest(of, call)).versions.map(({ path, version }) => `${path} v${version}`);
     const before = await newest();
     expect(before).toHaveLength(10);
     expect(before.slice(0, 3)).toEqual(['media/b v9', 'media/a v9', 'media/b v8']);
@@ -116,10 +116,10 @@ describe('a survey of rotations', () => {
     vault.put('media/a', { key: 'x' }, { 'chatelaine-every': '*=10d' });
     let now = Date.parse('2026-11-10T00:00:00Z');
     const clock: Clock = { ...systemClock, now: () => now };
-    const survey = new MetadataInventory({ vault, clock, records });
+    const inventory = new MetadataInventory({ vault, clock, records });
     const secrets = [externalSecret('media/a', ['media/a#key'])];
-    expect((await survey.overdue(secrets, call)).overdue).toEqual([]);
+    expect((await inventory.overdue(secrets, call)).overdue).toEqual([]);
     now = Date.parse('2026-11-12T00:00:00Z');
-    expect((await survey.overdue(secrets, call)).overdue).toHaveLength(1);
+    expect((await inventory.overdue(secrets, call)).overdue).toHaveLength(1);
   });
 });

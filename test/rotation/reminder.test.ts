@@ -44,7 +44,7 @@ function openWeek(custom: Record<string, string> = { 'chatelaine-every': '*=30d'
   const checks = { count: 0 };
   const start = (role: 'leader' | 'follower' = 'leader'): Promise<void> =>
     remindOfOverdueRotations({
-      survey: new MetadataInventory({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
+      inventory: new MetadataInventory({ vault, clock, records: recordsIn(abortable(leases), { clock }) }),
       cluster,
       secretSync: cluster,
       records: recordsIn(abortable(leases), { clock }),

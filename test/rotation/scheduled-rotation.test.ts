@@ -3,8 +3,8 @@ import type { Clock } from '../../src/core/clock.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { PropertyName, RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
-import { MetadataInventory, readerOf } from '../../src/rotation/inventory.ts';
-import { rotateWhatIsDue, stateOfDue } from '../../src/rotation/scheduled-rotation.ts';
+import { MetadataInventory, preferredReader } from '../../src/rotation/inventory.ts';
+import { runScheduledRotations, scheduledBatchState } from '../../src/rotation/scheduled-rotation.ts';
 import { until } from '../engine/world.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
 import { admin, openHouse, shownText } from '../support/house.ts';
@@ -31,8 +31,8 @@ test('what is due is rotated once, at night, one after the other', async () => {
   const rotated: string[] = [];
   let checks = 0;
   const start = (): Promise<void> =>
-    rotateWhatIsDue({
-      survey: new MetadataInventory({
+    runScheduledRotations({
+      inventory: new MetadataInventory({
         vault: house.vault,
         clock,
         records: recordsIn(house.leases, { clock }),
@@ -43,7 +43,7 @@ test('what is due is rotated once, at night, one after the other', async () => {
       hours: { from: 2, to: 5, zone: 'UTC' },
       rotate: async (due, by, night) => {
         rotated.push(
-          ...due.map((each) => `${night} ${each.property} of ${readerOf(each)} for ${by}`).toSorted(),
+          ...due.map((each) => `${night} ${each.property} of ${preferredReader(each)} for ${by}`).toSorted(),
         );
       },
       role: () => {
@@ -91,7 +91,7 @@ test('what is due is rotated as if its person had asked, a password in a databas
   await house.operations.start({
     id: 'ab12cd34',
     kind: 'rotate-many',
-    state: stateOfDue(due, { since: new Date().toISOString(), settings }),
+    state: scheduledBatchState(due, { since: new Date().toISOString(), settings }),
     actor: admin,
     requestId: 'ab12cd34',
     replyTo: { surface: 'slack', channel: 'C0PLATFORM' },
@@ -122,13 +122,13 @@ test('an unreadable role policy is reported and kept, and affects no other role'
   ])
     expect(shownText(await house.ask(`secret ${line}`))).toContain(lease.name);
   expect(house.leases.stored.get(lease.name)).toEqual(lease);
-  const survey = new MetadataInventory({
+  const inventory = new MetadataInventory({
     vault: house.vault,
     clock: systemClock,
     records: recordsIn(house.leases),
   });
   const call = { signal: new AbortController().signal, requestId: 'test' };
-  expect(await survey.overdue(house.cluster.externalSecrets(), call)).toMatchObject({
+  expect(await inventory.overdue(house.cluster.externalSecrets(), call)).toMatchObject({
     overdue: [{ property: 'mealie' }],
     unreadable: 1,
   });

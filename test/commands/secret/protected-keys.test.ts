@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import { SecretValue } from '../../../src/core/secret-value.ts';
-import { stateOfDue } from '../../../src/rotation/scheduled-rotation.ts';
+import { scheduledBatchState } from '../../../src/rotation/scheduled-rotation.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import type { House } from '../../support/house.ts';
 import { admin, canary, openHouse } from '../../support/house.ts';
@@ -61,7 +61,7 @@ describe.each<[string, string, Record<string, string>, string]>([
       property: PropertyName.parse(key),
     };
     const settings = { rotationsPerDay: 5, pauseSeconds: 0, syncSeconds: 5, rolloutSeconds: 5 };
-    const state = stateOfDue([due], { since: new Date().toISOString(), settings });
+    const state = scheduledBatchState([due], { since: new Date().toISOString(), settings });
     const start = { id: 'night', kind: 'rotate-many', state, actor: admin, requestId: 'night', locks: [] };
     const card = await house.operations.start({ ...start, replyTo: { channel: 'C0ALERTS' } });
     expect(card && wordsOf(card)).toContain(reason);

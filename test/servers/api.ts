@@ -1,9 +1,11 @@
+/** A minimal HTTP client for the Kubernetes API server. */
+
 import { setTimeout as wait } from 'node:timers/promises';
 import { Agent, request } from 'undici';
 
 export interface Answer {
   readonly status: number;
-  /** Parsed JSON, else the text. */
+  /** Parsed JSON, or the raw text if it isn't JSON. */
   readonly body: any;
 }
 
@@ -16,15 +18,15 @@ const contentTypes: Record<PatchType, string> = {
   apply: 'application/apply-patch+yaml',
 };
 
-/** Bare HTTP calls to an API server: what is sent is what the test says, and every status is an answer. */
+/** Sends exactly what the test specifies. `call` and `patch` return error statuses instead of throwing. */
 export interface Api {
   call(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<Answer>;
   patch(type: PatchType, path: string, body: unknown): Promise<Answer>;
-  /** The answer's body. Throws, with what the server said, when the status is not 2xx. */
+  /** Returns the response body. Throws with the server's message if the status is not 2xx. */
   need(method: string, path: string, body?: unknown): Promise<Answer['body']>;
   /**
-   * Passes on each object of a collection, and each later version of it, one at a time. Starts over when the watch ends or
-   * `onObject` throws. Returns a function that ends it.
+   * Calls `onObject` for each object in a collection and for each later change, one at a time. Restarts the watch
+   * when it ends or `onObject` throws. Returns a function that stops it.
    */
   watch(path: string, onObject: (object: Answer['body']) => Promise<void> | void): () => Promise<void>;
   close(): Promise<void>;
@@ -83,7 +85,7 @@ export function openApi({ url, ca, token }: { url: string; ca: string; token: st
   };
 }
 
-/** The events of a watch: a line of JSON each. */
+/** Parses a watch stream, which has one JSON event per line. */
 export async function* watchEvents(
   body: AsyncIterable<Buffer>,
 ): AsyncGenerator<{ readonly type: string; readonly object: Answer['body'] }> {

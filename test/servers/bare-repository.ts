@@ -1,25 +1,27 @@
+/** Creates and changes bare Git repositories with the git CLI. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** What a commit changes: a file's text, or null where it goes. */
+/** The new text of each changed file, or null to delete the file. */
 export type Changes = Readonly<Record<string, string | null>>;
 
 export interface BareRepository {
   readonly folder: string;
-  /** Commits onto a branch, which it makes where there is none; answers the commit's SHA. */
+  /** Commits to a branch, creating the branch if needed. Returns the commit's SHA. */
   commit(branch: string, message: string, changes: Changes): Promise<string>;
   /** The commit that a branch, tag or SHA names. */
   resolve(revision: string): Promise<string>;
   read(revision: string, path: string): Promise<string>;
 }
 
-/** Makes a bare repository, the branch `main` its HEAD. */
+/** Creates a bare repository whose HEAD is the branch `main`. */
 export async function makeBareRepository(folder: string): Promise<BareRepository> {
   await git(['init', '--quiet', '--bare', '--initial-branch=main', folder]);
   return openBareRepository(folder);
 }
 
-/** One that is there already, such as a forge's own. */
+/** Opens an existing bare repository, such as one that Gitea manages. */
 export function openBareRepository(folder: string): BareRepository {
   const here = (...args: readonly string[]): readonly string[] => ['--git-dir', folder, ...args];
   const resolve = async (revision: string): Promise<string> =>
@@ -47,7 +49,7 @@ interface Commit {
   readonly changes: Changes;
 }
 
-/** The commit as `git fast-import` reads it: one process, and no work tree. */
+/** Formats the commit for `git fast-import`, which needs only one process and no work tree. */
 function stream({ ref, message, parent, changes }: Commit): string {
   const data = (text: string): string => `data ${Buffer.byteLength(text)}\n${text}\n`;
   const files = Object.entries(changes).map(([path, text]) =>
@@ -57,7 +59,7 @@ function stream({ ref, message, parent, changes }: Commit): string {
   return `commit ${ref}\ncommitter Test <test@example.org> now\n${data(message)}${from}${files.join('')}\n`;
 }
 
-/** Runs git with nobody's own configuration. Throws with what it said. */
+/** Runs git without user or system configuration. On failure, throws with git's error output. */
 export async function git(
   args: readonly string[],
   input = '',
@@ -76,7 +78,7 @@ export async function git(
   const err: Buffer[] = [];
   child.stdout.on('data', (chunk: Buffer) => out.push(chunk));
   child.stderr.on('data', (chunk: Buffer) => err.push(chunk));
-  // One that ends early reads no further; what it says on the way out is what counts.
+  // Writing fails if git exits early. Ignore that, because git's own error output is more useful.
   child.stdin.on('error', () => undefined);
   child.stdin.end(input);
   const [code] = await once(child, 'close');

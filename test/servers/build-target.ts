@@ -1,3 +1,5 @@
+/** Builds a real server from its published Go module. */
+
 import { mkdir, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
@@ -20,11 +22,12 @@ async function build(target: Target, draft: string): Promise<void> {
   await rm(run.log, { force: true });
   for (const file of sourcesOf(target)) await copyWritable(file, join(source, basename(file)));
   const module = await download(target.module, run);
-  // Without upstream's sums the build stops at modules that the checksum database doesn't serve.
+  // Without upstream's go.sum, the build fails on modules that the checksum database doesn't serve.
   await copyWritable(join(module, 'go.sum'), join(source, 'go.sum'));
   for (const program of target.programs) {
     const out = join(draft, 'bin', program.name);
-    // -mod=mod fills in go.mod. Not `go mod tidy`: that also loads tests of dependencies, not all served.
+    // -mod=mod completes go.mod. `go mod tidy` would also load the dependencies' test dependencies, and some are
+    // unavailable.
     await go(['build', '-mod=mod', '-buildvcs=false', ...flagsOf(target), '-o', out, program.package], run);
   }
   for (const { from, to } of target.files) await copyWritable(join(module, from), join(draft, to));
@@ -32,7 +35,7 @@ async function build(target: Target, draft: string): Promise<void> {
 }
 
 function flagsOf({ ldflags, tags }: Target): readonly string[] {
-  // The linker strips what debuggers need, so the compiler needn't write it.
+  // The linker strips debug information, so the compiler needn't generate it.
   return ['-gcflags=all=-dwarf=false', '-ldflags', ldflags, ...(tags === undefined ? [] : ['-tags', tags])];
 }
 
@@ -46,8 +49,8 @@ async function download({ path, version, sum }: Module, run: GoRun): Promise<str
 }
 
 /**
- * Copies a file or a folder. Those of Go's module cache are read-only, and a plain copy would be as well:
- * Go has to add to go.sum, and a cache that its owner can't remove is a nuisance.
+ * Copies a file or directory without its permissions. Files in Go's module cache are read-only, but Go has to add to
+ * go.sum, and users must be able to delete the cache.
  */
 async function copyWritable(from: string, to: string): Promise<void> {
   if (!(await stat(from)).isDirectory()) return writeFile(to, await readFile(from));

@@ -10,14 +10,14 @@ import { requireGo } from './go.ts';
 import { type Found, find, onPath, whyNot } from './locate.ts';
 import { type Target, targets } from './targets.ts';
 
-/** One build leaves a core idle while it links; three want more memory than a small machine has. */
+/** A single build leaves a core idle while it links. Three builds need more memory than a small machine has. */
 const atOnce = 2;
 
 async function foundOf(target: Target): Promise<readonly (Found | undefined)[]> {
   return Promise.all(target.programs.map((program) => find(target, program)));
 }
 
-/** The programs that are not this project's own build, one line each: whoever reads a failure must know. */
+/** Prints each program that comes from the environment or the PATH, since that matters when diagnosing a failure. */
 function tellForeign(target: Target, found: readonly (Found | undefined)[]): void {
   for (const [index, program] of target.programs.entries()) {
     const each = found[index];
@@ -45,7 +45,10 @@ async function build(target: Target): Promise<void> {
   console.log(`${target.name} ${target.version}: built in ${minutes()} min`);
 }
 
-/** Whether the programs are all there. Files come with the module, so a target with files is also built. */
+/**
+ * Whether the target's programs and files are all available. The files come from the Go module, so missing files also
+ * require a build.
+ */
 function isComplete(target: Target, found: readonly (Found | undefined)[]): boolean {
   // The conda-forge programs have their files compiled in.
   if (isInstalled(target)) return true;
@@ -78,7 +81,7 @@ async function installAll(wanted: readonly Target[]): Promise<void> {
   }
 }
 
-/** What has to be built and can be, in the order of the list. */
+/** The targets that need building and can be built on this machine, in list order. */
 async function findMissing(wanted: readonly Target[]): Promise<readonly Target[]> {
   const missing: Target[] = [];
   for (const target of wanted) {
@@ -94,7 +97,7 @@ async function findMissing(wanted: readonly Target[]): Promise<readonly Target[]
   return missing;
 }
 
-/** Builds all, a few at once. One that fails doesn't keep the others from being finished. */
+/** Builds all targets, a few at a time. A failed build doesn't stop the others. */
 async function buildAll(missing: readonly Target[]): Promise<void> {
   await requireGo();
   const minutes = missing.reduce((sum, target) => sum + target.minutes, 0);

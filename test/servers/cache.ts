@@ -1,3 +1,5 @@
+/** Manages the cache directory that holds the real servers. */
+
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
@@ -6,17 +8,17 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Target } from './targets.ts';
 
-/** Longer than the slowest build on a small machine: past it the lock's owner is stuck, not slow. */
+/** Longer than the slowest build on a small machine. After this time, the lock's owner is considered stuck. */
 const lockDeadlineMs = 60 * 60_000;
 const lockPollMs = 500;
 
-/** The folder of the cache, shared by every clone of this user. */
+/** The cache directory. All of a user's clones share it, so a second clone builds nothing. */
 export function cacheRoot(env: NodeJS.ProcessEnv = process.env): string {
-  // Shared by the user's clones, so a second clone builds nothing. An empty variable counts as unset.
+  // An empty variable counts as unset.
   return join(env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'chatelaine', 'servers');
 }
 
-/** What a target is built from, in this folder: its go.mod, and where a program is ours also its source. */
+/** The local files that a target is built from: its go.mod, and its Go source if the program is our own. */
 export function sourcesOf({ name, goModOf: other = name }: Target): readonly string[] {
   const folder = join(import.meta.dirname, other);
   return readdirSync(folder)
@@ -24,7 +26,7 @@ export function sourcesOf({ name, goModOf: other = name }: Target): readonly str
     .map((file) => join(folder, file));
 }
 
-/** Where a target's programs are kept once built: a folder whose name changes with whatever is built. */
+/** The directory of a target's built programs. Its name changes whenever the build inputs change. */
 export function cacheFolder(target: Target): string {
   const hash = createHash('sha256');
   for (const source of sourcesOf(target)) hash.update(readFileSync(source));
@@ -35,7 +37,7 @@ export function cacheFolder(target: Target): string {
   return join(cacheRoot(), `${target.name}-${target.version}-${hash.digest('hex').slice(0, 12)}`);
 }
 
-/** Whether a target was built. The folder appears in one rename, so it is either whole or not there. */
+/** Whether a target was built. The directory is created by an atomic rename, so it is never incomplete. */
 export function isBuilt(target: Target): boolean {
   return existsSync(cacheFolder(target));
 }
@@ -68,15 +70,15 @@ async function removeDrafts(folder: string): Promise<void> {
 }
 
 /**
- * Runs `work` while holding the lock file. Waits for another process that holds it; a lock whose owner is
- * gone is taken over. Throws when the other does not finish within an hour.
+ * Runs `work` while holding the lock file. Waits if another process holds the lock, and takes it over if that process
+ * has died. Throws after waiting for an hour.
  */
 export async function withLock(path: string, work: () => Promise<void>): Promise<void> {
   await mkdir(cacheRoot(), { recursive: true });
   const deadline = Date.now() + lockDeadlineMs;
   while (!(await tryLock(path))) {
     if (!ownerLives(await readOwner(path))) {
-      // Two waiters may both take it over: both then build, and the loser's rename is dropped. No harm.
+      // Two waiters may both take over the lock. That is harmless: both build, and the second rename is dropped.
       await rm(path, { force: true });
     } else if (Date.now() > deadline) {
       throw new Error(`waiting for another build: its lock ${path} is an hour old; remove it if none runs`);
@@ -110,7 +112,7 @@ async function readOwner(path: string): Promise<number | undefined> {
 }
 
 function ownerLives(pid: number | undefined): boolean {
-  // Just created, its number not yet written: alive.
+  // The owner has just created the file and hasn't written its PID yet.
   if (pid === undefined) return true;
   try {
     process.kill(pid, 0);

@@ -1,3 +1,5 @@
+/** Runs the real cert-manager controller. */
+
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { freePort } from '../../playground/free-port.ts';
@@ -11,7 +13,7 @@ import { until } from './until.ts';
 const namespace = 'cert-manager';
 const kinds = ['certificaterequests', 'certificates', 'challenges', 'clusterissuers', 'issuers', 'orders'];
 
-/** Starts cert-manager's controller with its CRDs, and without its webhook; answers when it serves. */
+/** Starts the controller with its CRDs, but without its webhook. Resolves when it serves metrics. */
 export async function startCertManager(processes: Processes, plane: ControlPlane, api: Api): Promise<void> {
   await Promise.all([
     applyManifests(api, [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } }]),

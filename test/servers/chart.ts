@@ -1,3 +1,5 @@
+/** Renders the Helm chart with the real Helm CLI. */
+
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -15,14 +17,14 @@ export interface Release {
   readonly values: unknown;
 }
 
-/** What Helm would install, as one text. Throws what Helm says of values that it refuses. */
+/** Returns the manifests that Helm would install. Throws Helm's error if it rejects the values. */
 export async function renderChart({ name, namespace, values }: Release, folder = chart): Promise<string> {
   const text = await runHelm(['template', name, folder, '--namespace', namespace], values);
   // Helm 4 keeps the blank lines at the end of each document, and Helm 3 drops them.
   return text.replace(/\s+(?=\n---\n|\n$)/g, '');
 }
 
-/** Runs helm with the values at its standard input, and answers what it printed. */
+/** Runs helm with the values on standard input, and returns its output. */
 export async function runHelm(args: readonly string[], values: unknown): Promise<string> {
   const program = await programPath('helm');
   const work = promisify(execFile)(program, [...args, '--values', '-'], { maxBuffer: 2 ** 24 });
@@ -30,7 +32,7 @@ export async function runHelm(args: readonly string[], values: unknown): Promise
   return (await work).stdout;
 }
 
-/** The values that the sample for Flux has. */
+/** The values of the sample HelmRelease. */
 export async function sampleValues(): Promise<unknown> {
   const [release] = await readManifests(join(manifests, 'flux', 'app', 'helmrelease.yaml'));
   return z.looseObject({ spec: z.looseObject({ values: z.unknown() }) }).parse(release).spec.values;

@@ -1,3 +1,5 @@
+/** Runs the real CloudNativePG against a local PostgreSQL server. */
+
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Api } from './api.ts';
@@ -8,15 +10,18 @@ import { type Postgres, startPostgres } from './postgres.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
 
-/** A PostgreSQL that CloudNativePG takes for the primary of the Cluster `home/postgres`, to which a test adds roles. */
+/**
+ * A PostgreSQL server that CloudNativePG treats as the primary of the Cluster `home/postgres`. Tests add roles to
+ * that Cluster.
+ */
 export interface Databases {
   readonly postgres: Postgres;
   /** The path of that Cluster on the API server. */
   readonly cluster: string;
-  /** CloudNativePG's operator. While it is away nobody notices that a password's Secret has changed. */
+  /** The CloudNativePG operator. While it is stopped, changes to a password's Secret go unnoticed. */
   readonly operator: {
     stop(): Promise<void>;
-    /** Answers at once: when it works again shows in the Cluster's status. */
+    /** Resolves immediately. The Cluster's status shows when the operator is working again. */
     start(): Promise<void>;
   };
 }
@@ -24,7 +29,7 @@ export interface Databases {
 const namespace = 'home';
 const name = 'postgres';
 
-/** Starts PostgreSQL, and CloudNativePG with its CRDs and one Cluster; answers when that has its primary. */
+/** Starts PostgreSQL, and CloudNativePG with its CRDs and one Cluster. Resolves when the Cluster has a primary. */
 export async function startDatabases(
   processes: Processes,
   plane: ControlPlane,

@@ -1,3 +1,5 @@
+/** Assembles a test cluster from real servers. */
+
 import { join } from 'node:path';
 import { CoreV1Api, type KubeConfig } from '@kubernetes/client-node';
 import { z } from 'zod';
@@ -23,36 +25,36 @@ export interface Account {
   readonly name: string;
 }
 
-/** The account that the bot runs under, as manifests/ makes it. */
+/** The bot's ServiceAccount, as defined in manifests/. */
 export const bot: Account = { namespace: 'chatelaine', name: 'chatelaine' };
 
-/** Real servers on loopback, holding what manifests/ says that a cluster has. */
+/** Real servers on loopback, with the objects from manifests/ applied. */
 export interface RealCluster {
-  /** For what the test needs to see or prepare; the bot never gets it. */
+  /** Admin credentials for the test's setup and assertions. The bot never gets them. */
   readonly admin: KubeConfig;
-  /** The same right, as bare HTTP calls. */
+  /** An HTTP client with the same admin credentials. */
   readonly adminApi: Api;
   readonly url: string;
   /** The API server's certificate, PEM. */
   readonly ca: string;
   readonly vault: Vault;
-  /** A folder that goes when the cluster stops; every server's log is in it. */
+  /** A temporary directory with every server's log. It is removed when the cluster stops. */
   readonly folder: string;
-  /** A token of an account, by TokenRequest; for the API server itself where no audience is named. */
+  /** Requests an account's token with TokenRequest. The default audience is the API server. */
   tokenOf(account: Account, audience?: string): Promise<string>;
-  /** A client configuration with such a token. */
+  /** A client configuration with the account's token. */
   kubeConfigOf(account: Account): Promise<KubeConfig>;
-  /** Bare HTTP calls under an account. */
+  /** An HTTP client with the account's token. */
   apiOf(account: Account): Promise<Api>;
   /** Kills all servers and removes the folder. Safe to repeat. */
   stop(): Promise<void>;
 }
 
-/** What a test needs beside the servers that every cluster has. */
+/** The servers that a test needs in addition to those that every cluster has. */
 export interface ClusterOptions {
   /**
-   * OpenBao in memory unless told; `raft`: three replicas of it; `hashicorp`: HashiCorp Vault in memory; or one that is
-   * there already, and outlives the cluster.
+   * `dev` (default): OpenBao in memory. `raft`: three OpenBao nodes. `hashicorp`: HashiCorp Vault in memory. A test
+   * can also pass a running Vault, which then outlives the cluster.
    */
   readonly vault?: 'dev' | 'raft' | 'hashicorp' | Vault;
   readonly flux?: boolean;
@@ -60,16 +62,16 @@ export interface ClusterOptions {
   /** PostgreSQL, and CloudNativePG, which sets the passwords of its roles. */
   readonly databases?: boolean;
   readonly gitea?: boolean;
-  /** `false`: a cluster that has never heard of Chatelaine. Vault's own login and the store are there all the same. */
+  /** `false` leaves Chatelaine's manifests out. Vault's Kubernetes login and the store are still set up. */
   readonly chatelaine?: false;
   /**
-   * How soon External Secrets looks by itself at a store again: `10s` unless told, so that one which failed because Vault
-   * was not ready comes back soon. Its own default is `5m`.
+   * How often External Secrets revalidates a store. Default: `10s`, so that a store that failed while Vault was
+   * starting recovers quickly. The operator's own default is `5m`.
    */
   readonly storeRequeue?: string;
 }
 
-/** The cluster, and a handle of each server that was asked for. */
+/** The cluster, with a handle for each requested server. */
 export type ClusterWith<O extends ClusterOptions> = RealCluster &
   (O extends { vault: 'raft' } ? { readonly vault: RaftVault } : unknown) &
   (O extends { flux: true } ? { readonly flux: Flux } : unknown) &
@@ -77,9 +79,9 @@ export type ClusterWith<O extends ClusterOptions> = RealCluster &
   (O extends { gitea: true } ? { readonly gitea: Gitea } : unknown);
 
 /**
- * Starts etcd, kube-apiserver, kube-controller-manager, a Vault and External Secrets, and what else is asked
- * for, and applies manifests/. Nothing of it outlives this process. Throws, with the end of the log of the
- * server at fault, when one doesn't come up; all others are stopped then.
+ * Starts etcd, kube-apiserver, kube-controller-manager, Vault, External Secrets and the requested extra servers, then
+ * applies manifests/. No server outlives this process. If a server fails to start, this stops all others and throws
+ * with the end of that server's log.
  */
 export async function startCluster(): Promise<RealCluster>;
 export async function startCluster<const O extends ClusterOptions>(options: O): Promise<ClusterWith<O>>;
@@ -104,7 +106,7 @@ async function start(
   options: ClusterOptions,
   onStop: Closing,
 ): Promise<Omit<RealCluster, 'stop'>> {
-  // Gitea needs nothing of the others, so it comes up beside them.
+  // Gitea doesn't depend on the other servers, so it starts in parallel.
   const forge = options.gitea ? startGitea(processes) : undefined;
   const [plane, vault, gitea] = await Promise.all([
     startControlPlane(processes),
@@ -133,7 +135,8 @@ async function start(
     options.flux ? startFlux(processes, plane, adminApi) : undefined,
     options.databases ? startDatabases(processes, plane, adminApi) : undefined,
     options.certManager ? startCertManager(processes, plane, adminApi) : undefined,
-    // One that is there before Vault knows its login isn't ready, and is looked at again only after seconds.
+    // Apply the store last. If it exists before Vault's login is set up, it fails and is only revalidated seconds
+    // later.
     setUp(join(manifests, 'vault', 'setup.sh'), vault, plane, reviewerToken).then(() =>
       applyManifests(
         adminApi,
@@ -181,7 +184,7 @@ function isStore({ kind }: Manifest): boolean {
   return kind === 'ClusterSecretStore';
 }
 
-/** The one thing about the manifests that differs here: where Vault is. */
+/** Sets the store's Vault URL, the only change that the tests make to the manifests. */
 function withAddress(object: Manifest, server: string): Manifest {
   const copy = structuredClone(object);
   const { spec } = Store.parse(copy);

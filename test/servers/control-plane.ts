@@ -1,3 +1,5 @@
+/** Runs a real Kubernetes control plane. */
+
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -9,20 +11,20 @@ import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
 
-/** A Kubernetes API server with its store and the controllers that rollouts need. No kubelet, no nodes. */
+/** A Kubernetes API server with etcd and the controllers that rollouts need. There are no kubelets or nodes. */
 export interface ControlPlane {
   readonly url: string;
-  /** The certificate that it serves with, PEM. */
+  /** The API server's certificate, in PEM. */
   readonly ca: string;
-  /** The same as a file, for programs that take a path. */
+  /** The same certificate as a file, for programs that take a path. */
   readonly caFile: string;
   readonly admin: KubeConfig;
   readonly adminToken: string;
-  /** The administrator's configuration as a file. */
+  /** The path of the admin's kubeconfig file. */
   readonly adminFile: string;
 }
 
-/** Starts etcd, kube-apiserver and kube-controller-manager; answers when the API server is ready. */
+/** Starts etcd, kube-apiserver and kube-controller-manager. Resolves when the API server is ready. */
 export async function startControlPlane(processes: Processes): Promise<ControlPlane> {
   const [client, peer, secure] = [await freePort(), await freePort(), await freePort()];
   const store = await startEtcd(processes, client, peer);
@@ -67,7 +69,7 @@ async function startEtcd(processes: Processes, client: number, peer: number): Pr
       `--initial-cluster=default=${peerUrl}`,
       // Tests read the client URL from the JSON log, which is not the default in etcd 3.4.
       '--logger=zap',
-      // Nothing of it outlives the test: waiting for the disk buys nothing.
+      // The data is discarded after the test, so there is no need to wait for the disk.
       '--unsafe-no-fsync=true',
     ],
   });
@@ -78,7 +80,10 @@ interface ApiServer {
   readonly store: string;
   readonly port: number;
   readonly adminToken: string;
-  /** Its certificate, and the key to it. Those that it makes itself are RSA, and slow to make and to sign with. */
+  /**
+   * The serving certificate and its key. The API server would otherwise generate RSA keys, which are slow to create
+   * and to sign with.
+   */
   readonly caFile: string;
   readonly key: string;
 }
@@ -103,7 +108,7 @@ async function startApiServer(
     program: await programPath('kube-apiserver'),
     args: [
       `--etcd-servers=${store}`,
-      // Tests look through every state that there ever was: those of ten minutes ago would be gone.
+      // Tests inspect every past state of an object, and compaction would drop those from ten minutes ago.
       '--etcd-compaction-interval=0',
       `--tls-cert-file=${caFile}`,
       `--tls-private-key-file=${file('apiserver.key')}`,
@@ -112,14 +117,14 @@ async function startApiServer(
       `--secure-port=${port}`,
       '--service-cluster-ip-range=10.0.0.0/24',
       '--authorization-mode=RBAC',
-      // It waits for a root CA ConfigMap in each namespace, which no controller here writes.
+      // This plugin waits for a root CA ConfigMap in each namespace, which no controller here writes.
       '--disable-admission-plugins=ServiceAccount',
       '--service-account-issuer=https://kubernetes.default.svc',
       `--service-account-key-file=${file('sa.pub')}`,
       `--service-account-signing-key-file=${file('sa.key')}`,
       `--token-auth-file=${file('tokens.csv')}`,
       '--endpoint-reconciler-type=none',
-      // Its bookkeeping costs every request, and no client here has to be held back.
+      // This feature adds overhead to every request, and no test client needs throttling.
       '--enable-priority-and-fairness=false',
     ],
   });
@@ -157,7 +162,7 @@ async function startControllerManager(processes: Processes, kubeconfig: string):
       `--controllers=${controllers.join(',')}`,
       '--leader-elect=false',
       '--kube-api-qps=200',
-      // Nobody asks it anything.
+      // Nothing connects to the controller manager.
       '--secure-port=0',
     ],
   });

@@ -1,3 +1,5 @@
+/** Sets up a repository directory for the real Flux to apply. */
+
 import type { Answer, Api } from './api.ts';
 import { until } from './until.ts';
 
@@ -5,36 +7,36 @@ type Body = Answer['body'];
 
 export interface NewFolder {
   readonly namespace: string;
-  /** Of the Kustomization. */
+  /** The Kustomization's name. */
   readonly name: string;
-  /** The GitRepository's name; `cluster` unless told. */
+  /** The GitRepository's name. Default: `cluster`. */
   readonly source?: string;
-  /** What the GitRepository's spec says; its branch is `main`. */
+  /** The GitRepository's URL. Its branch is `main`. */
   readonly url: string;
-  /** The folder of the repository. */
+  /** The directory within the repository. */
   readonly path: string;
-  /** What the Kustomization's spec has beside the usual, or in its place. */
+  /** Fields to add to, or override in, the Kustomization's spec. */
   readonly spec?: object;
 }
 
-/** A folder that Flux applies: a GitRepository and one Kustomization, and how a test asks them and looks at them. */
+/** A GitRepository and one Kustomization, with methods to reconcile and inspect them. */
 export interface FluxFolder {
-  /** Where the API server has each. */
+  /** The API paths of the two objects. */
   readonly source: string;
   readonly kustomization: string;
-  /** One of the two, or another object; the Kustomization unless told. */
+  /** Reads the object at an API path. Default: the Kustomization. */
   read(path?: string): Promise<Body>;
-  /** Waits until it holds; answers what was seen then. */
+  /** Waits until `holds` is true for the object, and returns the object. */
   seen(what: string, holds: (object: Body) => boolean, path?: string): Promise<Body>;
-  /** Waits until this commit is applied, and all is Ready. */
+  /** Waits until the Kustomization has applied this commit and is Ready. */
   applied(commit: string): Promise<Body>;
-  /** Asks one of them as `flux reconcile` does, and waits until that is handled. */
+  /** Requests a reconciliation as `flux reconcile` does, and waits until it is handled. */
   ask(path: string): Promise<Body>;
-  /** Asks the source, then the Kustomization. */
+  /** Reconciles the source, then the Kustomization. */
   reconcile(): Promise<void>;
 }
 
-/** Makes both objects; Flux looks at neither again by itself within a test's time. */
+/** Creates both objects, with intervals so long that Flux never reconciles them again on its own during a test. */
 export async function applyFolder(api: Api, wanted: NewFolder): Promise<FluxFolder> {
   const { namespace, name, source = 'cluster', url, path, spec } = wanted;
   const folder = openFolder(api, { namespace, name, source });
@@ -105,7 +107,7 @@ function openFolder(
   };
 }
 
-/** The condition Ready of an object of any kind; undefined where it has none. */
+/** The Ready condition of an object of any kind, or undefined if it has none. */
 export function readyOf({ status }: Body): Body {
   return status?.conditions?.find(({ type }: Body) => type === 'Ready');
 }

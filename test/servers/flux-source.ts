@@ -1,3 +1,5 @@
+/** Simulates Flux's source-controller. */
+
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -33,17 +35,17 @@ const GitRepository = z.looseObject({
 });
 type GitRepository = z.infer<typeof GitRepository>;
 
-/** What stands in for Flux's source-controller, one of whose modules isn't published. */
+/** The real source-controller can't be built, because one of its Go modules isn't published. */
 export interface FluxSource {
-  /** Says which bare repository on disk a GitRepository's URL means. */
+  /** Maps a GitRepository URL to a bare repository on disk. */
   serve(url: string, bareRepository: string): void;
   close(): Promise<void>;
 }
 
 /**
- * Looks at each GitRepository once, then again whenever a reconcile is requested by annotation; never by its
- * interval, so that a test decides when. Packs the tree of its branch as source-controller does, serves the
- * archive, and writes the status that kustomize-controller waits for.
+ * Reconciles each GitRepository once, and again whenever an annotation requests it. The interval is ignored, so that
+ * tests control the timing. Like source-controller, it archives the branch's tree, serves the archive, and writes the
+ * status that kustomize-controller waits for.
  */
 export async function startFluxSource(api: Api): Promise<FluxSource> {
   const repositories = new Map<string, string>();
@@ -87,7 +89,7 @@ export async function startFluxSource(api: Api): Promise<FluxSource> {
   }
 
   const stopWatching = api.watch(`${group}/gitrepositories`, async ({ metadata: { namespace, name } }) => {
-    // As it is now: events may have piled up.
+    // Read the current object, because queued events may be stale.
     const path = `${group}/namespaces/${namespace}/gitrepositories/${name}`;
     const source = GitRepository.parse(await api.need('GET', path));
     if (isDue(source)) await reconcile(source);
@@ -128,7 +130,7 @@ function condition(observedGeneration: number, of: Readonly<Record<string, strin
   return { ...of, observedGeneration, lastTransitionTime: now() };
 }
 
-/** As Kubernetes writes times: without fractions. */
+/** Kubernetes timestamps have no fractional seconds. */
 function now(): string {
   return new Date().toISOString().replace(/\.\d+Z$/, 'Z');
 }

@@ -1,3 +1,5 @@
+/** Runs Flux's real kustomize-controller. */
+
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { freePort } from '../../playground/free-port.ts';
@@ -15,13 +17,13 @@ const namespace = 'flux-system';
 /** kustomize-controller watches every kind of source, and doesn't start if one is missing. */
 const sources = ['gitrepositories', 'ocirepositories', 'buckets', 'externalartifacts'] as const;
 
-/** Flux's kustomize-controller, and in the place of its source-controller a small stand-in. */
+/** The real kustomize-controller, with a simulated source-controller. */
 export interface Flux {
   readonly namespace: string;
   readonly source: FluxSource;
 }
 
-/** Starts kustomize-controller with the CRDs that it needs; answers when it is ready. */
+/** Starts kustomize-controller with the CRDs that it needs. Resolves when it is ready. */
 export async function startFlux(processes: Processes, plane: ControlPlane, api: Api): Promise<Flux> {
   const files = [join(filesOf('flux'), 'kustomizations.yaml'), ...sources.map(crdFile)];
   await Promise.all([
@@ -38,7 +40,7 @@ export async function startFlux(processes: Processes, plane: ControlPlane, api: 
       `--health-addr=127.0.0.1:${health}`,
       '--enable-leader-election=false',
       '--watch-all-namespaces=true',
-      // For Kustomizations that name no key of their own, as homelabs have it.
+      // The default key for Kustomizations that don't name one, as is common in homelabs.
       '--sops-age-secret=sops-age',
     ],
   });

@@ -1,3 +1,5 @@
+/** Runs a real Gitea server. */
+
 import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdir, rm, writeFile } from 'node:fs/promises';
@@ -14,40 +16,40 @@ import { until } from './until.ts';
 
 const run = promisify(execFile);
 
-/** An account of the forge, and calls under its token. */
+/** A Gitea account, with API calls that use its token. */
 export interface ForgeAccount {
   readonly name: string;
   readonly token: string;
-  /** Calls its API, `repos/…`: every status is an answer. */
+  /** Calls an API path such as `repos/…`. Returns error statuses instead of throwing. */
   call(method: string, path: string, body?: unknown): Promise<Answer>;
-  /** The answer's body. Throws, with what the forge said, when the status is not 2xx. */
+  /** Returns the response body. Throws with Gitea's message if the status is not 2xx. */
   need(method: string, path: string, body?: unknown): Promise<Answer['body']>;
 }
 
-/** A repository on the forge. */
+/** A repository in Gitea. */
 export interface ForgeRepository {
   /** `owner/name`. */
   readonly path: string;
-  /** As people clone it, and as a GitRepository names it. */
+  /** The clone URL, which a GitRepository also uses. */
   readonly url: string;
-  /** The bare repository that the forge itself keeps on disk. */
+  /** Gitea's own bare repository on disk. */
   readonly folder: string;
 }
 
-/** A Gitea with three accounts, and those that join. */
+/** A Gitea server that starts with three accounts. */
 export interface Gitea {
   readonly address: string;
   /** Owns the repositories. */
   readonly admin: ForgeAccount;
-  /** The bot's own account: no right anywhere until a test gives it one. */
+  /** The bot's account. It has no permissions until a test grants them. */
   readonly bot: ForgeAccount;
-  /** A second person: likewise. */
+  /** A second person's account, also without permissions. */
   readonly reviewer: ForgeAccount;
-  /** Makes another account: likewise. */
+  /** Creates another account without permissions. */
   join(name: string): Promise<ForgeAccount>;
-  /** Another token of an account, with these scopes only, such as `read:repository`. */
+  /** Creates another token for an account, limited to these scopes, such as `read:repository`. */
   narrow(account: ForgeAccount, scopes: readonly string[]): Promise<ForgeAccount>;
-  /** Makes a private repository of the administrator's with all that a bare one holds. */
+  /** Creates a private repository owned by the admin, and mirrors a bare repository into it. */
   push(name: string, bareRepository: string): Promise<ForgeRepository>;
 }
 
@@ -56,7 +58,7 @@ interface Person {
   readonly password: string;
 }
 
-/** Starts Gitea with SQLite; answers when the accounts are there. */
+/** Starts Gitea with SQLite. Resolves when the accounts exist. */
 export async function startGitea(processes: Processes): Promise<Gitea> {
   const port = await freePort();
   const address = `http://127.0.0.1:${port}`;
@@ -104,12 +106,12 @@ export async function startGitea(processes: Processes): Promise<Gitea> {
         '',
         withToken(admin.token),
       );
-      // It takes note of a push some moments after it took it; until then it calls the repository empty.
+      // Gitea processes a push asynchronously, and reports the repository as empty until then.
       const isNoted = async (): Promise<boolean> =>
         (await admin.need('GET', `repos/${path}`)).empty === false;
       await until(isNoted, { what: `${path} to be more than empty`, check: server.check });
       const kept = join(folder, 'repositories', `${path}.git`);
-      // Starting itself for each ref, only to keep people off refs/pull, is a third of the time of a push.
+      // This hook starts Gitea for each ref only to protect refs/pull, and accounts for a third of a push's time.
       await rm(join(kept, 'hooks', 'update.d', 'gitea'));
       return { path, url, folder: kept };
     },
@@ -193,7 +195,10 @@ function caller(address: string, authorization: string): ForgeAccount['call'] {
   };
 }
 
-/** An environment in which git speaks for an account: not in the URL or an argument, where the process list shows it. */
+/**
+ * Environment variables that authenticate git with a token. A token in the URL or an argument would show in the
+ * process list.
+ */
 export function withToken(token: string): Record<string, string> {
   return {
     GIT_CONFIG_COUNT: '1',

@@ -1,8 +1,10 @@
+/** Runs the Go toolchain. */
+
 import { spawn } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 
-/** What a person without Go should do. Thrown as the message of an error that the builder prints. */
+/** The error message for a machine without Go. */
 const install = [
   'Building the real servers needs Go, and no `go` was found.',
   'Install Go 1.26 or newer (https://go.dev/doc/install; on Debian also the package golang-go where it is',
@@ -11,25 +13,25 @@ const install = [
 
 const compiler = 'go';
 
-/** For Go's compiler and for programs in Go: they collect garbage less often, which trades memory for time. */
+/** Makes the Go compiler and Go programs collect garbage less often, which trades memory for speed. */
 export const lazyCollector = { GOGC: '400' };
 
 export interface GoRun {
   readonly folder: string;
-  /** Everything that Go says goes here: downloads and compiler messages are many lines. */
+  /** The file for Go's error output, since downloads and compiler messages produce many lines. */
   readonly log: string;
-  /** Whether C may be compiled in. */
+  /** Whether to enable cgo. */
   readonly cgo: boolean;
 }
 
-/** Runs `go` and answers what it printed to standard output. Throws with the end of the log when it fails. */
+/** Runs `go` and returns its standard output. On failure, throws with the end of the log. */
 export async function go(args: readonly string[], { folder, log, cgo }: GoRun): Promise<string> {
   const sink = createWriteStream(log, { flags: 'a' });
   try {
     const { code, output } = await new Promise<{ code: number | null; output: string }>((resolve, reject) => {
       const child = spawn(compiler, args, {
         cwd: folder,
-        // The consumer module stands alone: a go.work above it, or C libraries at hand, must change nothing.
+        // Isolate the build: a go.work in a parent directory, or installed C libraries, must not affect it.
         env: { ...lazyCollector, ...process.env, CGO_ENABLED: cgo ? '1' : '0', GOWORK: 'off' },
         stdio: ['ignore', 'pipe', 'pipe'],
       });
@@ -49,7 +51,7 @@ export async function go(args: readonly string[], { folder, log, cgo }: GoRun): 
   );
 }
 
-/** Throws, in words that say what to install, when there is no Go. */
+/** Throws with installation instructions if Go is missing. */
 export async function requireGo(): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     const child = spawn(compiler, ['version'], { stdio: 'ignore' });

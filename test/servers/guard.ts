@@ -1,15 +1,17 @@
+/** Cleans up child processes after the test process ends. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-/** Ends processes and removes a folder when this process has ended, however it did: killed as well. */
+/** Kills the watched processes and removes a directory when this process ends, even if it is killed. */
 export interface Guard {
   /** Watches a process until it has ended. */
   watch(child: ChildProcess): void;
-  /** Ends what is still watched, removes the folder, and resolves when that is done. Safe to repeat. */
+  /** Kills the processes that are still watched and removes the directory. Resolves when done. Safe to repeat. */
   close(): Promise<void>;
 }
 
-// A number with a minus in front is a process that ended: its number may soon belong to somebody else.
+// A PID with a leading minus has exited. It must be forgotten, because the system may reuse it for another process.
 const script = `
 running=
 while read -r line; do
@@ -25,16 +27,17 @@ rm -rf -- "$1"
 `;
 
 /**
- * Starts one: a few lines of shell that read process numbers from a pipe which only we hold, and which the system closes
- * when we die.
+ * Starts a guard: a small shell script that reads PIDs from a pipe. Only this process holds the pipe, so the system
+ * closes it when this process dies.
  */
 export function openGuard(folder: string): Guard {
-  // Detached: an interrupt typed at the terminal goes to our group, and the guard must outlive us.
+  // Detached, because Ctrl-C goes to the whole process group and the guard must outlive this process.
   const guard = spawn('sh', ['-c', script, 'guard', folder], {
     detached: true,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-  // Nothing here keeps us alive: a test that forgets to stop what it started still ends, and the guard acts.
+  // The guard must not keep this process alive. A test that forgets to stop its servers still exits, and the guard
+  // then cleans up.
   guard.unref();
   const tell = (line: string): void => {
     if (guard.stdin.writable) guard.stdin.write(`${line}\n`);

@@ -1,9 +1,10 @@
+/** Simulates the kubelets of a test cluster. */
+
 import type { Answer, Api } from './api.ts';
 
 /**
- * Stands in for the kubelets: there are no nodes here, so no pod would ever be ready and no rollout would
- * ever end. Every pod of the given namespaces is said to run and be ready as soon as it is seen.
- * Answers a function that ends it.
+ * Marks every pod in the given namespaces as running and ready as soon as it appears. The test cluster has no nodes,
+ * so rollouts would otherwise never finish. Returns a function that stops the simulation.
  */
 export function startKubelet(admin: Api, namespaces: readonly string[]): () => Promise<void> {
   return admin.watch('/api/v1/pods', async (pod) => {

@@ -1,3 +1,5 @@
+/** Locates the programs and files of the real servers. */
+
 import { execFile } from 'node:child_process';
 import { appendFileSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
@@ -9,19 +11,19 @@ import { type Program, type Target, targets } from './targets.ts';
 
 const run = promisify(execFile);
 
-/** Names a file that every program used is noted in, a line each: the summary of a test run is made of it. */
+/** This variable names a file that lists each program used, one per line, for the test run's summary. */
 export const usedVariable = 'CHATELAINE_TEST_USED';
 
-/** A program that was found, and where, for the line that says which one is used. */
+/** A program's path and origin. */
 export interface Found {
   readonly path: string;
   readonly by: 'environment' | 'conda' | 'cache' | 'path';
 }
 
 /**
- * Finds a program: the one that the environment names, else the one from conda-forge, else the Go build, else
- * a supported version on the PATH. Answers undefined when it has to be built.
- * Throws when the environment names something that can't be run, rather than use another one silently.
+ * Finds a program, trying in order: its environment variable, conda-forge, the Go build, and a supported version on
+ * the PATH. Returns undefined if it has to be built. Throws if the variable names a file that isn't executable,
+ * rather than silently using another program.
  */
 export async function find(target: Target, program: Program): Promise<Found | undefined> {
   const named = process.env[program.variable];
@@ -50,13 +52,13 @@ export async function programPath(name: string): Promise<string> {
   return found.path;
 }
 
-/** Notes what the run uses, for its summary: the name of a program that a target builds, or a whole line about another. */
+/** Adds an entry to the run's summary: the name of a target's program, or a full description of any other program. */
 export function noteUse(what: string): void {
   const used = process.env[usedVariable];
   if (used) appendFileSync(used, `${what}\n`);
 }
 
-/** The folder with a target's files, such as its CRDs: the one that the environment names, else the cache's. */
+/** The directory with a target's files, such as its CRDs. The environment variable takes precedence over the cache. */
 export function filesOf(name: string): string {
   return namedFiles(name) ?? cacheFolder(targetNamed(name));
 }
@@ -74,8 +76,8 @@ function targetNamed(name: string): Target {
 }
 
 /**
- * Why a server can't be had here, or false. For `context.skip`: the reason stands in the summary. One that
- * merely isn't built yet is no reason to skip: starting it fails, and says what to do.
+ * Returns the reason why a server is unavailable on this machine, or false. `context.skip` shows the reason in the
+ * summary. A server that just hasn't been built is not skipped: starting it fails with instructions.
  */
 export async function whyNot(name: string): Promise<string | false> {
   const target = targetNamed(name);

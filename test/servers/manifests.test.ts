@@ -1,3 +1,5 @@
+/** Checks the permissions and sample configuration in manifests/. */
+
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';

@@ -1,3 +1,5 @@
+/** Loads manifests into a test cluster. */
+
 import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parse, parseAllDocuments } from 'yaml';
@@ -5,7 +7,7 @@ import { z } from 'zod';
 import type { Api } from './api.ts';
 import { until } from './until.ts';
 
-/** The part of kustomize that our manifests use. Another field is refused, not ignored. */
+/** The subset of kustomize that our manifests use. Any other field is rejected, not ignored. */
 const Kustomization = z.strictObject({
   apiVersion: z.literal('kustomize.config.k8s.io/v1beta1'),
   kind: z.literal('Kustomization'),
@@ -51,9 +53,9 @@ export function parseManifests(text: string): readonly Manifest[] {
 }
 
 /**
- * Applies objects as Flux does, by server-side apply; namespaces first, the rest side by side.
- * Sent as they were read: client-node's typed models drop fields that they don't know, such as
- * `x-kubernetes-preserve-unknown-fields` of a CRD.
+ * Applies objects with server-side apply, as Flux does: namespaces first, then the rest in parallel. The objects are
+ * sent unchanged, because client-node's typed models drop unknown fields, such as a CRD's
+ * `x-kubernetes-preserve-unknown-fields`.
  */
 export async function applyManifests(api: Api, objects: readonly Manifest[]): Promise<void> {
   const pathOf = pathFinder(api);
@@ -69,7 +71,7 @@ export async function applyManifests(api: Api, objects: readonly Manifest[]): Pr
   await Promise.all(objects.filter((object) => !isNamespace(object)).map(apply));
 }
 
-/** Applies the CRDs of a file, its text changed first where that is needed, and waits until their kinds are served. */
+/** Applies the CRDs in a file, after passing its text through `change`, and waits until their kinds are served. */
 export async function applyCrds(
   api: Api,
   path: string,
@@ -91,10 +93,13 @@ export async function applyCrds(
   await Promise.all(groups.map((of) => until(() => areServed(of), { what: `all kinds of ${of}` })));
 }
 
-/** Of each file: they are long, and every cluster has them. */
+/** Caches the parsed CRDs by file, because they are large and every cluster needs them. */
 const crdsOf = new Map<string, Promise<readonly Crd[]>>();
 
-/** Without versions that are there for nobody: they are half of it, and the API server works through all it is given. */
+/**
+ * Drops versions that are neither served nor stored. They make up half of the text, and the API server would process
+ * them all.
+ */
 async function readCrds(path: string, change: (text: string) => string): Promise<readonly Crd[]> {
   const crds = parseManifests(change(await readFile(path, 'utf8'))).map((crd) => Crd.parse(crd));
   return crds.map((crd) => {
@@ -103,7 +108,7 @@ async function readCrds(path: string, change: (text: string) => string): Promise
   });
 }
 
-/** Answers the path of an object, asking the server once for each group what its kinds are called in paths. */
+/** Returns a function that finds an object's API path. It runs discovery once per API group. */
 function pathFinder(api: Api): (object: Manifest) => Promise<string> {
   const groups = new Map<string, Promise<z.infer<typeof ResourceList>>>();
   return async ({ apiVersion, kind, metadata }) => {

@@ -1,3 +1,5 @@
+/** Runs the real External Secrets Operator. */
+
 import { fetch } from 'undici';
 import { freePort } from '../../playground/free-port.ts';
 import type { ControlPlane } from './control-plane.ts';
@@ -6,8 +8,8 @@ import type { Processes } from './processes.ts';
 import { until } from './until.ts';
 
 /**
- * Starts the External Secrets Operator against a control plane that has its CRDs. `storeRequeue`: how soon it looks by itself
- * at a store again, which is `5m` by default of its own.
+ * Starts the operator against a control plane that already has its CRDs. `storeRequeue` sets how often it revalidates
+ * a store; the operator's own default is `5m`.
  */
 export async function startOperator(
   processes: Processes,

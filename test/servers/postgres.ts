@@ -1,3 +1,5 @@
+/** Runs a real PostgreSQL server. */
+
 import { execFile } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
 import { chmod, chown, mkdir, writeFile } from 'node:fs/promises';
@@ -11,7 +13,7 @@ import { until } from './until.ts';
 
 const run = promisify(execFile);
 
-/** A PostgreSQL server. Over TCP it asks for a password, so that a login proves one. */
+/** TCP connections require a password, so a successful login verifies the password. */
 export interface Postgres {
   /** `host:port`, on loopback. */
   readonly address: string;
@@ -20,32 +22,32 @@ export interface Postgres {
   readonly socket: string;
   /** The folder of its programs, `pg_isready` among them. */
   readonly programs: string;
-  /** Runs a statement as the superuser, and answers its rows. */
+  /** Runs a statement as the superuser, and returns its rows. */
   sql(statement: string): Promise<readonly Record<string, unknown>[]>;
-  /** Logs in over TCP. Throws where that says nothing about the password, because the server is down or hangs. */
+  /** Tries to log in over TCP. Throws if the result is inconclusive, because the server is down or hangs. */
   canLogIn(user: string, password: string): Promise<boolean>;
-  /** Ends it at once, as a lost node does: what was committed stays. */
+  /** Stops the server abruptly, as if its node had failed. Committed data survives. */
   stop(): Promise<void>;
-  /** Starts it again on its old data and port; answers when it takes connections. */
+  /** Restarts the server with the same data and port. Resolves when it accepts connections. */
   start(): Promise<void>;
-  /** Has it hang: who logs in, or changes a role, waits until `resume`. */
+  /** Blocks logins and role changes until `resume` is called. */
   pause(): Promise<void>;
   resume(): Promise<void>;
 }
 
-/** PostgreSQL refuses to run as root, which the tests may do: in a container, for example. */
+/** PostgreSQL refuses to run as root, but the tests may run as root, for example in a container. */
 const nobody = process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : undefined;
 
-/** Nothing of it outlives the test: what keeps data safe and large tables fast buys nothing. */
+/** The data is small and discarded after the test, so durability and large buffers are not needed. */
 const thrifty = ['--fsync=off', '--full-page-writes=off', '--autovacuum=off', '--shared-buffers=16MB'];
 
-/** Starts PostgreSQL with nothing in it; answers when it takes connections. */
+/** Starts an empty PostgreSQL server. Resolves when it accepts connections. */
 export async function startPostgres(processes: Processes): Promise<Postgres> {
   const programs = findPrograms();
   if (programs === undefined) throw new Error(`starting PostgreSQL: ${whyNoPostgres()}`);
   const { stdout: version } = await run(join(programs, 'postgres'), ['--version']);
   noteUse(`${version.trim()}, as installed`);
-  // Its own folder is below the one of all servers, which by default only we may pass through.
+  // PostgreSQL's directory is inside the servers' shared directory, which by default only its owner can enter.
   if (nobody) await chmod(processes.folder, 0o711);
   const folder = join(processes.folder, 'postgres');
   await mkdir(folder, { mode: 0o700 });
@@ -62,7 +64,7 @@ export async function startPostgres(processes: Processes): Promise<Postgres> {
       program: join(programs, 'postgres'),
       args: ['-D', data, '-k', folder, '-h', '127.0.0.1', '-p', String(port), ...thrifty],
       ...(nobody && { user: nobody }),
-      // It then ends its own processes, and leaves no shared memory behind.
+      // On SIGQUIT, PostgreSQL stops its child processes and leaves no shared memory behind.
       stopSignal: 'SIGQUIT',
     });
     await until(() => sql('select'), { what: 'PostgreSQL to take connections', check: server.check });
@@ -79,7 +81,8 @@ export async function startPostgres(processes: Processes): Promise<Postgres> {
     stop: async () => server?.stop(),
     start,
     async pause() {
-      // Its processes could be stopped by a signal, but a run that is killed then would leave them so for ever.
+      // Use a table lock instead of SIGSTOP: if the test run were killed, stopped processes would stay stopped
+      // forever.
       lock = await connect(asSuperuser);
       await lock.query('begin');
       await lock.query('lock table pg_authid in access exclusive mode');
@@ -91,7 +94,7 @@ export async function startPostgres(processes: Processes): Promise<Postgres> {
   };
 }
 
-/** Makes the files of a server, and answers their folder. */
+/** Creates the data directory, and returns its path. */
 async function initialise(folder: string, programs: string): Promise<string> {
   const data = join(folder, 'data');
   const options = ['--username=postgres', '--auth=trust', '--encoding=UTF8', '--locale=C', '--no-sync'];
@@ -101,7 +104,7 @@ async function initialise(folder: string, programs: string): Promise<string> {
   return data;
 }
 
-/** Why PostgreSQL can't be had here, or false. */
+/** Returns the reason why PostgreSQL is unavailable on this machine, or false. */
 export function whyNoPostgres(): string | false {
   return findPrograms() === undefined && 'PostgreSQL is not installed: see test/servers/README.md';
 }
@@ -127,7 +130,7 @@ interface Login {
 
 async function connect(login: Login): Promise<Client> {
   const client = new Client({ ...login, connectionTimeoutMillis: 20_000 });
-  // A server that ends tells its clients, who would end the test with an unhandled error.
+  // A server that shuts down sends its clients an error, which would otherwise be unhandled and fail the test.
   client.on('error', () => undefined);
   await client.connect();
   return client;

@@ -1,3 +1,5 @@
+/** Tests that server processes are cleaned up, and that their failures are reported. */
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -17,7 +19,7 @@ const isAlive = (pid: number): boolean => {
   }
 };
 
-/** Programs that start something, say its number and its folder, and then wait for ever. */
+/** Scripts that start a process, print its PID and directory, and then wait forever. */
 const owners = {
   'a server': `
     import { openProcesses } from '${join(import.meta.dirname, 'processes.ts')}';

@@ -1,3 +1,5 @@
+/** Manages the server processes of a test run. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, existsSync, openSync, readFileSync } from 'node:fs';
@@ -10,11 +12,11 @@ import { openGuard } from './guard.ts';
 /** One running server. */
 export interface Running {
   readonly name: string;
-  /** Its standard output and standard error. */
+  /** The file with the server's standard output and standard error. */
   readonly log: string;
-  /** Throws, with the end of its log, when it has ended by itself. */
+  /** Throws with the end of the log if the server has exited. */
   check(): void;
-  /** Kills it, and answers when it is gone. */
+  /** Kills the server, and resolves when it has exited. */
   stop(): Promise<void>;
 }
 
@@ -23,15 +25,15 @@ export interface Start {
   readonly program: string;
   readonly args: readonly string[];
   readonly env?: Record<string, string>;
-  /** The account that it runs under, where it isn't ours. */
+  /** The account to run as. Default: the current user. */
   readonly user?: { readonly uid: number; readonly gid: number };
-  /** `SIGKILL` unless told. */
+  /** Default: `SIGKILL`. */
   readonly stopSignal?: NodeJS.Signals;
 }
 
 /**
- * The servers of one test run and their folder. None outlives this process, however it ends. All are killed outright,
- * because nothing that they hold is to be kept.
+ * The servers of one test run and their directory. No server outlives this process, however it ends. Servers are
+ * killed without a graceful shutdown, because their data is discarded.
  */
 export interface Processes {
   readonly folder: string;
@@ -65,15 +67,15 @@ export async function openProcesses(): Promise<Processes> {
 }
 
 function spawnServer({ name, program, args, env, user }: Start, folder: string): ChildProcess {
-  // Appended to: a server that is started again goes on in its log.
+  // Append, so that a restarted server continues its log.
   const log = openSync(join(folder, `${name}.log`), 'a');
   try {
     return spawn(program, args, {
       ...user,
       cwd: folder,
       detached: true,
-      // Not our environment: a VAULT_ADDR or KUBECONFIG of the person's own must not reach a test server.
-      // Nor a shared TMPDIR: a kustomize-controller that starts removes the folders in which others work.
+      // Don't inherit the environment: a developer's VAULT_ADDR or KUBECONFIG must not reach a test server. Don't
+      // share TMPDIR either: on startup, kustomize-controller removes the working directories of other instances.
       env: { PATH: process.env['PATH'] ?? '', HOME: folder, TMPDIR: folder, ...lazyCollector, ...env },
       stdio: ['ignore', log, log],
     });
@@ -108,7 +110,7 @@ function watch({ name, program, stopSignal = 'SIGKILL' }: Start, child: ChildPro
 }
 
 function tailOf(log: string): string {
-  // Gone with the folder, once all was stopped.
+  // The log is removed with the directory once all servers are stopped.
   if (!existsSync(log)) return '(the log is gone)';
   return readFileSync(log, 'utf8').trimEnd().split('\n').slice(-12).join('\n');
 }

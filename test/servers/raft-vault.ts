@@ -1,3 +1,5 @@
+/** Runs a real three-node OpenBao cluster with Raft storage. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fetch } from 'undici';
@@ -10,40 +12,42 @@ import { until } from './until.ts';
 import type { Vault } from './vault.ts';
 import { healthOf } from './vault.ts';
 
-/** One replica, named as its pod would be. */
+/** One Vault node, named as its pod would be. */
 export interface Replica {
   readonly name: string;
   readonly address: string;
-  /** Its log, and its audit records while it is the active one. */
+  /** The node's log file. It includes the audit records while the node is active. */
   readonly log: string;
 }
 
 /**
- * OpenBao as people run it: three replicas with Raft, sealed by Shamir shares. `address` is a service in front
- * that leads to the active one, as the chart's `vault-active` does.
+ * A production-like OpenBao: three nodes with Raft and a Shamir seal. `address` is a service that forwards to the
+ * active node, like the chart's `vault-active`.
  */
 export interface RaftVault extends Vault {
   readonly replicas: readonly [Replica, Replica, Replica];
-  /** The Shamir shares: `threshold` of them unseal a replica. */
+  /** The unseal keys. Unsealing a node takes `threshold` of them. */
   readonly shares: readonly string[];
   readonly threshold: number;
-  /** The active replica; waits until there is one. */
+  /** Returns the active node, waiting until there is one. */
   active(): Promise<Replica>;
-  /** Those that are unsealed and follow, as each says itself. */
+  /** The nodes that report themselves as unsealed standbys. */
   standbys(): Promise<readonly Replica[]>;
   /**
-   * Seals a replica: the active one through the API. A standby refuses that, and is restarted instead, which
-   * is how people find one sealed as well.
+   * Seals the active node through the API. A standby rejects that request, so it is restarted instead, which is also
+   * how standbys become sealed in practice.
    */
   seal(replica: Replica): Promise<void>;
-  /** Gives a replica one share after another. Fewer than the threshold leave it sealed, with that progress. */
+  /**
+   * Submits unseal keys one at a time. With fewer than the threshold, the node stays sealed and reports its progress.
+   */
   unseal(replica: Replica, shares?: readonly string[]): Promise<void>;
-  /** Ends the process, as a lost node does. Answers when it is gone. */
+  /** Kills the process, as if its machine had failed. Resolves when it has exited. */
   kill(replica: Replica): Promise<void>;
-  /** Starts it again on its old data and port. It comes up sealed; answers when it answers. */
+  /** Starts a node again with the same data and port. It starts sealed. Resolves when it responds. */
   start(replica: Replica): Promise<void>;
   restart(replica: Replica): Promise<void>;
-  /** Ends the service in front; the servers themselves end with their processes. */
+  /** Stops the service in front of the nodes. The nodes themselves are stopped through `Processes`. */
   close(): Promise<void>;
 }
 
@@ -60,7 +64,7 @@ interface Node extends Replica {
   server?: Running;
 }
 
-/** Starts three replicas, initialises the first, joins the others and unseals all. */
+/** Starts three nodes, initialises the first, joins the others and unseals them all. */
 export async function startRaftVault(processes: Processes, configuration: string): Promise<RaftVault> {
   const program = await programPath('bao');
   const nodes = await makeNodes(processes);
@@ -116,7 +120,7 @@ export async function startRaftVault(processes: Processes, configuration: string
   };
 }
 
-/** Starts three replicas that hold nothing, and initialises none. They end with their processes. */
+/** Starts three empty, uninitialised nodes. They are stopped through `Processes`. */
 export async function startEmptyRaft(
   processes: Processes,
   configuration: string,
@@ -160,7 +164,7 @@ async function makeNodes(processes: Processes): Promise<readonly [Node, Node, No
   return Promise.all([make(0), make(1), make(2)]);
 }
 
-/** What manifests/ leaves to the chart: where the data is, and under which addresses the others find it. */
+/** The settings that manifests/ leaves to the Helm chart: the data directory and the node's addresses. */
 function configurationOf({ name, address, folder, port, cluster }: Node): string {
   return `
 storage "raft" {
@@ -187,8 +191,8 @@ async function unseal(replica: Replica, shares: readonly string[]): Promise<void
 }
 
 /**
- * A replica that joined has no vote until it was healthy for ten seconds. Until then the loss of the active one
- * leaves nobody who could follow it.
+ * Shortens the ten seconds that a new node must be healthy before it becomes a voter. Until then, no node could take
+ * over from the active one.
  */
 async function promoteAtOnce(first: Replica, token: string): Promise<void> {
   const body = { server_stabilization_time: '1s' };

@@ -1,3 +1,5 @@
+/** A proxy that records the requests to a real server. */
+
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
@@ -7,33 +9,33 @@ import { Agent, request } from 'undici';
 import type { Received, StandInOptions } from '../../playground/http-stand-in.ts';
 
 export interface ProxyOptions extends Pick<StandInOptions, 'record' | 'gate'> {
-  /** Its name in the transcript. */
+  /** The server's name in the transcript. */
   readonly name: string;
-  /** The server behind it, and the authority of its certificate. */
+  /** The URL of the real server. `ca` is the CA of its certificate. */
   readonly to: string;
   readonly ca?: string;
-  /** It speaks TLS with this certificate of its own, made for `localhost`. */
+  /** If set, the proxy serves TLS with this certificate for `localhost`. */
   readonly tls?: { readonly cert: string; readonly key: string };
 }
 
 export interface Proxy {
   readonly url: string;
-  /** While this is true every connection is cut without an answer, those that are open too. */
+  /** While the proxy is down, it drops every connection without a response, including open ones. */
   down(isDown: boolean): void;
   close(): Promise<void>;
 }
 
 /**
- * Stands in front of a real server: it tells what passes, as a stand-in does, and its gate can hold a request
- * before the server has it, or the answer before the one who asked has it.
+ * Records requests as the mock servers do. `gate` can delay a request before the server receives it, or a response
+ * before the client receives it.
  */
 export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   const { name, to, ca, tls, record, gate } = options;
   const sockets = new Set<Socket>();
-  // Each connection has one of its own behind it, as through a service: who gives theirs up to reach another replica
-  // must not be led back to the old one.
+  // Each client connection gets its own upstream connection, as with a Kubernetes Service. A client that reconnects
+  // to reach another node must not end up on the old connection.
   const upstreams = new WeakMap<Socket, Agent>();
-  // Every watch of every bot is a handshake, and post-quantum keys are slow to make.
+  // Every watch of every bot needs a TLS handshake, and post-quantum keys are slow to generate.
   const secureContext = createSecureContext({ ca, ecdhCurve: 'X25519' });
   let isDown = false;
 
@@ -62,7 +64,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
     });
     await gate?.('done', received);
     answer.writeHead(statusCode, headersToPass(headers));
-    // A watch is answered before it has anything to say.
+    // A watch sends its headers before its first event.
     if (headers['content-length'] === undefined) answer.flushHeaders();
     await pipeline(body, answer);
   }
@@ -97,7 +99,7 @@ export async function startProxy(options: ProxyOptions): Promise<Proxy> {
   };
 }
 
-/** What belongs to one connection is not passed on to the next. */
+/** Removes the headers that apply to a single connection. */
 function headersToPass<T>(headers: Readonly<Record<string, T>>): Record<string, T> {
   const own = ['host', 'connection', 'keep-alive', 'transfer-encoding', 'content-length'];
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !own.includes(name)));

@@ -1,22 +1,24 @@
+/** Simulates a Kubernetes Service with a TCP proxy. */
+
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
-/** One address in front of several servers, as a Kubernetes Service is. */
+/** One address in front of several servers. */
 export interface Service {
   readonly address: string;
   close(): Promise<void>;
 }
 
 /**
- * Passes each new connection on to the server that `choose` names at that moment; with none, the connection
- * is closed. A connection that is open stays where it is, and ends with its server, as kube-proxy has it.
+ * Forwards each new connection to the server that `choose` returns, or closes it if there is none. As with
+ * kube-proxy, an open connection stays with its server and ends when that server does.
  */
 export async function startService(choose: () => Promise<string | undefined>): Promise<Service> {
   const open = new Set<Socket>();
   const keep = (socket: Socket): void => {
     open.add(socket);
     socket.once('close', () => open.delete(socket));
-    // A peer that is killed resets the connection: the other side sees it closed, and that is all.
+    // A killed peer resets the connection. The other side should just see it close.
     socket.on('error', () => socket.destroy());
   };
   const server = createServer({ pauseOnConnect: true }, (client) => {

@@ -1,3 +1,5 @@
+/** Configures a real Vault with the project's setup script. */
+
 import { execFile } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
@@ -11,10 +13,10 @@ import type { Vault } from './vault.ts';
 
 const run = promisify(execFile);
 
-/** The cluster whose accounts log in. */
+/** The cluster whose ServiceAccounts log in to Vault. */
 type Plane = Pick<ControlPlane, 'url' | 'caFile' | 'adminFile'>;
 
-/** Runs manifests/vault/setup.sh against a Vault, as the person who sets it up does. */
+/** Runs manifests/vault/setup.sh against a Vault, as an admin would. */
 export async function setUpVault(
   script: string,
   { program, address, rootToken }: Vault,
@@ -24,12 +26,13 @@ export async function setUpVault(
   await run('sh', [script], {
     env: {
       PATH: process.env['PATH'] ?? '',
-      // HashiCorp's program keeps a cache there; without a home it keeps it where it is run, among our files.
+      // HashiCorp's CLI keeps a cache in HOME. Without HOME, it would write to the working directory, inside the
+      // repository.
       HOME: dirname(plane.adminFile),
       BAO: program,
       BAO_ADDR: address,
       BAO_TOKEN: rootToken,
-      // What HashiCorp's program goes by.
+      // HashiCorp's CLI reads these variables instead.
       VAULT_ADDR: address,
       VAULT_TOKEN: rootToken,
       KUBERNETES_HOST: plane.url,
@@ -39,12 +42,13 @@ export async function setUpVault(
   });
 }
 
-/** What the script changes in a Vault that holds nothing yet, by the program that it runs. */
+/** The requests with which the script configures an empty Vault, by CLI program. */
 const changes = new Map<string, readonly Received[]>();
 
 /**
- * The same for a Vault that holds nothing yet. The script starts its program eighteen times, and each start costs as much as
- * all that it asks: so it runs for the first Vault of this process, and what it changed there is changed in the others.
+ * A faster `setUpVault` for an empty Vault. The script starts the CLI eighteen times, and each start takes as long as
+ * all its requests. So the script runs only for the first Vault of this process, and its requests are replayed for
+ * the others.
  */
 export async function setUpNewVault(
   script: string,
@@ -76,7 +80,7 @@ export async function setUpNewVault(
       if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
       return true;
     };
-    // A new mount refuses what comes in its first moments.
+    // A new mount rejects requests for a moment after it is created.
     await until(change, { what: `Vault to take ${method} ${url}` });
   }
 }

@@ -1,3 +1,5 @@
+/** Runs the real sops and age CLIs. */
+
 import { execFile } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,7 +8,7 @@ import { programPath } from './locate.ts';
 
 const run = promisify(execFile);
 
-/** An age key: what encrypts, and the file's text that decrypts. */
+/** An age key: the public recipient, and the text of the identity file. */
 export interface AgeKey {
   readonly recipient: string;
   readonly identity: string;
@@ -20,7 +22,7 @@ export async function makeAgeKey(): Promise<AgeKey> {
   return { recipient, identity: stdout };
 }
 
-/** Encrypts the values of a Kubernetes Secret as a person does with `sops`; answers the file's text. */
+/** Encrypts the values of a Kubernetes Secret with `sops`, as a person would. Returns the encrypted YAML. */
 export async function encrypt(folder: string, recipient: string, yaml: string): Promise<string> {
   const file = join(folder, 'plain.yaml');
   await writeFile(file, yaml, { mode: 0o600 });
@@ -29,7 +31,7 @@ export async function encrypt(folder: string, recipient: string, yaml: string): 
   return stdout;
 }
 
-/** Decrypts with one key as `sops` does, which checks the whole file's MAC. Throws when it doesn't hold. */
+/** Decrypts with `sops` and one key. Throws if decryption or the file's MAC check fails. */
 export async function decrypt(folder: string, { identity }: AgeKey, yaml: string): Promise<string> {
   const [file, key] = [join(folder, 'encrypted.yaml'), join(folder, 'age.key')];
   await writeFile(file, yaml);
@@ -38,7 +40,7 @@ export async function decrypt(folder: string, { identity }: AgeKey, yaml: string
   return (await run(await programPath('sops'), ['decrypt', file], { env })).stdout;
 }
 
-/** Runs `sops` on a file of a folder, with one key, where the folder is the working folder; answers what it printed. */
+/** Runs `sops` in a directory with one key, and returns its output. */
 export async function runSops(
   folder: string,
   { identity }: AgeKey,
@@ -49,7 +51,7 @@ export async function runSops(
   return (await run(await programPath('sops'), args, { env, cwd: folder })).stdout;
 }
 
-/** Not our own home: a person's keys and rules must not be found. */
+/** Overrides HOME, so that sops can't find a developer's own keys and rules. */
 function envOf(folder: string): Record<string, string> {
   return { PATH: process.env['PATH'] ?? '', HOME: folder, SOPS_DISABLE_VERSION_CHECK: '1' };
 }

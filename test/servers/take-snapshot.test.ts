@@ -1,3 +1,5 @@
+/** Tests the snapshot script of the chart's CronJob with a mock `bao`. */
+
 import { execFile } from 'node:child_process';
 import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -6,8 +8,8 @@ import { promisify } from 'node:util';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 
 /*
- * The script that the chart's CronJob runs, with a stand-in for `bao`, for what a real one can't be brought to do. On a real
- * Raft server it runs in test/real/snapshots.test.ts.
+ * The mock can fail in ways that a real server can't be made to. test/real/snapshots.test.ts runs the script against
+ * a real Raft server.
  */
 
 const run = promisify(execFile);
@@ -22,7 +24,7 @@ beforeEach(async () => {
   onTestFinished(() => rm(folder, { recursive: true, force: true }));
 });
 
-/** A `bao` that logs in and saves what `make` puts into `$file`. */
+/** Installs a mock `bao` that accepts the login, and runs the shell code `make` to write the snapshot to `$file`. */
 async function standIn(make: string): Promise<void> {
   const program = `#!/bin/sh
 set -eu

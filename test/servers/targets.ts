@@ -1,17 +1,19 @@
-/** A program that one of the consumer modules builds. */
+/** Lists the real servers that the tests use, with their pinned versions. */
+
+/** A program that a target builds. */
 export interface Program {
   readonly name: string;
-  /** The main package, as `go build` takes it; `.` is a main.go of ours, beside the go.mod. */
+  /** The main package, as passed to `go build`. `.` means our own main.go, next to the go.mod. */
   readonly package: string;
-  /** Where it is another than that of its target. */
+  /** The program's version, if it differs from its target's. */
   readonly version?: string;
-  /** Names a program to use instead of building one. */
+  /** The environment variable that names a program to use instead of building one. */
   readonly variable: string;
-  /** How an installed program says its version; without it one on the PATH is never taken. */
+  /** How to check an installed program's version. Without this, a program on the PATH is never used. */
   readonly says?: { readonly args: readonly string[]; readonly version: RegExp };
 }
 
-/** A published module. Its sum is pinned, so that a changed module can't bring changed sums along. */
+/** A published Go module. Its checksum is pinned, so that a tampered module can't supply a tampered go.sum. */
 export interface Module {
   readonly path: string;
   readonly version: string;
@@ -24,21 +26,21 @@ export interface Target {
   readonly version: string;
   /** Pinned conda-forge packages that replace the Go build if micromamba is available. Their versions may differ. */
   readonly conda?: readonly string[];
-  /** The target whose go.mod it is built from, where it has none of its own. */
+  /** The target whose go.mod is used, if this target has none of its own. */
   readonly goModOf?: string;
-  /** The module whose go.sum vouches for everything that it needs. */
+  /** The module whose go.sum covers all of the target's dependencies. */
   readonly module: Module;
   readonly ldflags: string;
   /** Build tags. */
   readonly tags?: string;
-  /** It has C in it: without a C compiler it isn't built, and what needs it is skipped with that reason. */
+  /** The target needs cgo. Without a C compiler it isn't built, and its tests are skipped with that reason. */
   readonly cgo?: true;
   readonly programs: readonly Program[];
   /** Files and folders from the module that the programs need at run time, such as CRDs. */
   readonly files: readonly { readonly from: string; readonly to: string }[];
   /** The variable that names a folder to use instead of these files, and instead of our minimal CRDs (see crds.ts). */
   readonly filesVariable?: string;
-  /** Minutes on two cores from nothing, told to whoever waits. */
+  /** The duration of a cold build on two cores, shown as an estimate. */
   readonly minutes: number;
 }
 
@@ -50,7 +52,7 @@ const kubernetes: Module = {
   sum: 'h1:Yy6R4QB8C9kJPp25GFqEvX5XQwY5qzKeqD0Xx6oAcmk=',
 };
 
-/** What builds first is needed by most tests; the short ones come last and fill the gap beside a long one. */
+/** The targets that most tests need come first. Short builds come last, so that they run alongside a long one. */
 export const targets: readonly Target[] = [
   {
     name: 'kubernetes',

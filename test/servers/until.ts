@@ -1,21 +1,23 @@
+/** Polls a real server until a condition holds. */
+
 import { setTimeout as wait } from 'node:timers/promises';
 
 export interface Wait {
-  /** What is waited for, for the error: "kube-apiserver to be ready". */
+  /** Describes the condition for the error message: "kube-apiserver to be ready". */
   readonly what: string;
   readonly deadlineMs?: number;
-  /** Unless told, the pauses grow: each question takes time from the server that is waited for. */
+  /** The polling interval. By default it grows, because each poll takes CPU time from the server. */
   readonly pollMs?: number;
   /** Throws when waiting has become pointless, for example because the server ended. */
   readonly check?: () => void;
 }
 
-/** How much slower than usual a busy machine may be: that is no fault of what is waited for. */
+/** Multiplies every deadline, so that a busy machine doesn't fail a test. */
 const patience = 4;
 
 /**
- * Asks again until `ask` answers something other than undefined or false, and answers that.
- * What `ask` throws counts as "not yet", and is named when the deadline passes.
+ * Calls `ask` until it returns something other than undefined or false, and returns that result. An error from `ask`
+ * counts as "not yet"; the timeout message includes the last error.
  */
 export async function until<T>(ask: () => Promise<T | undefined | false>, waiting: Wait): Promise<T> {
   const { what, pollMs, check } = waiting;

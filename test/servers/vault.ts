@@ -1,3 +1,5 @@
+/** Runs a real OpenBao or HashiCorp Vault in dev mode. */
+
 import { join } from 'node:path';
 import { fetch } from 'undici';
 import { freePort } from '../../playground/free-port.ts';
@@ -5,29 +7,29 @@ import { programPath } from './locate.ts';
 import type { Processes, Running } from './processes.ts';
 import { until } from './until.ts';
 
-/** A Vault: unsealed, its root token known. */
+/** An unsealed Vault with a known root token. */
 export interface Vault {
   readonly address: string;
   readonly rootToken: string;
-  /** Its log, which also holds the audit records: they go to standard output, as manifests/ has it. */
+  /** The log file. It includes the audit records, which manifests/ sends to standard output. */
   readonly log: string;
-  /** The program, which is its own command-line client. */
+  /** The path of the server binary, which is also the CLI. */
   readonly program: string;
 }
 
 const rootToken = 'root';
 
-/** Starts OpenBao in memory with the part of its configuration that manifests/ keeps; answers when it is unsealed. */
+/** Starts OpenBao in memory with the configuration from manifests/. Resolves when it is unsealed. */
 export async function startVault(processes: Processes, configuration: string): Promise<Vault> {
   const program = await programPath('bao');
   return startDev(processes, { name: 'openbao', program, args: [`-config=${configuration}`] });
 }
 
-/** Starts HashiCorp Vault in memory, with the audit log that manifests/ asks for; answers when it is unsealed. */
+/** Starts HashiCorp Vault in memory with the audit log that manifests/ requires. Resolves when it is unsealed. */
 export async function startHashicorpVault(processes: Processes): Promise<Vault> {
   const program = await programPath('vault');
   const vault = await startDev(processes, { name: 'vault', program, args: [] });
-  // It takes no audit device from a configuration file; OpenBao takes none from anywhere else.
+  // HashiCorp Vault can't enable an audit device from a configuration file, whereas OpenBao allows no other way.
   const body = JSON.stringify({ type: 'file', options: { file_path: 'stdout' } });
   const headers = { 'x-vault-token': rootToken };
   const answer = await fetch(`${vault.address}/v1/sys/audit/stdout`, { method: 'PUT', headers, body });

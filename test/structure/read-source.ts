@@ -1,3 +1,5 @@
+/** Parses source files for the structure tests. */
+
 import { globSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { type ParseResult, parseSync } from 'oxc-parser';
@@ -6,24 +8,27 @@ const root = join(import.meta.dirname, '../..');
 
 /** A source file, parsed. */
 export interface Source {
-  /** From the repository's root: `src/core/names.ts`. */
+  /** Relative to the repository root: `src/core/names.ts`. */
   readonly path: string;
   readonly text: string;
-  /** The text with its comments blanked, so that words in them are not taken for code. */
+  /** The text with its comments blanked, so that words in comments are not mistaken for code. */
   readonly code: string;
   readonly parsed: ParseResult;
-  /** What it imports, re-exports or loads later: paths from the root for our own files, names for packages. */
+  /**
+   * Static imports, re-exports and dynamic imports. Project files appear as paths from the root, and packages by
+   * name.
+   */
   readonly imports: readonly string[];
 }
 
-/** Parses a text as if it were in that file; throws for one that can't be parsed. */
+/** Parses text as if it were the file at `path`. Throws on a syntax error. */
 export function sourceOf(path: string, text: string): Source {
   const parsed = parseSync(path, text);
   if (parsed.errors.length > 0) throw new Error(`${path} can't be parsed`);
   return { path, text, code: withoutComments(text, parsed), parsed, imports: importsOf(path, text, parsed) };
 }
 
-/** Every TypeScript file below these folders. */
+/** Parses every TypeScript file under these directories. */
 export function readSources(...folders: readonly string[]): readonly Source[] {
   return globSync(
     folders.map((folder) => `${folder}/**/*.ts`),

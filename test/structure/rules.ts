@@ -1,7 +1,9 @@
+/** The architecture rules that structure.test.ts enforces. */
+
 import { dirname } from 'node:path/posix';
 import type { Source } from './read-source.ts';
 
-/** A rule of the structure: what is wrong with a file, one line each; nothing where all is well. */
+/** Returns one line for each violation in a file. */
 export type Rule = (source: Source) => readonly string[];
 
 const foundation = ['src/core', 'src/ports', 'src/permissions', 'src/engine'];
@@ -20,7 +22,7 @@ const features = [
 
 const integration = ['src/core', 'src/ports', 'src/clients/kubernetes'];
 
-/** They do no input or output, and share one vocabulary. */
+/** These directories do no I/O, and share one vocabulary. */
 const domainFolders = [
   'src/core',
   'src/ports',
@@ -30,7 +32,9 @@ const domainFolders = [
   'src/dispatcher',
 ];
 
-/** What the files of a folder may import of ours, beside each other. Whoever adds a folder says here what it stands on. */
+/**
+ * The project directories that each directory may import, in addition to itself. Every new directory needs an entry.
+ */
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
   'src/ports': ['src/core'],
@@ -67,7 +71,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/terminal': ['src/core', 'src/ports', 'src/dispatcher'],
   'src/web': ['src/core', 'src/ports', 'src/engine', 'src/secrets'],
   'src/config': ['src/core', 'src/ports', 'src/permissions', 'src/secrets', 'src/rotation'],
-  // It stands on the planner of proposals, and on the configuration that it writes.
+  // `init` uses the manifest planner, and the schema of the configuration that it writes.
   'src/init': [
     'src/core',
     'src/ports',
@@ -79,12 +83,12 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/migration': [...foundation, ...features, 'src/terminal'],
   playground: ['src/core', 'src/permissions'],
   'playground/main.ts': ['src', 'playground'],
-  // Real servers are built and started by the tests' own code, which the product must not ship. Only the playground
-  // with --real starts them as well, from this one file, and loads them when it is asked to.
+  // Test code builds and starts the real servers, and the product must not ship that code. The only exception is the
+  // playground with --real, which loads it on demand from this one file.
   'playground/real/servers.ts': ['playground', 'test/servers'],
 };
 
-/** The files at the top of src/ put the parts together, and may import all of them. */
+/** The files directly in src/ assemble the application, and may import every part. */
 function isAtTheTop(path: string): boolean {
   return dirname(path) === 'src';
 }
@@ -100,7 +104,7 @@ function partOf(path: string): string | undefined {
     .toSorted((one, other) => other.length - one.length)[0];
 }
 
-/** Imports point one way. */
+/** A file imports only from the directories that `mayImport` allows. */
 export const pointsOneWay: Rule = ({ path, imports }) => {
   if (isAtTheTop(path)) {
     return imports.filter((each) => isIn(each, 'playground')).map((each) => `${path} may not import ${each}`);
@@ -113,7 +117,7 @@ export const pointsOneWay: Rule = ({ path, imports }) => {
     .map((each) => `${path} may not import ${each}`);
 };
 
-/** The files that import each other in a circle, types included; each circle is one line. */
+/** Finds import cycles, including type-only imports. Returns one line per cycle. */
 export function circles(sources: readonly Source[]): readonly string[] {
   const reachable = new Map(sources.map(({ path }) => [path, reachableFrom(path, sources)]));
   const found = sources.flatMap(({ path }) => {
@@ -135,7 +139,7 @@ function reachableFrom(start: string, sources: readonly Source[]): ReadonlySet<s
   return seen;
 }
 
-/** Names that several files of the domain export, each for a thing of its own. A name stands for one concept. */
+/** Finds names that several domain files declare and export. A name must stand for one concept. */
 export function namesExportedTwice(sources: readonly Source[]): readonly string[] {
   const places = new Map<string, string[]>();
   const domain = sources.filter(({ path }) => domainFolders.some((folder) => isIn(path, folder)));
@@ -158,7 +162,7 @@ function exportedNames(statement: Source['parsed']['program']['body'][number]): 
   return 'id' in declaration && declaration.id?.type === 'Identifier' ? [declaration.id.name] : [];
 }
 
-/** Libraries that speak to the outside, and the one part that may know each of them. */
+/** Libraries that do I/O, and the directories that may import each of them. */
 const packages: Readonly<Record<string, readonly string[]>> = {
   '@slack/': ['src/slack'],
   'node-vault': ['src/clients/vault'],
@@ -172,7 +176,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
 
 const harmless = ['node:crypto', 'node:path/posix', 'node:util', 'node:zlib'];
 
-/** The domain does no input or output, and each protocol has one place. */
+/** Domain code does no I/O, and each protocol library is imported only in its own directory. */
 export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
   const misplaced = imports.filter((each) =>
     Object.entries(packages).some(
@@ -189,20 +193,23 @@ export const importsPackagesInTheirPlace: Rule = ({ path, imports }) => {
 
 const writersOfValues = ['src/clients/vault/write.ts', 'src/clients/sops/write-secret.ts'];
 
-/** Values are opened where they are written, nowhere else. Stand-ins have none to open: another rule holds that. */
+/**
+ * Only the two writers may open a `SecretValue`. The playground is exempt, because the next rule keeps that type out
+ * of it.
+ */
 export const opensValues: Rule = ({ path, code }) => {
   if (writersOfValues.includes(path) || isIn(path, 'playground')) return [];
   const opens = /\.\s*open\s*\(|\[\s*['"`]open['"`]\s*\]/.test(code);
   return opens ? [`${path} opens something: values are opened by their two writers only`] : [];
 };
 
-/** Stand-ins get what the protocols carry; they have no business with the type that holds a value. */
+/** Mock servers only see protocol data, so they must not import `SecretValue`. */
 export const standInsHoldNoSecretValue: Rule = ({ path, imports }) =>
   isIn(path, 'playground') && imports.includes('src/core/secret-value.ts')
     ? [`${path} may not import src/core/secret-value.ts`]
     : [];
 
-/** Surroundings are read where the program begins, and passed on from there. */
+/** Only the entry points and the configuration loader read environment variables. */
 export const readsNoEnvironment: Rule = ({ path, code }) => {
   const may = ['src/main.ts', 'src/config', 'playground/main.ts'].some((place) => isIn(path, place));
   return !may && /\bprocess\s*\.\s*env\b|\bprocess\s*\[\s*'env'/.test(code)
@@ -210,7 +217,7 @@ export const readsNoEnvironment: Rule = ({ path, code }) => {
     : [];
 };
 
-/** Words go out through the log, a card or a writer that was passed in. */
+/** Output goes through the log, a card or an injected writer, never through `console`. */
 export const printsNothing: Rule = ({ path, code }) => {
   const may = ['src/main.ts', 'playground/main.ts'].includes(path);
   return !may && /\bconsole\s*\.\s*\w+/.test(code) ? [`${path} uses console`] : [];

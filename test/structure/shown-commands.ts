@@ -1,8 +1,10 @@
+/** Finds the commands of other programs that the bot shows to users. */
+
 import type { Source } from './read-source.ts';
 
 /*
- * Finds the commands that people are shown: every text of the code that is a command of another program, or has one
- * between backticks, or after a colon at its end. What is filled in stands as `${}`.
+ * A string matches if it is such a command, contains one between backticks, or ends with one after a colon.
+ * Interpolated values appear as `${}`.
  */
 
 const program =
@@ -12,7 +14,7 @@ const command = new RegExp(`^(?:${program}|age-keygen$)`);
 
 const within = new RegExp(`\`(${program}[^\`]+)\`|: (${program}[^\`]*[^\`.])$`, 'g');
 
-/** Words about these programs look different: `sops reads`, `a git host`. */
+/** Omits programs whose names also occur in prose, as in `sops reads` or `a git host`. */
 const mentioned = /\b(?:kubectl|bao|flux|helm|cmctl) [a-z]/;
 
 export function shownCommands({ parsed }: Source): readonly string[] {

@@ -1,10 +1,12 @@
+/** A fast-check arbitrary for Unicode characters. */
+
 import fc from 'fast-check';
 
 const surrogates = { first: 0xd800, count: 0x800 };
 
 /**
- * Any character of Unicode, for `fc.string({ unit })`. For `unit: 'binary'`, fast-check first puts all million of them into
- * a map, which takes longer than most tests.
+ * Any Unicode character, for `fc.string({ unit })`. The built-in `unit: 'binary'` first puts all million characters
+ * into a map, which takes longer than most tests.
  */
 export const anyCharacter: fc.Arbitrary<string> = fc.nat({ max: 0x10ffff - surrogates.count }).map(
   (index) => String.fromCodePoint(index < surrogates.first ? index : index + surrogates.count),

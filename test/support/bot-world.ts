@@ -1,3 +1,5 @@
+/** Runs the whole bot in the test process, connected to the mock servers. */
+
 import { readFileSync } from 'node:fs';
 import { PassThrough } from 'node:stream';
 import { stringify } from 'yaml';
@@ -15,32 +17,32 @@ import type { Log } from '../../src/core/log.ts';
 import { createLog, silentLog } from '../../src/core/log.ts';
 import { hastyClock } from './hasty-clock.ts';
 
-/** The whole bot in this process, over real sockets against the stand-ins. */
+/** A running bot with its mock servers. They communicate over real sockets. */
 export interface BotWorld extends World {
   readonly bot: Bot;
-  /** Everything the stand-ins received. */
+  /** Every request that the mock servers received. */
   readonly transcript: readonly Received[];
-  /** The bot's log at trace level, from this character on. */
+  /** The bot's trace-level log, starting at character offset `from`. */
   log(from?: number): string;
-  /** Says a line as a person and resolves with what they were answered, as text, and whether the last card is a success. */
+  /** Sends a command as a user. Resolves with the replies as text, and whether the last card reports success. */
   say(text: string, as?: string): Promise<{ readonly text: string; readonly good: boolean }>;
-  /** Another replica of the bot over the same world. */
+  /** Starts another bot instance against the same servers. */
   startReplica(): Promise<Bot>;
 }
 
 export interface BotWorldOptions extends WorldOptions {
   readonly limits?: object;
-  /** 200 unless told, so that many cards in a row don't wait for their last state. */
+  /** Default: 200, so that the rate limit doesn't delay the final state of consecutive cards. */
   readonly editsPerMinute?: number;
-  /** The bot's. Five seconds go by in each, unless told: nobody wants to see its pauses. */
+  /** The bot's clock. By default it runs five times as fast as real time, to shorten pauses. */
   readonly clock?: Clock;
   /** `slack.commands` of the configuration. */
   readonly slackCommands?: object;
-  /** Puts the world out of order before the bot starts; then the bot need not become ready. */
+  /** Breaks the servers before the bot starts. If set, startup doesn't wait for the bot to become ready. */
   readonly outOfOrder?: (world: World) => void;
 }
 
-/** Starts the stand-ins and the bot, quick and without pauses between rotations; `close` ends all of it. */
+/** Starts the mock servers and the bot, with short timings and no pause between rotations. `close` stops everything. */
 export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotWorld> {
   const transcript: Received[] = [];
   const world = await startWorld({
@@ -61,12 +63,12 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
         ...options.limits,
       },
       operations: { leaseSeconds: 10 },
-      // Alerts would be taken for answers; tests that want them say so.
+      // Alerts would be mistaken for replies, so tests that need them must enable them.
       alerts: undefined,
       ...options.configuration,
     },
   });
-  // Apart from each other: who waits for a line would put all megabytes together at each look.
+  // The chunks are kept separate: otherwise a test that polls for a line would join megabytes of text on every poll.
   const chunks: string[] = [];
   const sink = new PassThrough();
   sink.on('data', (chunk: Buffer) => void chunks.push(chunk.toString()));
@@ -101,7 +103,7 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
     async say(text, as: string = people.admin) {
       const said: string[] = [];
       const write = (line: string): void => void said.push(line);
-      // As much for a bot whose clock hastes as it is for a person.
+      // The quiet period is short because the bot's clock runs fast.
       const asked = { slack: world.slack, user: as, channel: channels.platform, write, quiet: 80 };
       const good = await converse(asked, text);
       return { text: said.join('\n'), good };
@@ -120,11 +122,11 @@ export async function startBotWorld(options: BotWorldOptions = {}): Promise<BotW
 
 interface ReplicaOptions extends Pick<BotWorldOptions, 'editsPerMinute' | 'clock' | 'slackCommands'> {
   readonly log?: Log;
-  /** Over the configuration of the world. */
+  /** Overrides the world's configuration. */
   readonly configuration?: object;
 }
 
-/** One more replica of the bot in this process, which need not be ready yet. */
+/** Starts another bot instance in this process, without waiting for it to become ready. */
 export function startReplicaOf(
   world: World,
   {

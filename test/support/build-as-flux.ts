@@ -1,18 +1,20 @@
+/** Builds a repository's manifests the way Flux does, without a cluster. */
+
 import type { KubeObject, Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { buildFolder, prepareManifests } from '../../playground/kubernetes/flux/build.ts';
 import type { Kustomization } from '../../src/integrations/flux/objects.ts';
 import { folderOf, readKustomization } from '../../src/integrations/flux/objects.ts';
 
-/** What a cluster gets from a repository, at once and without a cluster. */
+/** The objects that Flux would apply from a repository. */
 export interface Cluster {
-  /** By `ExternalSecret media/jellyfin`. */
+  /** Keyed by kind and name, such as `ExternalSecret media/jellyfin`. */
   readonly objects: ReadonlyMap<string, Manifest>;
   readonly kustomizations: readonly Kustomization[];
 }
 
 /**
- * Builds a folder as a Kustomization of Flux does, and each Kustomization that comes out of it. `root` is the folder of
- * the first, `flux-system/flux-system`.
+ * Builds a directory as a Flux Kustomization does, then builds each Kustomization in the result. `root` is the
+ * directory of the first Kustomization, `flux-system/flux-system`.
  */
 export function buildAsFlux(files: Readonly<Record<string, string>>, root: string): Cluster {
   const tree = { commit: '', files: new Map(Object.entries(files)) };
@@ -44,7 +46,7 @@ function firstKustomization(path: string): KubeObject {
   };
 }
 
-/** The Kustomization as the cluster shows it when it has applied these. */
+/** The Kustomization as the cluster reports it after applying the `built` objects. */
 function applied({ metadata, ...object }: KubeObject, built: readonly Manifest[]): Kustomization {
   const entries = built.map((each) => {
     const [group = ''] = each.apiVersion.includes('/') ? each.apiVersion.split('/') : [];

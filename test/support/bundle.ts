@@ -1,3 +1,5 @@
+/** Builds the bot's bundle for tests that run it in a separate process. */
+
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -7,7 +9,7 @@ import { promisify } from 'node:util';
 import { withLock } from '../servers/cache.ts';
 import { lazyCollector } from '../servers/go.ts';
 
-/** The bot as one file with a compile cache: it starts in an eighth of the time that the sources take. */
+/** The bot as one file with a compile cache. It starts eight times as fast as the sources. */
 export interface Bundle {
   readonly program: string;
   readonly env: Readonly<Record<string, string>>;
@@ -18,14 +20,14 @@ const run = promisify(execFile);
 
 const sharedFolder = 'CHATELAINE_TEST_BUNDLE';
 
-/** For Vitest, before all files: makes the folder in which whoever needs the bundle first builds it for the others. */
+/** Vitest global setup. Creates a shared directory, in which the first test that needs the bundle builds it. */
 export async function setup(): Promise<() => Promise<void>> {
   const folder = await mkdtemp(join(tmpdir(), 'chatelaine-bundle-'));
   process.env[sharedFolder] = folder;
   return () => rm(folder, { recursive: true, force: true });
 }
 
-/** Builds the bundle into a temporary folder, in a test run once for all files. Throws what the build complains of. */
+/** Builds the bundle into a temporary directory, once per test run. Throws if the build prints errors or warnings. */
 export async function buildBundle(): Promise<Bundle> {
   const shared = process.env[sharedFolder];
   const folder = shared ?? (await mkdtemp(join(tmpdir(), 'chatelaine-bundle-')));
@@ -37,7 +39,7 @@ export async function buildBundle(): Promise<Bundle> {
     const script = join(import.meta.dirname, '..', '..', 'scripts', 'build.ts');
     const { stderr } = await run(process.execPath, [script, join(folder, 'program')], { env: lazyCollector });
     if (stderr !== '') throw new Error(`the build complained:\n${stderr}`);
-    // The cache is written when a process ends by itself: bots that tests kill would never fill it.
+    // Node writes the cache only on a normal exit, so bots that tests kill would never fill it.
     await run(process.execPath, [program, '--version'], { env });
     await writeFile(done, '');
   });

@@ -1,3 +1,5 @@
+/** An in-memory fake of the Certificates port. */
+
 import { formatObjectName, type ObjectName } from '../../src/core/names.ts';
 import type {
   Certificate,
@@ -9,7 +11,7 @@ import type {
 } from '../../src/ports/certificates.ts';
 import { objectName } from './fake-cluster.ts';
 
-/** A Certificate that is Ready for two more months, with what a test wants otherwise. */
+/** A Ready Certificate that is valid for two more months. `more` overrides its fields. */
 export function certificate(name: string, more: Partial<Certificate> = {}): Certificate {
   const day = 86_400_000;
   const inDays = (days: number): string => new Date(Date.now() + days * day).toISOString();
@@ -29,14 +31,14 @@ export function certificate(name: string, more: Partial<Certificate> = {}): Cert
   };
 }
 
-/** Certificates in memory, issued as soon as they are asked to be. */
+/** Renewals succeed immediately, unless `outcomes` has another result. */
 export class FakeCertificates implements Certificates {
   readonly all = new Map<string, Certificate>();
   readonly known: Issuer[] = [];
   readonly renewed: string[] = [];
   readonly tickets: RenewalTicket[] = [];
   readonly outcomes = new Map<string, RenewalOutcome>();
-  /** What looking at them throws. */
+  /** If set, `list` throws this error. */
   fails: unknown;
   says: string | undefined;
   requestedAt = '2026-01-01T00:00:00Z';

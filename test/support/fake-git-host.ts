@@ -1,3 +1,5 @@
+/** An in-memory fake of the GitHost port. */
+
 import { close, newestStatus, open, syncPullsWithBranch } from '../../playground/git-host/pull-lifecycle.ts';
 import { Repository } from '../../playground/git-host/repository.ts';
 import type { PullRequest, RepositoryState } from '../../playground/git-host/state.ts';
@@ -20,8 +22,8 @@ import type {
 const bot = 'chatelaine-bot';
 
 /**
- * A repository and its proposals by the rules of the stand-in's. `fails` makes a method throw, once for each time that it
- * is set; `did` tells what was changed.
+ * A repository with pull requests that follows the same rules as the mock Git server. Each error queued in `fails`
+ * makes its method throw once. `did` lists the changes that were made.
  */
 export class FakeGitHost implements GitHost {
   readonly repository = RepositoryName.parse('robin/home-ops');
@@ -29,18 +31,18 @@ export class FakeGitHost implements GitHost {
   readonly identity = 'fake-forge';
   readonly fails = new Map<keyof GitHost, unknown[]>();
   readonly did: string[] = [];
-  /** So many times was it asked how a proposal stands. */
+  /** The number of times that a pull request's state was read. */
   looks = 0;
   readonly texts: string[] = [];
   readonly #state: RepositoryState;
   readonly #conflicting = new Set<number>();
-  /** Where pull requests were merged. */
+  /** The branch that each pull request was merged into. */
   readonly #bases = new Map<number, BranchName>();
 
   constructor(files: Readonly<Record<string, string>>) {
     this.#state = newRepositoryState({
       repository: this.repository,
-      // Whoever plays the same twice gets the same commits.
+      // A fixed time makes commit IDs the same in every run.
       git: new Repository('/nowhere', () => 0),
       now: Date.now,
       changed: () => undefined,
@@ -48,12 +50,12 @@ export class FakeGitHost implements GitHost {
     this.#push('main', undefined, files);
   }
 
-  /** Whose review was requested. */
+  /** The accounts whose review was requested. */
   reviewersOf(number: number): readonly string[] {
     return [...this.#at(number).reviewers];
   }
 
-  /** Merges as a person would, by a commit of its own; the host deletes the branch then. */
+  /** Merges as a person would, with a new commit. The host then deletes the branch. */
   merge(number: number, by = 'kim', base = this.base): CommitId {
     const { git } = this.#state;
     const pull = this.#at(number);
@@ -72,34 +74,34 @@ export class FakeGitHost implements GitHost {
     return commit;
   }
 
-  /** Somebody brings what another branch has into the base. */
+  /** Moves the base branch to a commit from another branch, as a person would. */
   take(commit: CommitId): void {
     this.#state.git.moveBranch('main', commit, headOf(this.#state, 'main'));
   }
 
-  /** Somebody pushes a file to the base. */
+  /** Pushes a file to the base branch, as a person would. */
   put(path: string, text: string): void {
     this.#push('main', headOf(this.#state, 'main'), { [path]: text });
   }
 
-  /** Somebody changes the same lines of the base: the host can't merge it by itself any more. */
+  /** Simulates a conflicting change on the base branch, so that the pull request can't be merged. */
   conflict(number: number): void {
     this.#conflicting.add(number);
   }
 
-  /** Puts what a proposal holds into the base by hand: the host doesn't see it as merged. */
+  /** Copies a pull request's files to the base branch manually, so that the host doesn't report it as merged. */
   takeByHand(number: number): void {
     const files = this.#state.git.files(this.#at(number).head);
     this.#push('main', headOf(this.#state, 'main'), Object.fromEntries(files));
   }
 
-  /** Somebody pushes a file to a branch, over what is there. */
+  /** Pushes a file on top of a branch, as a person would. */
   pushTo(branch: BranchName, path: string, text: string): void {
     const parent = headOf(this.#state, branch) ?? headOf(this.#state, 'main');
     this.#push(branch, parent, { [path]: text });
   }
 
-  /** Opens a proposal of a branch as a person does. */
+  /** Opens a pull request for a branch, as a person would. */
   openBy(author: string, branch: BranchName, title: string): void {
     open(this.#state, { branch, base: 'main', title, body: '' }, author);
   }
@@ -109,14 +111,13 @@ export class FakeGitHost implements GitHost {
     this.#at(1).reviews.push({ id: next(), by, state: 'APPROVED', commit, at: now() });
   }
 
-  /** As somebody does after the merge. */
+  /** Approves the first pull request with a comment, as a person does after the merge. */
   approveByComment(by: string): void {
     const { next, now } = this.#state;
     const pull = this.#at(1);
     pull.comments.push({ id: next(), by, body: pull.head, at: now() });
   }
 
-  /** A file of a branch. */
   fileAt(branch: string, path: string): string | undefined {
     return this.#state.git.read(headOf(this.#state, branch) ?? '', path);
   }
@@ -260,7 +261,7 @@ export class FakeGitHost implements GitHost {
     statuses.set(commit, [...(statuses.get(commit) ?? []), status]);
   }
 
-  /** Changes files on a branch, which is made where it is missing; undefined takes a file away. */
+  /** Commits files to a branch, creating the branch if needed. A value of undefined deletes the file. */
   #push(
     branch: string,
     parent: string | undefined,
@@ -311,7 +312,7 @@ export class FakeGitHost implements GitHost {
   }
 }
 
-/** A fault as the adapter throws it. */
+/** An error like those that the real client throws. */
 export function gitHostFault(code: ErrorCode): ChatelaineError {
   return new ChatelaineError({
     code,

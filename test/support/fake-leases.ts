@@ -1,7 +1,11 @@
+/** An in-memory fake of the Leases port. */
+
 import type { Lease, Leases, NewLease } from '../../src/ports/leases.ts';
 import { fault } from './fake-vault.ts';
 
-/** Leases in memory, with the API server's optimistic concurrency; test/clients/kubernetes/leases.test.ts holds them to it. */
+/**
+ * Implements the API server's optimistic concurrency. test/clients/kubernetes/leases.test.ts checks that it matches.
+ */
 export class FakeLeases implements Leases {
   readonly stored = new Map<string, Lease>();
   #revision = 0;
@@ -12,7 +16,7 @@ export class FakeLeases implements Leases {
       ...lease,
       uid: this.nextRevision(),
       resourceVersion: '',
-      // By the clock of the test.
+      // This time comes from the test's clock.
       createdAt: lease.renewTime,
     });
   }

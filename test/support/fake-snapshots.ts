@@ -1,3 +1,5 @@
+/** An in-memory fake of the Snapshots port. */
+
 import type { PolicyStatus } from '../../src/ports/admission.ts';
 import type {
   SnapshotOutcome,
@@ -7,7 +9,6 @@ import type {
 } from '../../src/ports/snapshots.ts';
 import { objectName } from './fake-cluster.ts';
 
-/** The snapshots' CronJob in memory. */
 export class FakeSnapshots implements Snapshots {
   readonly cronJob = objectName('vault-snapshots/vault-snapshots');
   readonly asked: string[] = [];
@@ -17,7 +18,7 @@ export class FakeSnapshots implements Snapshots {
   };
   guarded: PolicyStatus = { state: 'enforced' };
   outcome: SnapshotOutcome = { state: 'good', endedAt: '2026-11-24T02:00:00Z' };
-  /** Thrown instead of making a Job. */
+  /** If set, `start` throws this error instead of creating a Job. */
   refusal: Error | undefined;
 
   async status(): Promise<SnapshotStatus> {

@@ -1,3 +1,5 @@
+/** An in-memory fake of the Vault port. */
+
 import { AccessLogins } from '../../playground/vault/access.ts';
 import { customAfter } from '../../playground/vault/kv-handlers.ts';
 import {
@@ -23,15 +25,15 @@ import type {
   VaultSession,
 } from '../../src/ports/vault.ts';
 
-/** A secret as it is now: what each version holds, by property. */
+/** A secret's current state, with the keys and values of each version. */
 export interface StoredSecret {
   readonly versions: readonly ReadonlyMap<string, string>[];
   readonly deleted: ReadonlySet<number>;
-  /** What is kept itself: a test may change it. */
+  /** The stored object itself, not a copy, so that a test can change it. */
   readonly custom: Record<string, string>;
 }
 
-/** A fault as an adapter throws it. */
+/** An error like those that the real clients throw. */
 export function fault(code: ErrorCode, wrong: string = code): ChatelaineError {
   return new ChatelaineError({
     code,
@@ -42,7 +44,10 @@ export function fault(code: ErrorCode, wrong: string = code): ChatelaineError {
   });
 }
 
-/** One KV v2 mount by the rules of the stand-in's. `fails` makes a method throw; `writes` tells what was changed. */
+/**
+ * One KV v2 mount that follows the same rules as the mock Vault server. `fails` makes a method throw, and `writes`
+ * lists the changes that were made.
+ */
 export class FakeVault implements Vault {
   readonly mount = VaultMount.parse('kv');
   readonly identity = 'fake-vault';
@@ -65,7 +70,7 @@ export class FakeVault implements Vault {
   };
   login: VaultSession = { state: 'logged-in', method: 'kubernetes', role: 'chatelaine' };
 
-  /** Several replicas of the bot write into one store, each under its name. */
+  /** Several bot instances can share one `store`. `who` identifies this instance's writes. */
   constructor(now: () => number, store = new KvStore(now), who = 'bot') {
     this.#now = now;
     this.access = new AccessLogins(now);
@@ -77,7 +82,7 @@ export class FakeVault implements Vault {
     return new Map(this.store.paths().map((path) => [path, storedSecret(this.store.entry(path))]));
   }
 
-  /** So many versions, all written two hours ago, in the place of what was there. */
+  /** Replaces the path with the given number of versions, all written two hours ago. */
   put(
     path: string,
     values: Record<string, unknown>,
@@ -93,7 +98,7 @@ export class FakeVault implements Vault {
     });
   }
 
-  /** Somebody else replaces a secret. */
+  /** Writes a new version as someone other than the bot. */
   overwrite(path: string, values: Record<string, unknown>): void {
     this.store.write(path, { data: values, cas: this.store.entry(path)?.current ?? 0, who: 'somebody' });
   }
@@ -101,7 +106,7 @@ export class FakeVault implements Vault {
   /** When Vault last set the password of each role. */
   readonly rotations = new Map<string, string>();
 
-  /** Who is let in to what, for a while. */
+  /** The temporary access that has been granted. */
   readonly access: AccessLogins;
 
   async accessTerms({ mount, name }: AccessRole, person: RoleName) {

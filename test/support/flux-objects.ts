@@ -1,8 +1,10 @@
+/** Builds Flux objects for tests. */
+
 import type { GitSource, Kustomization } from '../../src/integrations/flux/objects.ts';
 import type { FluxStatus } from '../../src/integrations/flux/status.ts';
 import { objectName } from './fake-cluster.ts';
 
-/** A Kustomization that is Ready, with what a test wants otherwise. */
+/** A Ready Kustomization. `more` overrides its fields. */
 export function kustomization(name: string, more: Partial<Kustomization> = {}): Kustomization {
   return {
     ...objectName(name),
@@ -21,7 +23,7 @@ export function kustomization(name: string, more: Partial<Kustomization> = {}): 
   };
 }
 
-/** A GitRepository that follows main, with what a test wants otherwise. */
+/** A GitRepository that tracks main. `more` overrides its fields. */
 export function gitSource(name: string, more: Partial<GitSource> = {}): GitSource {
   return {
     ...objectName(name),
@@ -36,7 +38,7 @@ export function gitSource(name: string, more: Partial<GitSource> = {}): GitSourc
   };
 }
 
-/** What a cluster with these has. */
+/** The Flux status of a cluster with these objects. */
 export function sightOf(
   kustomizations: readonly Kustomization[],
   sources: readonly GitSource[],

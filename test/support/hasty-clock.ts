@@ -1,6 +1,8 @@
+/** A clock that runs faster than real time. */
+
 import type { Clock } from '../../src/core/clock.ts';
 
-/** Milliseconds of the machine between two looks at who is to wake up. */
+/** Real milliseconds between checks for sleepers that are due. */
 const tick = 5;
 
 interface Sleeper {
@@ -21,8 +23,8 @@ setInterval(() => {
 }, tick).unref();
 
 /**
- * A clock on which so many seconds go by in each: nobody wants to see the pauses between two tries. It goes by the turns of
- * the event loop: a process that gets no processor for a while has not missed a deadline by that.
+ * Returns a clock that runs `times` as fast as real time, to shorten the pauses between retries. It counts timer
+ * ticks instead of elapsed time, so a process that is starved of CPU doesn't miss deadlines.
  */
 export function hastyClock(times: number): Clock {
   return {

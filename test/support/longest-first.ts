@@ -1,8 +1,10 @@
+/** Orders test files to shorten the whole run. */
+
 import { statSync } from 'node:fs';
 import { BaseSequencer, type TestSpecification } from 'vitest/node';
 
 const longest = [
-  // These wait most, and .ci/run has the storm beside them.
+  // These spend the most time waiting, and .ci/run runs the storm test at the same time.
   'real/seals',
   'real/databases',
   'real/lease',
@@ -13,7 +15,7 @@ const longest = [
   'real/raft',
   'real/restore',
   'real/canary',
-  // These compute most.
+  // These use the most CPU.
   'real/crash-propose',
   'real/new-secret',
   'real/rehearsal',
@@ -29,7 +31,7 @@ const longest = [
   'e2e/playground',
 ];
 
-/** These mostly wait. Side by side they would leave the processor idle, so other files run between them. */
+/** These mostly wait. Running them together would leave the CPU idle, so other files are placed between them. */
 const waiting = [
   'bot/databases',
   'bot/faults-kubernetes',
@@ -46,7 +48,7 @@ const waiting = [
   'playground/act-by-line',
 ];
 
-/** Starts the longest files first: at the end each would run alone. */
+/** Starts the longest files first. If they started last, each would end up running alone. */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const named = (names: readonly string[]): TestSpecification[] =>

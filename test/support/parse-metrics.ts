@@ -1,13 +1,15 @@
+/** A strict parser for Prometheus metrics. */
+
 export interface Sample {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
-  /** Name and labels, as they are written. */
+  /** The name and labels, exactly as written. */
   readonly series: string;
   readonly value: number;
 }
 
 export interface ParsedMetrics {
-  /** The type of each metric, by name; also of those without a value. */
+  /** The type of each metric by name, including metrics without samples. */
   readonly types: ReadonlyMap<string, string>;
   readonly samples: readonly Sample[];
 }
@@ -19,8 +21,8 @@ const samplePattern = new RegExp(
 );
 
 /**
- * Reads Prometheus' text format (version 0.0.4) as strictly as its documentation allows: throws for what Prometheus would
- * refuse, or take for something else.
+ * Parses the Prometheus text format (version 0.0.4) as strictly as its documentation allows. Throws for text that
+ * Prometheus would reject or misread.
  */
 export function parseMetrics(text: string): ParsedMetrics {
   if (!text.endsWith('\n')) throw new Error('the last line does not end');
@@ -68,7 +70,7 @@ function parseSample(line: string): Sample {
   };
 }
 
-/** Each bucket holds what the smaller ones do, and the last one everything. */
+/** Checks that buckets are cumulative, and that the last bucket equals the total count. */
 function checkBuckets(histogram: string, samples: readonly Sample[]): void {
   const ofEach = Map.groupBy(
     samples.filter(({ name }) => name === `${histogram}_bucket`),

@@ -1,3 +1,5 @@
+/** A Vitest reporter that prints a plain-text summary. */
+
 import type { Reporter, TestModule } from 'vitest/node';
 
 /**

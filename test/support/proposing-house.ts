@@ -1,3 +1,5 @@
+/** Extends the in-memory homelab of house.ts with a Git repository, for tests of proposals. */
+
 import { randomBytes } from 'node:crypto';
 import { createEncrypter } from '../../src/clients/sops/write-secret.ts';
 import { systemClock } from '../../src/core/clock.ts';
@@ -23,13 +25,13 @@ import { recordsIn } from './records.ts';
 export interface ProposingHouse extends House {
   readonly gitHost: FakeGitHost;
   readonly proposals: Proposals;
-  /** Follows the proposals as the leader does until `settled` says yes; fails after 45 seconds. */
+  /** Runs the leader's proposal watch until `settled` returns true. Fails after 45 seconds. */
   follow(settled: () => boolean | Promise<boolean>): Promise<void>;
-  /** What keeps proposals from going on, as the one that follows them says. */
+  /** The problems that block proposals, as the watch reports them. */
   problems(): readonly string[];
 }
 
-/** Of a key that nobody kept. */
+/** The private half of this key was discarded. */
 const recipient = 'age1sx496naeqajucccymcx4c74qlusd9ufywj09rqkesx5rzq89fyvsv7rwgg';
 const rules = `creation_rules:
   - path_regex: kubernetes/apps/media/.*\\.sops\\.ya?ml
@@ -44,7 +46,7 @@ resources:
   - ./helmrelease.yaml
 `;
 
-/** What Git has of `media/jellyfin`: each property by name. */
+/** The ExternalSecret `media/jellyfin` in Git. It reads each key by name. */
 export const readByName = `---
 # yaml-language-server: $schema=https://example.org/externalsecret.json
 apiVersion: external-secrets.io/v1
@@ -65,7 +67,7 @@ spec:
         property: api-key
 `;
 
-/** What Git has of `media/plex`: all of a path, and a template that names what is taken from it. */
+/** The ExternalSecret `media/plex` in Git. It extracts a whole path, and its template selects the keys. */
 export const readWhole = `---
 apiVersion: external-secrets.io/v1
 kind: ExternalSecret
@@ -99,26 +101,29 @@ function existing(app: string, externalSecret: string): Readonly<Record<string, 
 
 export interface ProposingHouseOptions {
   readonly expiryDays?: number;
-  /** Another replica of this house, which goes on with what was left. */
+  /** Makes this a second bot instance of the given house, which resumes unfinished work. */
   readonly over?: ProposingHouse;
   readonly through?: Through;
   readonly leaseSeconds?: number;
-  /** What values are made of. */
+  /** The random source for generated values. */
   readonly random?: Random;
   readonly labels?: readonly string[];
   readonly graceDays?: number;
   readonly approval?: ProposalServices['approval'];
-  /** Whose the accounts on the Git host are: ada's and kim's, unless told. */
+  /** Maps actors to their Git host accounts. Default: the admin is ada, and the media user is kim. */
   readonly people?: ProposalServices['people'];
   readonly grants?: readonly Grant[];
   /** Whether a one-time page is configured. */
   readonly page?: boolean;
-  /** Whether it leads; it does unless told. */
+  /** The bot's role in the leader election. Default: leader. */
   readonly role?: () => Role;
   readonly isQuiet?: () => boolean;
 }
 
-/** A house with a repository in which `media/jellyseerr` has an app and no secret yet. Flux builds a folder an app. */
+/**
+ * Opens a house whose repository has the app `media/jellyseerr` without a secret. Each app has its own Flux
+ * Kustomization.
+ */
 export function openProposingHouse(options: ProposingHouseOptions = {}): ProposingHouse {
   const { expiryDays = 14, labels = [], over, through = (_port, target) => target, leaseSeconds } = options;
   const folder = 'kubernetes/apps/media/jellyseerr';

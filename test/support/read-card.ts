@@ -1,3 +1,5 @@
+/** Helpers for checking the result of a command. */
+
 import { expect } from 'vitest';
 import { type Card, plainText } from '../../src/core/card.ts';
 import type { House } from './house.ts';
@@ -7,7 +9,7 @@ export function wordsOf(card: Card): string {
   return [card.title, ...(card.lines ?? [])].map(plainText).join('\n');
 }
 
-/** Nothing was changed, in Vault or in the cluster, and no operation began. */
+/** Asserts that nothing changed in Vault or in the cluster, and that no operation started. */
 export function expectUntouched(house: House): void {
   expect(house.vault.writes).toEqual([]);
   expect(house.cluster.marks).toEqual([]);

@@ -1,3 +1,5 @@
+/** Helpers for tests of the bot's signed records. */
+
 import { z } from 'zod';
 import type { Clock } from '../../src/core/clock.ts';
 import { systemClock } from '../../src/core/clock.ts';
@@ -13,7 +15,7 @@ export const botKeys = {
   agent: ['a-key-of-agents'],
 };
 
-/** The bot's records in these Leases. */
+/** A record store on these Leases, with the test signing keys. */
 export function recordsIn(
   leases: Leases,
   options: Partial<Pick<RecordStoreOptions, 'log' | 'keys'>> & { readonly clock?: Clock } = {},
@@ -21,7 +23,7 @@ export function recordsIn(
   return new RecordStore({ leases, clock: systemClock, log: silentLog, keys: botKeys, ...options });
 }
 
-/** The Lease with any value as the bot's record, whatever its form. */
+/** Returns the Lease with `value` as its signed record. The value is not validated. */
 export function signed(lease: Lease, role: string, value: unknown): Lease {
   const kind = { role, schema: z.unknown() };
   return recordsIn(new FakeLeases()).encode(kind, lease, value);

@@ -1,7 +1,9 @@
+/** A deterministic random source. */
+
 import { createHash } from 'node:crypto';
 import type { Random } from '../../src/core/secret-value.ts';
 
-/** The same bytes for the same seed in every run: SHA-256 in counter mode. */
+/** Returns the same bytes for the same seed in every run, using SHA-256 in counter mode. */
 export function seededRandom(seed: string): Random {
   let counter = 0;
   let left = Buffer.alloc(0);

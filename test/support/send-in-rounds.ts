@@ -1,3 +1,5 @@
+/** Counts the sequential round trips that a client needs. */
+
 import { setImmediate } from 'node:timers/promises';
 import type { HttpResponse, Request, Transport } from '../../src/clients/http.ts';
 
@@ -9,12 +11,12 @@ interface Waiting {
 }
 
 /**
- * A transport on which requests travel in rounds: all that wait go together, and are answered together. How many rounds
- * there were is how often somebody waited for the host, whatever the machine takes for each.
+ * Wraps a transport so that all pending requests are sent together and answered together. The number of rounds shows
+ * how often the caller waited for the host, regardless of the machine's speed.
  */
 export function sendInRounds(transport: Connections): {
   readonly transport: Connections;
-  /** What each round carried. */
+  /** The requests of each round. */
   readonly rounds: (readonly Request[])[];
 } {
   const waiting: Waiting[] = [];
@@ -23,7 +25,7 @@ export function sendInRounds(transport: Connections): {
 
   async function run(): Promise<void> {
     isRunning = true;
-    // What else is asked for in this moment goes along.
+    // Wait one turn of the event loop, so that concurrent requests join the same round.
     for (await setImmediate(); waiting.length > 0; await setImmediate()) {
       const round = waiting.splice(0);
       rounds.push(round.map(({ request }) => request));

@@ -1,3 +1,5 @@
+/** A Vitest reporter that lists the real servers that a test run used. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,18 +10,18 @@ import { condaFolder, isInstalled } from '../servers/conda.ts';
 import { usedVariable } from '../servers/locate.ts';
 import { type Program, type Target, targets } from '../servers/targets.ts';
 
-/** Says, after the tests on the real servers, which servers they ran on. Silent in every other run. */
+/** Prints nothing unless the run includes tests on real servers. */
 export default class ServersReporter implements Reporter {
   #folder: string | undefined;
 
   onInit(vitest: Vitest): void {
     if (!vitest.projects.some(({ name }) => name === 'real')) return;
-    // Workers inherit it, and each program that one of them starts is noted in the file.
+    // Workers inherit this variable, and append the name of each program they start to the file.
     this.#folder = mkdtempSync(join(tmpdir(), 'chatelaine-used-'));
     process.env[usedVariable] = join(this.#folder, 'used');
   }
 
-  // Nothing in it waits: reporters run side by side, and the plain one's line has to be the last.
+  // This must be synchronous: reporters run concurrently, and the plain reporter's line has to come last.
   onTestRunEnd(modules: readonly TestModule[]): void {
     const used = this.#readUsed();
     const real = modules.filter((module) => module.project.name === 'real');
@@ -48,7 +50,7 @@ export default class ServersReporter implements Reporter {
   }
 }
 
-/** "etcd 3.6.4, built into the cache". Looked for in the order in which they are found to be started. */
+/** Such as "etcd 3.6.4, built into the cache". Checks the locations in the same order as `find` in locate.ts. */
 function describeProgram(target: Target, program: Program): string {
   const { name, variable, version = target.version } = program;
   const named = process.env[variable];

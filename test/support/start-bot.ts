@@ -1,3 +1,5 @@
+/** Starts the bot as a child process. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdtemp, writeFile } from 'node:fs/promises';
@@ -11,20 +13,20 @@ const root = join(import.meta.dirname, '..', '..');
 /** A bot in a process of its own, as `npm start` runs it. */
 export interface BotProcess {
   readonly child: ChildProcess;
-  /** Everything that it wrote, log and errors, so far. */
+  /** Everything that the bot has written to standard output and standard error so far. */
   output(): string;
-  /** Resolves when it is ready to answer; rejects with its output when it ends before. */
+  /** Resolves when the bot is ready. Rejects with its output if it exits first. */
   readonly ready: Promise<void>;
-  /** Ends it as a cluster would, and resolves when it has ended. */
+  /** Sends SIGTERM, as Kubernetes would, and resolves when the bot has exited. */
   stop(): Promise<void>;
-  /** Ends it without a chance to say anything. */
+  /** Sends SIGKILL, so that the bot can't shut down cleanly. */
   kill(): Promise<void>;
 }
 
 export interface BotProcessOptions {
   readonly configuration: object;
   readonly env?: Readonly<Record<string, string>>;
-  /** Another program than the sources: the bundle. */
+  /** The program to run instead of the sources, such as the bundle. */
   readonly program?: string;
 }
 
@@ -34,7 +36,7 @@ interface Shelter {
 }
 let opened: Promise<Shelter> | undefined;
 
-/** One for all bots of this process: none outlives it, whoever ends it. */
+/** All bots of this process share one directory and one guard, so that none outlives the process, however it ends. */
 function shelter(): Promise<Shelter> {
   opened ??= mkdtemp(join(tmpdir(), 'chatelaine-test-')).then((folder) => ({
     folder,
@@ -53,7 +55,8 @@ export async function startBotProcess({
   const config = join(folder, `${randomUUID()}.yaml`);
   await writeFile(config, stringify(configuration));
   const child = spawn(process.execPath, [program ?? join(root, 'src', 'main.ts'), '--config', config], {
-    // Like the real servers: Linux shares the processor among sessions, and they would leave it next to nothing.
+    // Run in a separate session, like the real servers. Linux divides CPU time among sessions, so the servers would
+    // otherwise starve the bot.
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env['PATH'] ?? '', ...env },

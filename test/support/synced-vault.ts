@@ -1,13 +1,14 @@
+/** An in-memory Vault for tests of the simulated External Secrets. */
+
 import { ProviderError } from '../../playground/kubernetes/external-secrets/provider.ts';
 import type { VaultForSync } from '../../playground/vault/for-sync.ts';
 import { vaultForSync } from '../../playground/vault/for-sync.ts';
 import { KvStore } from '../../playground/vault/kv-store.ts';
 
-/** What the simulated External Secrets reads in tests that need no Vault beside it. */
 export class SyncedVault implements VaultForSync {
   readonly reads: string[] = [];
   isSealed = false;
-  /** What External Secrets says of the next reads. */
+  /** Error messages with which the next reads fail, one per read. */
   readonly failures: string[] = [];
   /** Called once, with the next read. */
   onNextRead: (() => void) | undefined;
@@ -18,7 +19,7 @@ export class SyncedVault implements VaultForSync {
     () => this.isSealed,
   );
 
-  /** Writes the next version of `media/jellyfin` at the mount kv. */
+  /** Writes the next version of a path, such as `media/jellyfin`, in the mount `kv`. */
   write(path: string, data: Readonly<Record<string, unknown>>): number {
     return this.#store.write(path, { data, cas: this.#store.entry(path)?.current ?? 0, who: 'test' }).version;
   }

@@ -1,2 +1,2 @@
-/** Imported before the libraries that read it: each of them is to say all it can. */
+/** Turns on the debug output of all libraries. Import this before the libraries that read `DEBUG`. */
 process.env['DEBUG'] = '*';

@@ -1,4 +1,4 @@
-/** Waits until something holds, or fails with what it was waiting for. */
+/** Waits until a condition holds. On timeout, throws an error that names the condition. */
 export async function until(what: string, holds: () => boolean, withinMs = 45_000): Promise<void> {
   const end = performance.now() + withinMs;
   while (!holds()) {

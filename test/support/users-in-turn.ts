@@ -1,3 +1,5 @@
+/** A test fixture for an app with a dual login. */
+
 import { RoleName, VaultMount, VaultPath } from '../../src/core/names.ts';
 import type { DualLoginSide } from '../../src/ports/secret-sync.ts';
 import { externalSecret, workload } from './fake-cluster.ts';
@@ -13,7 +15,7 @@ const login = (key: string): DualLoginSide => ({
 
 export const logins = [login('a'), login('b')] as const;
 
-/** What a path's metadata says once every app has the first of the two. */
+/** The path's metadata once every app is verified to use the first login. */
 export const provenFirst = {
   active: 'a',
   'chatelaine-login': 'a|before|2026-01-01T00:00:00Z|before|proven',

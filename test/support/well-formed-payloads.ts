@@ -1,10 +1,12 @@
+/** Fails any test in which the bot sends the mock Slack server a payload that breaks a Block Kit limit. */
+
 import { subscribe } from 'node:diagnostics_channel';
 import { afterEach, expect } from 'vitest';
 import { malformedPayloads } from '../../playground/slack/read-call.ts';
 
 /*
- * A test fails if the bot has sent something to the stand-in of Slack that breaks a limit of Block Kit, even where nobody
- * looks at that message: the bot logs the refusal, and goes on.
+ * A test that doesn't inspect the message would otherwise pass, because the bot only logs the rejection and
+ * continues.
  */
 
 const found: unknown[] = [];
@@ -12,7 +14,7 @@ subscribe(malformedPayloads, (line) => void found.push(line));
 
 afterEach(({ task }) => {
   const refused = found.splice(0);
-  // The tests of the stand-in itself send such things to see them refused.
+  // The mock server's own tests send invalid payloads on purpose.
   if (task.file.filepath.includes('/test/playground/slack/')) return;
   expect(refused, 'Slack refuses this for its form').toEqual([]);
 });

@@ -7,7 +7,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { PropertyName, VaultPath } from '../../src/core/names.ts';
 import { commandByHand } from '../../src/secrets/command-by-hand.ts';
 
-/* The commands that cards show, run by the shell that people have, with a program that tells what it is given. */
+/*
+ * Runs the commands that cards show in a real shell, with a mock CLI that prints its input.
+ */
 
 const told = `#!/bin/bash
 for each in "$@"; do
@@ -31,7 +33,7 @@ beforeAll(async () => {
 });
 afterAll(() => rm(folder, { recursive: true, force: true }));
 
-/** What the command says, where a person types these lines. */
+/** Runs the command with these lines as typed input, and returns its output. */
 function typing(command: string, lines: readonly string[]): Promise<readonly string[]> {
   return new Promise((resolve, reject) => {
     const shell = execFile(

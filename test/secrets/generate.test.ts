@@ -87,10 +87,11 @@ describe('generate', () => {
       for (const character of drawn) counts.set(character, (counts.get(character) ?? 0) + 1);
       const expected = drawn.length / characters.length;
       const chi = [...counts.values()].reduce((sum, count) => sum + (count - expected) ** 2 / expected, 0);
-      // Four standard deviations above the mean of the distribution. The bytes are seeded: this holds or it doesn't.
+      // The limit is four standard deviations above the mean. The bytes are seeded, so the result is the same in
+      // every run.
       const freedom = characters.length - 1;
       expect(chi).toBeLessThan(freedom + 4 * Math.sqrt(2 * freedom));
-      // A byte modulo 62 would favour the first eight characters by a quarter: far outside.
+      // A byte modulo 62 would favour the first eight characters by a quarter, which is far outside the limit.
       const biased = [...counts.keys()].map((_, index) => (index < 256 % characters.length ? 1.25 : 1));
       const total = biased.reduce((sum, weight) => sum + weight, 0);
       const chiOfBias = biased.reduce(

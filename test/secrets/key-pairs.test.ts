@@ -42,7 +42,7 @@ interface Made {
 
 const rsa = new Map<KeyPairKind, Promise<Made>>();
 
-/** RSA keys are generated once: one takes as long as all other tests. */
+/** RSA keys are generated only once, because one key takes as long as all other tests. */
 function make(kind: KeyPairKind, random?: Random): Promise<Made> {
   if (!kind.startsWith('rsa')) return makeNew(kind, random);
   const made = rsa.get(kind) ?? makeNew(kind);
@@ -108,7 +108,7 @@ describe('a key pair', () => {
       expect([...one.secretParts.keys()]).toEqual(
         [...one.values.keys()].filter((name) => !one.publicTexts.has(name)),
       );
-      // In PEM and in OpenSSH's format the first line is the same for all of a kind.
+      // In PEM and in the OpenSSH format, all keys of a kind have the same first line.
       if (['age', 'wireguard', 'htpasswd'].includes(kind)) {
         const two = await generateKeyPair(recipe, base, randomBytes);
         expect([...one.secretParts.values()].some((each) => each.appearsIn(text(two)))).toBe(false);
@@ -148,7 +148,7 @@ describe('a key pair', () => {
     const body = Buffer.from(secret.replace(/-----.*-----/g, ''), 'base64');
     expect(body.subarray(0, 15).toString()).toBe('openssh-key-v1\0');
     const publicKey = blob.subarray(-32);
-    // The seed stands right before the second copy of the public key in its field of 64 bytes.
+    // The seed comes right before the second copy of the public key, in the same 64-byte field.
     const at = body.lastIndexOf(publicKey);
     const seed = body.subarray(at - 32, at);
     const der = Buffer.concat([Buffer.from('302e020100300506032b657004220420', 'hex'), seed]);

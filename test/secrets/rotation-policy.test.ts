@@ -11,7 +11,7 @@ import { versionRecordPatch } from '../../src/secrets/version-metadata.ts';
 
 const name = (text: string): PropertyName => PropertyName.parse(text);
 
-/** Versions written on the first of each month of 2026; of those Vault has the ones from `oldest` on. */
+/** Metadata with one version on the first of each month of 2026. Vault keeps the versions from `oldest` on. */
 function metadataOf(custom: Record<string, string | null>, versions = 3, oldest = 1): SecretMetadata {
   const all = Array.from({ length: versions }, (_, index) => ({
     version: index + 1,
@@ -115,7 +115,7 @@ describe('a rotation policy', () => {
       return { ...custom, ...patch };
     };
     const setNow = rotationPolicyPatch(metadataOf({}, 1), [name('api-key')], 30);
-    // As an older version of the bot left it.
+    // An older release stored the policy without a rotation date.
     const setBefore = { 'chatelaine-every': 'api-key=30d' };
     for (const policy of [setNow, setBefore]) {
       const custom = [2, 3, 4, 5, 6].reduce(rotateSibling, policy);

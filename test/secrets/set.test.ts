@@ -18,7 +18,9 @@ import { FakeVault } from '../support/fake-vault.ts';
 import { admin, grant } from '../support/house.ts';
 import { recordsIn } from '../support/records.ts';
 
-/* The replica that had the value has crashed. Another one takes over from the journal, which doesn't have it. */
+/*
+ * The bot pod that had the value has crashed. Another pod resumes from the journal, which never contains values.
+ */
 
 const path = VaultPath.parse('media/jellyfin');
 const name = PropertyName.parse('api-key');

@@ -24,14 +24,14 @@ interface State {
 type Trouble = 'dies before' | 'dies after' | 'loses the answer' | 'is overtaken';
 
 interface Blow {
-  /** From 1, over all replicas. */
+  /** The number of the call, counting from 1 across all bot pods. */
   readonly call: number;
   readonly trouble: Trouble;
 }
 
 class Death extends Error {}
 
-/** A clock that moves only when somebody sleeps. */
+/** A clock that advances only during `sleep`. */
 function sleepingClock(): Clock {
   let now = 0;
   return {
@@ -50,7 +50,7 @@ interface Told {
   readonly error: unknown;
 }
 
-/** Writes until a replica ends it; each has values of its own: `ours-1`, `ours-2`. */
+/** Starts bot pods until one finishes the write. Each pod generates its own values: `ours-1`, `ours-2`. */
 async function play(
   options: Partial<WriteOptions>,
   {
@@ -60,11 +60,11 @@ async function play(
     electingMs = 0,
   }: {
     readonly blows?: readonly Blow[];
-    /** What the path has; undefined: there is no such path. */
+    /** The path's initial contents, or undefined if it doesn't exist. */
     readonly properties?: Record<string, string> | undefined;
-    /** Only the first replica has the values. */
+    /** If set, only the first bot pod has the values. */
     readonly isEntered?: boolean;
-    /** For so long standbys answer the reads, and nobody executes a write. */
+    /** The duration of an election, during which standbys answer reads and no write succeeds. */
     readonly electingMs?: number;
   } = {},
 ): Promise<Told> {
@@ -120,7 +120,7 @@ async function play(
 
 const troubles: readonly Trouble[] = ['dies before', 'dies after', 'loses the answer', 'is overtaken'];
 
-/** One or two blows at any of the calls. */
+/** Every way to inject one or two faults into this many calls. */
 function blowsWithin(calls: number): readonly (readonly Blow[])[] {
   const single = Array.from({ length: calls }, (_, at) =>
     troubles.map((trouble) => ({ call: at + 1, trouble })),
@@ -175,7 +175,7 @@ describe('a change of a property', () => {
       } else if (state === 'unknown') {
         expect(told.state.write?.version, context).toBeGreaterThan(7);
       } else {
-        // Only because somebody else was first.
+        // The only acceptable failure is that someone else wrote first.
         expect(isKnownError(told.error, 'vault-conflict'), context).toBe(true);
         expect([state, written], context).toEqual(['waiting', 0]);
       }

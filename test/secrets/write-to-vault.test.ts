@@ -10,8 +10,8 @@ import { FakeVault, fault } from '../support/fake-vault.ts';
 import { intercept } from '../support/mortal.ts';
 
 /*
- * The write engine, with a crash, a lost answer or somebody else's write at each of its calls. What it saved is all that
- * the next replica knows.
+ * Tests `writeValues` with a crash, a lost response or someone else's write at each of its calls. The next bot pod
+ * knows only the saved state.
  */
 
 const path = VaultPath.parse('media/jellyfin');

@@ -90,8 +90,8 @@ export interface ErrorDetails {
    */
   readonly outcomeUnknown?: boolean;
   /**
-   * The HTTP status. Like `candidates` (the matches for an ambiguous name), it is for the code and is not part of the
-   * message.
+   * The HTTP status. This field and `candidates` (the matches for an ambiguous name) are for callers that handle the
+   * error. Neither is part of the message.
    */
   readonly status?: number;
   readonly candidates?: readonly string[];
@@ -140,7 +140,7 @@ export class ChatelaineError extends Error implements ErrorDetails {
   }
 }
 
-/** An error's `next` with its suggestions and mentions, for another error that repeats it. */
+/** Returns an error's advice (`next`) with its suggested commands and mentions, so that another error can reuse it. */
 export function adviceOf(error: ChatelaineError): Message {
   return new Message(error.next, error);
 }

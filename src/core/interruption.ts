@@ -22,8 +22,9 @@ export function isRecoverable(error: unknown, call: Pick<Call, 'signal'>): error
 }
 
 /**
- * Like `isRecoverable`, but also true for a freeze. It is for a step that records why it could not make a change.
- * The freeze still ends the operation, because the gate is checked before the next step and the next change.
+ * Like `isRecoverable`, but also true if changes are frozen. Use it in a step that catches the error to record why
+ * its change was not made. Catching the error can't bypass the freeze: the engine checks for a freeze again before
+ * the next step and before every write, and ends the operation then.
  */
 export function isRecoverableOrFrozen(error: unknown, call: Pick<Call, 'signal'>): error is ChatelaineError {
   return isKnownError(error) && !isHandover(error) && !call.signal.aborted;
@@ -35,8 +36,8 @@ export function isHandover(error: unknown): boolean {
 }
 
 /**
- * Whether an aborted signal ran out of time, which is an outcome to report. The bot's other abort reasons (the
- * pod is stopping, a lease was lost) must be thrown.
+ * Whether a signal was aborted because time ran out. Callers report a timeout as an ordinary outcome, but must
+ * rethrow any other abort reason (the pod is stopping, a lease was lost).
  */
 export function isTimeout({ reason }: AbortSignal): boolean {
   return !isKnownError(reason) || reason.code === 'deadline-passed';

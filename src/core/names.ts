@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { trimEndSlashes } from './text.ts';
 
 /**
- * The requester. The surface has already verified them as a full member of the Slack workspace, or as the shell's
- * user.
+ * The person or agent who made a request. The interface that received the request has already verified them as a full
+ * member of the Slack workspace, or as the shell's user.
  */
 export interface Actor {
   /** Stable and unique: a Slack user id (`U024BE7LH`), `terminal` for the command line, or `agent` for a coding agent. */
@@ -15,7 +15,10 @@ export interface Actor {
   readonly surface: 'slack' | 'terminal';
 }
 
-/** An actor as read from a stored record. Threat: anyone who has a signing key can forge an actor. */
+/**
+ * An actor as read from a stored record. Threat: anyone who has the key that signs the bot's records can forge a
+ * record, and name any actor in it.
+ */
 export const StoredActor = z.strictObject({
   id: z.string().max(64),
   name: z.string().max(200),

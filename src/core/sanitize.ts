@@ -8,7 +8,7 @@ export const doubleQuotes = '"“”„‟«»';
 
 /**
  * Quotes a word so that the tokenizer reads it back as one argument, whatever it contains.
- * Threat: a reason that injects additional arguments.
+ * Threat: free text, such as the reason that a user gives for a request, injects additional arguments.
  */
 export function quoteWord(word: string): string {
   if (/^[\p{L}\p{N}][^\s\u200b\\]*$/u.test(word)) return word;

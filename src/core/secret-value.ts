@@ -43,16 +43,17 @@ export class SecretValue {
   }
 
   /**
-   * Threat: the answer reveals something about the value, so use it only for characters that a destination can't
-   * accept.
+   * Whether the value contains this character. Threat: the answer reveals something about the value, so ask only
+   * about characters that the value's destination can't accept.
    */
   includes(character: "'"): boolean {
     return this.#value.includes(character);
   }
 
   /**
-   * Says whether Go's padded decoder turns the value into text or bytes. Returns undefined if the decoder rejects it.
-   * Threat: this reveals the value's format, so use it only to refuse a value that would be corrupted.
+   * Says whether decoding the value, as Go's padded base64 decoder does, gives text or binary data. Returns undefined
+   * if that decoder would reject the value.
+   * Threat: this reveals the value's format, so use it only to refuse a value that decoding would corrupt.
    */
   decodesAs(encoding: 'base64' | 'base64url'): 'text' | 'bytes' | undefined {
     const text = this.#value.replace(/[\r\n]/g, '');
@@ -82,7 +83,10 @@ export class SecretValue {
   }
 }
 
-/** Long enough not to match by accident, and short enough to find a truncated value. */
+/**
+ * How many characters of a value a leak search looks for: enough not to match by accident, and few enough to find a
+ * truncated value.
+ */
 const searchedLength = 16;
 
 /** Returns the prefix to search for. A split surrogate pair is dropped, because half a pair can't be URL-encoded. */
@@ -92,12 +96,13 @@ function searchedPart(value: string): string {
 }
 
 /**
- * Returns a test for whether a text contains any of these forms, in one pass over it.
- * Threat: a value of thousands of lines; searching for each in turn would block the bot for half a minute.
+ * Returns a test for whether a text contains any of these strings. The test makes a single pass over the text.
+ * Threat: someone enters a value with thousands of lines. Searching for each line in turn would block the bot for
+ * half a minute.
  */
 function finderOf(forms: readonly string[]): (text: string) => boolean {
-  // Drop every form that starts with another form. Then only the last form that sorts at or before a text can be its
-  // prefix.
+  // Drop every string that starts with another one, because the shorter one matches there too. In the sorted rest,
+  // only one string can be a prefix of a given text: the last one that sorts at or before that text.
   const sorted: string[] = [];
   for (const form of [...new Set(forms)].toSorted()) {
     const last = sorted.at(-1);
@@ -152,7 +157,13 @@ export function encodingsOf(value: string): readonly string[] {
   ];
 }
 
-/** The base64 characters that depend on these bytes alone, starting `shift` bytes after a multiple of 3. */
+/**
+ * Returns the characters to search for to find these bytes inside a longer base64 text.
+ *
+ * Base64 encodes groups of 3 bytes, so the same bytes look different depending on where in a group they begin.
+ * `shift` is that position: 0, 1 or 2. A character at either end is dropped if it also encodes bits of a neighbouring
+ * byte.
+ */
 function base64At(bytes: Buffer, shift: number): string {
   const encoded = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64');
   return encoded.slice(Math.ceil((shift * 8) / 6), Math.floor(((shift + bytes.length) * 8) / 6));

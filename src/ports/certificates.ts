@@ -18,9 +18,9 @@ export interface Certificates {
   /** The newest request to the issuer; undefined if cert-manager has kept none. Safe to repeat. */
   lastRequest(name: ObjectName, call: Call): Promise<IssuanceRequest | undefined>;
   /**
-   * Asks cert-manager to reissue a certificate, as `cmctl renew` does. Safe to repeat: it skips a certificate that is
-   * being issued, or that was issued after the ticket was recorded. Throws policy-not-enforced, kubernetes-missing,
-   * kubernetes-denied.
+   * Asks cert-manager to reissue a certificate, as `cmctl renew` does. `ticket` is the Certificate's state before the
+   * renewal. Safe to repeat: it skips a certificate that is being issued, or that has been issued since that state
+   * was recorded. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   renew(ticket: RenewalTicket, call: Call): Promise<void>;
   /** Waits until the certificate has been reissued. Returns the state 'late' if the call times out first. */

@@ -16,8 +16,8 @@ const warningSkewMs = 5_000;
 const errorSkewMs = 60_000;
 
 /**
- * The smallest amount by which the server's clock is ahead of ours, in milliseconds. Negative if it is behind; 0 if
- * the clocks may agree.
+ * Returns how far the server's clock is ahead of ours, in milliseconds, or a negative number if it is behind. A
+ * reading is imprecise, so this is the smallest difference that explains it: 0 if the clocks may agree.
  */
 export function clockSkew({ server: theirs, before, after }: ClockReading): number {
   if (theirs > after) return theirs - after;

@@ -19,8 +19,8 @@ export interface Databases {
   /** The keys of this path that are database passwords which no operator sets, grouped by when they take effect. */
   passwordsSetAtStart(change: ValueChange, call: Call): Promise<PasswordsSetAtStart>;
   /**
-   * The Secret versions that the operator currently reports, to pass to `awaitPassword` as `before`. Undefined if it
-   * reports none yet. Throws kubernetes-missing.
+   * Returns the Secret versions that the database operator currently reports, or undefined if it reports none yet.
+   * Pass the result to `awaitPassword` as `before`. Throws kubernetes-missing.
    */
   seenSecret(user: DatabaseUserName, call: Call): Promise<string | undefined>;
   /**
@@ -101,8 +101,8 @@ export type PasswordOutcome =
   | { readonly state: 'unprovable'; readonly why: string }
   | { readonly state: 'failed'; readonly why: string }
   /**
-   * `isUnchanged` means that the operator has seen no Secret newer than `before`, and the database has that Secret's
-   * password.
+   * The wait timed out. `isUnchanged` means that the newest Secret version that the operator has seen is still
+   * `before`, and that the database has the password from that version.
    */
   | { readonly state: 'late'; readonly why: string; readonly isUnchanged?: boolean }
   | { readonly state: 'gone' };

@@ -110,8 +110,8 @@ export interface RepositoryInfo {
   readonly archived: boolean;
   readonly isPrivate: boolean;
   /**
-   * True for Gitea with `autodetect_manual_merge`. After a push, `mergedBy` is then the author named in the pushed
-   * commit, which anyone can forge.
+   * True for Gitea with `autodetect_manual_merge`. If someone merges a pull request by pushing to the base branch,
+   * Gitea then reports the pushed commit's author as `mergedBy`. Anyone can forge a commit's author.
    */
   readonly isMergerGuessed?: boolean;
   /** The bot's account name on the host. */

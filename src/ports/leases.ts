@@ -26,7 +26,10 @@ export interface NewLease {
   readonly annotations: Readonly<Record<string, string>>;
   readonly holder: string;
   readonly durationSeconds: number;
-  /** ISO 8601 with microseconds. Written for people and other tools; the bot decides by its own observation times. */
+  /**
+   * ISO 8601 with microseconds. It is only written for people and other tools. To decide whether a Lease has expired,
+   * the bot uses the times at which it saw the Lease change.
+   */
   readonly renewTime: string;
   readonly transitions: number;
 }

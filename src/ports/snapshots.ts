@@ -21,8 +21,9 @@ export interface Snapshots {
   policyStatus(call: Call): Promise<PolicyStatus>;
 
   /**
-   * Creates a copy of the CronJob's Job. Safe to repeat: the same mark gives the same Job. Throws
-   * policy-not-enforced, kubernetes-missing (no CronJob), kubernetes-denied.
+   * Creates a copy of the CronJob's Job. `mark` is a string that identifies this request, so repeating the call with
+   * the same `mark` gives the same Job. Throws policy-not-enforced, kubernetes-missing (no CronJob),
+   * kubernetes-denied.
    */
   start(mark: string, call: Call): Promise<SnapshotTicket>;
   /** Waits until the Job has finished. Returns the state 'late' if the call times out first. */

@@ -1,4 +1,7 @@
-/** The port through which the bot shows cards (messages) to people, in Slack or in a terminal. */
+/**
+ * The port through which the bot shows cards (messages) to people. A "surface" is the interface that shows them:
+ * Slack or a terminal.
+ */
 
 import type { Call } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
@@ -23,9 +26,11 @@ export interface Surface {
    */
   show(place: ReplyTarget, card: Card, call: Call, name?: string): Promise<MessageRef>;
   /**
-   * Edits a message in place. Operations don't wait for it: intermediate states may be dropped, the newest
-   * wins. With `final` it resolves when the surface has accepted the card, and later edits are dropped until
-   * work continues in the same message and passes `reopen`. Safe to repeat.
+   * Edits a message in place. Safe to repeat. Operations don't wait for an ordinary edit, and it may be dropped in
+   * favour of a newer one.
+   *
+   * With `final`, the promise resolves only when the surface has accepted the card. Later edits are then dropped,
+   * until an edit passes `reopen` because work continues in the same message.
    */
   update(message: MessageRef, card: Card, change: CardChange, call: Call): Promise<void>;
 }
@@ -35,11 +40,17 @@ export interface CardChange {
   readonly reopen?: boolean;
   /** Called right before the edit is sent, which may be much later. If it returns false, the edit is dropped. */
   readonly isStillWanted?: () => boolean;
-  /** Called if the edit was no longer wanted when the response arrived, because it may have replaced a newer card. */
+  /**
+   * Called if `isStillWanted` turned false while the edit was being sent. The edit may then have replaced a newer
+   * card.
+   */
   readonly onOutdated?: () => void;
 }
 
-/** A surface for operations, which another pod may resume and show too. */
+/**
+ * A surface that shows operations. Another pod may resume an operation and post a second card for it, so cards can
+ * also be deleted.
+ */
 export interface OperationSurface extends ThreadedSurface {
   /**
    * Deletes a card that duplicates another one. Safe to repeat: a missing card is not an error. Throws
@@ -68,7 +79,7 @@ export interface StoredRequest {
   readonly signal: AbortSignal;
   /** The saved answer, if it only remains to be shown. */
   readonly answer?: Card | undefined;
-  /** Why the request was abandoned. If set, this error only remains to be reported. */
+  /** The answer that was saved earlier. If set, the work is done, and only this card remains to be shown. */
   readonly fault?: ChatelaineError | undefined;
   /**
    * Saves an answer before it is shown, so that a pod that takes over shows it instead of repeating the work. Throws

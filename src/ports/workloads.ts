@@ -9,12 +9,15 @@ export interface Workloads {
   workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
 
   /**
-   * Starts a rolling restart by annotating the pod template, or asks Flux to reconcile a Kustomization. Safe to
-   * repeat: the same mark starts no second rollout. Throws policy-not-enforced, kubernetes-missing,
-   * kubernetes-denied.
+   * Starts a rolling restart by annotating the pod template, or asks Flux to reconcile a Kustomization. `mark` is the
+   * annotation's value and identifies this request, so repeating the call with the same `mark` starts no second
+   * rollout. Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   restart(workload: WorkloadName, mark: string, call: Call): Promise<RolloutBaseline>;
-  /** Records the baseline for a rollout that Reloader or Flux will start. Call it before the Secret changes. */
+  /**
+   * Records a workload's current state, so that `awaitRollout` can recognise the rollout that Reloader or Flux will
+   * start. Call it before the Secret changes.
+   */
   watchRollout(workload: WorkloadName, call: Call): Promise<RolloutBaseline>;
   /** Waits until the rollout is complete. Returns the state 'late' if the call times out first. */
   awaitRollout(ticket: RolloutBaseline, call: Call): Promise<RolloutOutcome>;
@@ -25,7 +28,8 @@ export interface WorkloadName extends ObjectName {
 }
 
 /**
- * The kinds that can use a Secret: those that run pods, and Flux objects that insert its values into what they apply.
+ * The kinds of object that can use a Secret, all called "workloads" here. Most run pods. Flux's Kustomization and
+ * HelmRelease run none, but count too because they insert a Secret's values into the manifests that they apply.
  */
 export const workloadKinds = [
   'Deployment',
@@ -38,7 +42,10 @@ export const workloadKinds = [
 
 export type WorkloadKind = (typeof workloadKinds)[number];
 
-/** The kinds that run no pods. A deployer substitutes a Secret's values into the objects that it applies for them. */
+/**
+ * The kinds that run no pods themselves. Each describes a set of manifests, and the deployer (Flux) inserts a
+ * Secret's values into those manifests when it applies them.
+ */
 export type ReconciledKind = 'Kustomization' | 'HelmRelease';
 
 /** How a deployer picks up a changed Secret for one kind of object. */
@@ -98,8 +105,9 @@ export interface Workload extends WorkloadName {
   /** The annotation value with which the bot last restarted the workload. */
   readonly restartMark?: string;
   /**
-   * When the last rollout completed, or when Flux last applied the object (ISO 8601). Among the kinds that run pods,
-   * only Deployments report this.
+   * When the workload was last updated, in ISO 8601. For a Deployment, this is when its last rollout completed. For a
+   * Flux Kustomization or HelmRelease, which count as workloads too, it is when Flux last applied it. Absent for all
+   * other kinds, because they don't report such a time.
    */
   readonly rolledOutAt?: string;
   /** When the object was created, ISO 8601. Only for kinds that run pods but don't report their rollouts. */
@@ -123,7 +131,7 @@ export interface RolloutBaseline {
   readonly uid: string;
   /** The rollout has at least this generation. */
   readonly generation: number;
-  /** For a Kustomization: the reconcile request that Flux has to handle. */
+  /** For a Kustomization: the annotation value that identifies the reconcile request that Flux has to handle. */
   readonly mark?: string;
   /** For a HelmRelease: the digest of its values before the Secret changed. */
   readonly values?: string;

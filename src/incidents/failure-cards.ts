@@ -6,7 +6,7 @@ import { commandExample } from '../core/message.ts';
 import { count } from '../core/text.ts';
 import { describeDuration } from '../core/time.ts';
 import { duplicateCard, lateLine } from './cards.ts';
-import { FailureIncident } from './failure-incidents.ts';
+import { FailureIncident, hasOtherCause } from './failure-incidents.ts';
 
 export interface FailureCardOptions {
   /** How long an ExternalSecret must fail before it is reported. */
@@ -17,8 +17,13 @@ export interface FailureCardOptions {
 
 /** Depends on nothing but its arguments, so that the message is edited only when something changes. */
 export function failureCard(incident: FailureIncident, { graceMs, calmMs }: FailureCardOptions): Card {
-  const card = incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, calmMs);
+  const card = currentCard(incident, calmMs);
   return { ...card, details: [...(card.details ?? []), ...lateLine(incident, graceMs)] };
+}
+
+function currentCard(incident: FailureIncident, calmMs: number): Card {
+  if (hasOtherCause(incident)) return otherCauseCard(incident);
+  return incident.calmSince === undefined ? openCard(incident) : resolvedCard(incident, calmMs);
 }
 
 const listFailingAction: Action = { label: 'All that fail', command: 'secret list --failing' };
@@ -87,7 +92,20 @@ function memberLine({ members, beyond }: FailureIncident): Text {
   return [...line, rest > 0 ? ` and ${rest} more.` : '.'];
 }
 
-/** The ExternalSecrets may now be failing for another reason, which another message reports. */
+/** Gives no advice, because the new cause has its own message. */
+function otherCauseCard(incident: FailureIncident): Card {
+  const { number, says, members, beyond } = incident;
+  const total = members.length + beyond;
+  const only = total === 1 ? members[0]?.name : undefined;
+  return {
+    state: 'warning',
+    title: `${only ?? count(total, 'ExternalSecret')} still can’t be synced, now for another reason`,
+    lines: [`The earlier error was “${says}”. The new error may be hiding it.`],
+    actions: [only === undefined ? listFailingAction : { label: 'Status', command: `secret status ${only}` }],
+    details: [...(only === undefined ? [memberLine(incident)] : []), `Failure ${number}.`],
+  };
+}
+
 function resolvedCard(incident: FailureIncident, calmMs: number): Card {
   const { number, says, since, calmSince = since, endedAt, lastNames, peak, changes } = incident;
   const took = describeDuration(Math.max(0, Date.parse(calmSince) - Date.parse(since)));

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { formatObjectName } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { SyncFailure } from '../ports/secret-sync.ts';
+import type { Entry } from './incident.ts';
 import {
   addRateLimitedEntry,
   earliest,
@@ -31,12 +32,15 @@ export const FailureIncident = z.strictObject({
   missing: shortText.optional(),
   /** Whether the Secrets of its members are missing, too. */
   noSecret: z.boolean(),
-  /** The ExternalSecrets that are failing now. `beyond` counts those that aren't stored by name. */
+  /**
+   * The ExternalSecrets that are failing now. `beyond` counts those that aren't stored by name. If `calmSince` is set
+   * too, they are failing for another reason: see `hasOtherCause`.
+   */
   members: z.array(Member).max(failureStorageLimits.members),
   beyond: z.int().min(0),
   /** The maximum number that failed at the same time. */
   peak: z.int().min(0),
-  /** Since when none has been failing, and the names of the last ones that did. The incident ends if that lasts. */
+  /** Since when none has been failing for this reason, and the names of the last ones that recovered. */
   calmSince: timestamp.optional(),
   lastNames: shortText.optional(),
 });
@@ -59,6 +63,8 @@ export interface FailureObservation {
   /** Milliseconds since 1970. */
   readonly at: number;
   readonly failures: readonly SyncFailure[];
+  /** Failures that are expected, because a first value hasn't been entered yet. They open no incident. */
+  readonly expected?: readonly SyncFailure[];
   /** The keys that Vault lacks, by ExternalSecret. */
   readonly missing?: ReadonlyMap<string, string>;
   /** Whether a seal incident is open. Failures that Vault causes belong to that incident and its resync. */
@@ -79,7 +85,7 @@ export function updateFailures(
   rules: FailureRules,
 ): FailureState {
   const groups = Map.groupBy(
-    seen.failures.filter((failure) => isReportable(failure, seen, rules)),
+    seen.failures.filter((failure) => isReportable(failure, before, seen, rules)),
     ({ group }) => group.slice(0, 300),
   );
   const incidents = before.incidents.map((incident) => {
@@ -95,13 +101,25 @@ export function updateFailures(
   return { last: before.last + opened.length, incidents: [...incidents, ...opened] };
 }
 
+/** Whether the incident's own cause is no longer seen, but its last members haven't recovered. */
+export function hasOtherCause({ calmSince, members }: FailureIncident): boolean {
+  return calmSince !== undefined && members.length > 0;
+}
+
 function isReportable(
-  { since, bySeal }: SyncFailure,
+  failure: SyncFailure,
+  { incidents }: FailureState,
   { at, hasSealIncident }: FailureObservation,
   { graceMs }: FailureRules,
 ): boolean {
+  const { since, bySeal, group } = failure;
   if (hasSealIncident && bySeal) return false;
-  return since === undefined || at - Date.parse(since) >= graceMs;
+  if (since === undefined || at - Date.parse(since) >= graceMs) return true;
+  // A member that recovered and failed again between two checks gets no new grace period.
+  const name = formatObjectName(failure);
+  return incidents.some(
+    (each) => each.group === group.slice(0, 300) && each.members.some((member) => member.name === name),
+  );
 }
 
 /** An incident from before Vault was sealed is left unchanged, because its own cause may or may not be gone. */
@@ -116,11 +134,22 @@ function isHiddenBySeal(
 function updateOpen(
   open: FailureIncident,
   failures: readonly SyncFailure[],
-  { at, missing }: FailureObservation,
+  seen: FailureObservation,
   { calmMs }: FailureRules,
 ): FailureIncident {
+  const { at, missing } = seen;
   const members = membersOf(failures, at);
-  const { calmSince, lastNames, missing: _, ...rest } = open;
+  const unrecovered = unrecoveredMembers(open, seen);
+  const { calmSince: since, lastNames, missing: _, ...rest } = open;
+  const change = describeFailureChange(open, members, unrecovered);
+  const withChange = (incident: FailureIncident): FailureIncident =>
+    change === undefined
+      ? incident
+      : addRateLimitedEntry(incident, { at: isoTime(at), ...change, mention: false });
+  if (members.length === 0 && unrecovered.length > 0)
+    return withChange({ ...rest, ...truncateMembers(unrecovered), calmSince: earliest(since, isoTime(at)) });
+  // The calm period starts when the last member recovers.
+  const calmSince = hasOtherCause(open) ? undefined : since;
   const next: FailureIncident = {
     ...rest,
     ...(failures.length === 0 ? {} : describeCause(failures[0])),
@@ -131,13 +160,19 @@ function updateOpen(
       ? {}
       : { calmSince: earliest(calmSince, isoTime(at)), lastNames: lastNames ?? namesOf(open) }),
   };
-  const words = describeFailureChange(open, members);
-  if (words !== '') {
-    const state = members.length > open.members.length + open.beyond ? 'warning' : 'success';
-    return addRateLimitedEntry(next, { at: isoTime(at), words, state, mention: false });
-  }
+  if (change !== undefined) return withChange(next);
   const isCalm = calmSince !== undefined && at - Date.parse(calmSince) >= calmMs;
   return members.length === 0 && isCalm ? { ...next, endedAt: isoTime(at) } : next;
+}
+
+/** Returns the members that still fail, for any reason. If not all names are stored, any failure may be a member's. */
+function unrecoveredMembers(
+  { members, beyond }: FailureIncident,
+  { at, failures, expected = [] }: FailureObservation,
+): readonly Member[] {
+  const names = new Set(members.map(({ name }) => name));
+  const all = [...failures, ...expected];
+  return membersOf(beyond > 0 ? all : all.filter((each) => names.has(formatObjectName(each))), at);
 }
 
 function namesOf({ members, beyond }: FailureIncident): string {
@@ -178,21 +213,33 @@ function truncateMembers(members: readonly Member[]): Pick<FailureIncident, 'mem
   };
 }
 
-/** Returns one line for the thread, or an empty string if the members are the same. */
-function describeFailureChange(before: FailureIncident, members: readonly Member[]): string {
+/** Returns one line for the thread, or undefined if nothing changed. It is a success only if it reports only recoveries. */
+function describeFailureChange(
+  before: FailureIncident,
+  members: readonly Member[],
+  unrecovered: readonly Member[],
+): Pick<Entry, 'words' | 'state'> | undefined {
   // Not all names are stored, so they can't be compared.
-  if (before.beyond > 0 || members.length > failureStorageLimits.members) return '';
-  const previous = new Set(before.members.map(({ name }) => name));
-  const current = new Set(members.map(({ name }) => name));
-  const added = members.filter(({ name }) => !previous.has(name)).map(({ name }) => name);
-  const removed = before.members.filter(({ name }) => !current.has(name)).map(({ name }) => name);
+  if (before.beyond > 0 || members.length > failureStorageLimits.members) return undefined;
+  const toSet = (list: readonly Member[]): ReadonlySet<string> => new Set(list.map(({ name }) => name));
+  const previous = toSet(hasOtherCause(before) ? [] : before.members);
+  const current = toSet(members);
+  const failing = toSet(unrecovered);
+  const added = [...current].filter((name) => !previous.has(name));
+  const moved = [...previous].filter((name) => !current.has(name) && failing.has(name));
+  const recovered = [...toSet(before.members)].filter((name) => !failing.has(name));
+  const clause = (names: readonly string[], text: (verb: string) => string): readonly string[] =>
+    names.length === 0 ? [] : [`${listNames(names)} ${text(names.length === 1 ? 'fails' : 'fail')}`];
   const words = [
-    ...(added.length === 0 ? [] : [`${listNames(added)} ${added.length === 1 ? 'fails' : 'fail'} too`]),
-    ...(removed.length === 0
-      ? []
-      : [`${listNames(removed)} no longer ${removed.length === 1 ? 'fails' : 'fail'} this way`]),
+    ...clause(added, (verb) => `${verb} too`),
+    ...clause(moved, (verb) => `now ${verb} for another reason`),
+    ...clause(recovered, (verb) => `no longer ${verb}`),
   ];
-  return words.join('; ').slice(0, 300);
+  if (words.length === 0) return undefined;
+  return {
+    words: words.join('; ').slice(0, 300),
+    state: added.length + moved.length > 0 ? 'warning' : 'success',
+  };
 }
 
 /** Lists names like `media/jellyfin, media/plex, home/homarr and 4 more`. */

@@ -111,7 +111,7 @@ export class FailureWatch {
   async #check(call: Call): Promise<void> {
     const { cluster, clock, hasSealIncident, graceMs, calmMs } = this.#options;
     if (!cluster.health().ready) return;
-    const failures = await this.#findFailures(call).catch((error: unknown) => {
+    const { failures, expected } = await this.#findFailures(call).catch((error: unknown) => {
       this.#failing = undefined;
       if (isKnownError(error)) this.#problem = `it is not known which ExternalSecrets fail: ${error.wrong}`;
       throw error;
@@ -121,7 +121,7 @@ export class FailureWatch {
     // Checked again, because this pod may have lost the election in the meantime.
     if (!this.#incidents.isLeader()) return;
     const missing = await this.#findMissing(failures, call);
-    const observation = { at: clock.now(), failures, missing, hasSealIncident: hasSealIncident() };
+    const observation = { at: clock.now(), failures, expected, missing, hasSealIncident: hasSealIncident() };
     this.#incidents.update((state) => updateFailures(state, observation, { graceMs, calmMs }));
   }
 
@@ -145,9 +145,10 @@ export class FailureWatch {
     return found;
   }
 
-  async #findFailures(call: Call): Promise<readonly SyncFailure[]> {
+  async #findFailures(call: Call): Promise<Record<'failures' | 'expected', readonly SyncFailure[]>> {
     const failures = await this.#options.secretSync.failures(call);
     const awaiting = failures.length === 0 ? undefined : await this.#options.awaitingValues?.(call);
-    return failures.filter((each) => awaiting?.has(formatObjectName(each)) !== true);
+    const isExpected = (each: SyncFailure): boolean => awaiting?.has(formatObjectName(each)) === true;
+    return { failures: failures.filter((each) => !isExpected(each)), expected: failures.filter(isExpected) };
   }
 }

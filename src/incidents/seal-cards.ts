@@ -217,8 +217,19 @@ function recoveredCard(incident: SealIncident, options: SealCardOptions): Card {
   const { healing } = incident;
   const details = recoveryDetails(incident, options);
   const lines = [describeRecovery(incident), ...resyncLines(incident)];
-  if (healing?.endedAt === undefined || isFullyResynced(healing))
-    return { state: 'success', title: 'Vault has recovered', lines, actions: [statusAction], details };
+  const recovered = { title: 'Vault has recovered', lines, actions: [statusAction], details };
+  if (healing === undefined) return { ...recovered, state: 'success' };
+  if (healing.endedAt === undefined && incident.endedAt !== undefined) {
+    return {
+      state: 'warning',
+      title: 'Vault has recovered, but the resync didn’t finish',
+      lines: ['Some ExternalSecrets may still be failing.', describeRecovery(incident)],
+      actions: [{ label: 'All that fail', command: 'secret list --failing' }, statusAction],
+      details,
+    };
+  }
+  if (isFullyResynced(healing)) return { ...recovered, state: 'success' };
+  if (healing.endedAt === undefined) return { ...recovered, state: 'waiting' };
   return {
     state: 'warning',
     title: `Vault has recovered, but ${stillFailingTitle(healing)}`,

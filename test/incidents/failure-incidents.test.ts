@@ -135,17 +135,54 @@ describe('a failure', () => {
     expect(state.incidents.map(({ number }) => number)).toEqual([1, 2]);
   });
 
-  test('that moves to another cause leaves the one and comes to the other', () => {
-    const state = after([
+  test('that changes its cause gets a new alert, and the first turns green only when it syncs', () => {
+    const looks: readonly Look[] = [
       [2, ['media/jellyfin']],
       [3, ['media/jellyfin denied']],
+      [30, ['media/jellyfin denied']],
+    ];
+    const state = after(looks);
+    expect(state.incidents.map((each) => failureCard(each, rules))).toMatchObject([
+      { state: 'warning', title: 'media/jellyfin still can’t be synced, now for another reason' },
+      { state: 'warning', title: 'media/jellyfin can’t be synced' },
     ]);
+    expect(state.incidents[0]?.entries).toMatchObject([
+      { state: 'warning', words: 'media/jellyfin now fails for another reason' },
+    ]);
+    const calm = after([...looks, [31, []], [35, []]]).incidents[0];
+    expect(failureCard(calm, rules)).toMatchObject({ state: 'success', title: 'media/jellyfin syncs again' });
+    expect(calm.endedAt).toBeUndefined();
+    expect(after([...looks, [31, []], [36, []]]).incidents[0]?.endedAt).toBeDefined();
+    const back = after([...looks, [31, ['media/jellyfin']]]).incidents[0];
+    expect(failureCard(back, rules).title).toBe('media/jellyfin can’t be synced');
+  });
+
+  test.each<[string, Look]>([
+    ['Vault is sealed', [3, ['media/jellyfin store'], true]],
+    ['its new cause is too recent to report', [3, ['media/jellyfin denied 2.9']]],
+    ['it failed again between two checks', [3, ['media/jellyfin renamed 2.9']]],
+    ['another member has recovered', [3, ['home/homarr denied']]],
+  ])('is not shown as recovered when %s', (_when, look) => {
+    expect(shown(after([[2, ['media/jellyfin', 'home/homarr']], look]), 3)).not.toContain('syncs again');
+  });
+
+  test('is not shown as recovered when it waits for its first value', () => {
+    const expected = [failure('media/jellyfin')];
+    const seen = { at: start + 3 * minute, failures: [], expected, hasSealIncident: false };
+    expect(shown(updateFailures(after([[2, ['media/jellyfin']]]), seen, rules), 3)).not.toContain('✓');
+  });
+
+  test('is not shown as recovered when a member that is not stored by name changes its cause', () => {
+    const all = Array.from({ length: 200 }, (_, index) => `media/app-${index}`);
     expect(
-      state.incidents.map(({ calmSince, members }) => [calmSince !== undefined, members.length]),
-    ).toEqual([
-      [true, 0],
-      [false, 1],
-    ]);
+      shown(
+        after([
+          [2, [...all, 'media/last']],
+          [3, ['media/last denied']],
+        ]),
+        3,
+      ),
+    ).not.toContain('✓');
   });
 
   test('of the way to Vault belongs to the incident of seals, and is told when that ended without it', () => {
@@ -168,7 +205,7 @@ describe('a failure', () => {
     expect(fixed.incidents[0]?.endedAt).toBeDefined();
     const later = after([told, [3, all, true], [20, all.slice(1)]]);
     expect(later.incidents[0]?.entries.map(({ words }) => words)).toEqual([
-      'home/mealie fails too; media/jellyfin no longer fails this way',
+      'home/mealie fails too; media/jellyfin no longer fails',
     ]);
   });
 

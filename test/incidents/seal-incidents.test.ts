@@ -238,6 +238,11 @@ describe('what people are shown', () => {
     await expect(shown(state, at)).toMatchFileSnapshot(`goldens/${name}.txt`);
   });
 
+  test('is not green if the incident ends before its resync does', () => {
+    const state = updateSeals(inMidst, { at: start + 60 * minute, replicas: three('ASS') }, { calmMs });
+    expect(shown(state, 60)).toContain('▲ Vault has recovered, but the resync didn’t finish');
+  });
+
   test('in a message that goes on elsewhere', async () => {
     const [incident] = night([[0, 'AES']]).incidents;
     if (incident === undefined) throw new Error('there is no incident');

@@ -149,12 +149,12 @@ describe('a failure', () => {
     expect(state.incidents[0]?.entries).toMatchObject([
       { state: 'warning', words: 'media/jellyfin now fails for another reason' },
     ]);
-    const calm = after([...looks, [31, []], [35, []]]).incidents[0];
-    expect(failureCard(calm, rules)).toMatchObject({ state: 'success', title: 'media/jellyfin syncs again' });
-    expect(calm.endedAt).toBeUndefined();
+    const calm = after([...looks, [31, []], [35, []]]);
+    expect(shown(calm, 35)).toMatch(/^✓ media\/jellyfin syncs again/);
+    expect(calm.incidents[0]?.endedAt).toBeUndefined();
     expect(after([...looks, [31, []], [36, []]]).incidents[0]?.endedAt).toBeDefined();
-    const back = after([...looks, [31, ['media/jellyfin']]]).incidents[0];
-    expect(failureCard(back, rules).title).toBe('media/jellyfin can’t be synced');
+    const back = after([...looks, [31, ['media/jellyfin']]]);
+    expect(shown(back, 31)).toMatch(/^▲ media\/jellyfin can’t be synced/);
   });
 
   test.each<[string, Look]>([

@@ -5,6 +5,7 @@ import { Acknowledger } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
+import { offerToRun } from './late-message.ts';
 import { nothingMissing, openForm } from './open-form.ts';
 import type { SlashCommand } from './payloads.ts';
 import { replyPrivately, reportErrors } from './reply.ts';
@@ -56,6 +57,8 @@ export async function answerLine(
     else if (parsed.kind === 'ask') await openForm(context, interaction, parsed, [...leadingWords, line]);
     else if (interaction.opensForm === true)
       await openForm(context, interaction, { ...nothingMissing, ...parsed }, [line]);
+    else if (interaction.lateSince !== undefined)
+      await offerToRun(context, interaction, parsed, interaction.lateSince);
     else await runCommand(context, interaction, parsed, actor);
   });
 }

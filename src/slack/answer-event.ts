@@ -8,6 +8,7 @@ import type { Interaction, SlackContext } from './context.ts';
 import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
 import { openHome } from './home-tab.ts';
+import { sentAtIfLate } from './late-message.ts';
 import type { Message } from './payloads.ts';
 import { EventCallback } from './payloads.ts';
 import { readSlackText } from './tokenize-input.ts';
@@ -45,6 +46,7 @@ async function answerMessage(
     triggerId: undefined,
     responseUrl: undefined,
     deliveryId,
+    lateSince: sentAtIfLate(context.clock, ts),
     acknowledger: {
       // The command runs even if the acknowledgement fails: the user sees no failure, and redeliveries are dropped.
       acknowledge: () => acknowledger.acknowledge().then(() => true),

@@ -77,6 +77,8 @@ export interface Interaction {
   readonly form?: FormView;
   /** When a submitted form arrived, on the monotonic clock. */
   readonly receivedAt?: number;
+  /** When a message was sent, if it arrived too late to run without confirmation. */
+  readonly lateSince?: string | undefined;
   /** Whether the button opens the command's form even if no argument is missing. */
   readonly opensForm?: boolean;
 }

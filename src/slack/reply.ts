@@ -39,7 +39,7 @@ const refusalTimeoutMs = 1_000;
  * Records the refusal, and returns true if another bot pod already has the request. Slack may deliver a request to
  * two pods, and a call that failed here may have worked there.
  */
-async function leaveToOtherPod(
+export async function leaveToOtherPod(
   { dispatcher, clock }: SlackContext,
   { claimedUser: { user }, deliveryId }: Interaction,
 ): Promise<boolean> {

@@ -17,6 +17,10 @@ function directOf(slack: SlackStandIn, user: string): string {
   return slack.channelsOf(user).find(({ direct }) => direct)?.id ?? '';
 }
 
+function secondsAgo(seconds: number): string {
+  return (Date.now() / 1_000 - seconds).toFixed(6);
+}
+
 describe('a mention', () => {
   test('runs a command, and its card is in the thread of who asked', async () => {
     const { slack, bot, dispatcher } = await startBot();
@@ -82,7 +86,7 @@ describe('a mention', () => {
       user: robin.user,
       channel: robin.channel,
       text: `<@${app.botUser}> secret list`,
-      ts: '1700000000.000100',
+      ts: secondsAgo(0),
     };
     expect((await slack.event({ ...event, edited: { user: robin.user, ts: '1' } }))?.kind).toBe(
       'acknowledged',
@@ -152,7 +156,7 @@ describe('a direct message', () => {
       user: robin.user,
       channel: directOf(slack, robin.user),
       text: 'secret list',
-      ts: '1700000000.000100',
+      ts: secondsAgo(0),
     });
     await expect.poll(() => dispatcher.readings.length).toBe(1);
     expect(await Promise.race([event, Promise.resolve('open')])).toBe('open');
@@ -162,6 +166,66 @@ describe('a direct message', () => {
     // Waits for all work, so that a second run would be seen.
     await bot.close();
     expect(dispatcher.requests).toHaveLength(1);
+  });
+});
+
+describe('a late message', () => {
+  function send(slack: SlackStandIn, text: string, age: number) {
+    const channel = directOf(slack, robin.user);
+    const event = { type: 'message', channel_type: 'im', user: robin.user, channel };
+    return slack.event({ ...event, text, ts: secondsAgo(age) });
+  }
+
+  function answerOf(slack: SlackStandIn) {
+    const find = () =>
+      slack.conversation(robin.user, directOf(slack, robin.user)).find(({ fromApp }) => fromApp);
+    return slack.until(find, 'the answer', patience);
+  }
+
+  test.each([61, 7_200, -600])('of age %i s runs only when its button is pressed', async (age) => {
+    const { slack, dispatcher } = await startBot();
+    await send(slack, 'rotate media/jellyfin api-key', age);
+    const { text, ts } = await answerOf(slack);
+    expect(text).toContain('arrived too late');
+    expect(dispatcher.requests).toEqual([]);
+    const message = { channel: directOf(slack, robin.user), ts };
+    await slack.press({ user: robin.user, message, actionId: 'run:0' });
+    await expect
+      .poll(() => dispatcher.requests, { timeout: patience })
+      .toMatchObject([{ rawArgs: { target: 'media/jellyfin', properties: ['api-key'] } }]);
+  });
+
+  test('runs if the delay is under a minute', async () => {
+    const { slack } = await startBot();
+    await send(slack, 'list', 30);
+    expect((await answerOf(slack)).text).toBe('✅ ran {}');
+  });
+
+  test('gets no button if another bot pod has already received it', async () => {
+    const { slack, bot, dispatcher } = await startBot();
+    dispatcher.refuse = async () => false;
+    expect((await send(slack, 'rotate media/jellyfin', 300))?.kind).toBe('acknowledged');
+    await bot.close();
+    expect(visibleMessages(slack, robin.user, directOf(slack, robin.user))).toEqual([]);
+    expect(dispatcher.requests).toEqual([]);
+  });
+
+  test.each([
+    ['rotate media/jellyfin', 'k3J9vQ2mZx8RtY1pLw7NcB4sHd6FgA0uEi5OoTqXyKzM', 'unseal'],
+    ['secret set media/jellyfin api-key', 'hunter2', '"value":"secret set media/jellyfin"'],
+  ])('does not repeat what was pasted after “%s”', async (line, pasted, expected) => {
+    const { slack, dispatcher } = await startBot();
+    const { parse } = dispatcher;
+    // The fake dispatcher has no `secret set`, so `secret rotate` takes its name.
+    dispatcher.parse = (words, ...more) => {
+      const parsed = parse(words.with(1, 'rotate'), ...more);
+      if (parsed.kind !== 'ready') return parsed;
+      return { ...parsed, command: { ...parsed.command, name: 'secret set' } };
+    };
+    await send(slack, `${line} ${pasted}`, 300);
+    const answer = JSON.stringify(await answerOf(slack));
+    expect(answer).not.toContain(pasted);
+    expect(answer).toMatch(expected);
   });
 });
 

@@ -1,0 +1,63 @@
+/**
+ * Offers a button instead of running a command from a message that Slack delivered late. Threat: after an outage,
+ * Slack delivers a request that is hours old, and a secret is rotated when nobody is watching.
+ */
+
+import type { Action, Card } from '../core/card.ts';
+import type { Clock } from '../core/clock.ts';
+import type { DispatchRequest } from '../dispatcher/dispatcher-interface.ts';
+import { typedCommand } from '../dispatcher/help.ts';
+import type { Interaction, SlackContext } from './context.ts';
+import { leaveToOtherPod, replyPrivately } from './reply.ts';
+
+type LateRequest = Pick<DispatchRequest, 'command' | 'rawArgs'>;
+
+const maxAgeMs = 60_000;
+
+/**
+ * Returns when a message was sent if it is too old to run, otherwise undefined. A time far in the future counts too,
+ * because the bot's clock is then wrong and the message's age is unknown.
+ */
+export function sentAtIfLate(clock: Clock, ts: string): string | undefined {
+  const sentAt = Number(ts) * 1_000;
+  return Math.abs(clock.now() - sentAt) > maxAgeMs ? new Date(sentAt).toISOString() : undefined;
+}
+
+/** Says nothing if this is a redelivery of a request that a bot pod has already received. */
+export async function offerToRun(
+  context: SlackContext,
+  interaction: Interaction,
+  request: LateRequest,
+  sentAt: string,
+): Promise<void> {
+  if (await leaveToOtherPod(context, interaction)) await interaction.acknowledger.acknowledge();
+  else await replyPrivately(context, interaction, lateCard(request, sentAt));
+}
+
+function lateCard(request: LateRequest, sentAt: string): Card {
+  const action = runAction(request);
+  return {
+    state: 'warning',
+    title: 'Your message arrived too late to run automatically',
+    lines: [
+      [
+        'You sent it ',
+        { time: sentAt },
+        '. If it hasn’t been answered and you still need it, use the button:',
+      ],
+      [{ code: `/${action.command}` }],
+    ],
+    actions: [action],
+    details: [
+      'The limit is one minute. If this happens to every message, check the clock of the bot’s node.',
+    ],
+  };
+}
+
+/** A value typed after `secret set` looks like the name of a key, so that button keeps only the target. */
+function runAction({ command, rawArgs }: LateRequest): Action {
+  if (command.name !== 'secret set')
+    return { label: 'Run now', command: typedCommand(command, rawArgs).slice(1) };
+  const { target = [] } = rawArgs;
+  return { label: 'Open the form', command: typedCommand(command, { target }).slice(1), opensForm: true };
+}

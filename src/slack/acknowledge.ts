@@ -27,7 +27,10 @@ export class Acknowledger {
   #body: Acknowledgement | undefined;
   readonly #outcome = Promise.withResolvers<boolean>();
 
-  /** `render` turns a card into the acknowledgement's body. Buttons have none, because Slack wouldn't show it. */
+  /**
+   * `render` turns a card into the acknowledgement's body. It is omitted for button presses, because Slack doesn't
+   * show the body of their acknowledgements.
+   */
   constructor(send: (body?: Acknowledgement) => Promise<void>, render?: (card: Card) => Acknowledgement) {
     this.#send = send;
     this.#render = render;

@@ -34,7 +34,7 @@ export async function answerShortcut(
     const actor = await members.check(interaction.claimedUser);
     const parsed = dispatcher.parse(words, actor);
     if (parsed.kind === 'answer') return replyPrivately(context, interaction, parsed.card);
-    // All of these commands need a target, so none of them runs at once.
+    // Every shortcut's command needs a target, which is still missing here, so parsing must ask for a form.
     if (parsed.kind !== 'ask') throw unknownForm();
     const quoted = (message?.attachments ?? []).flatMap(({ title, text, fallback }) => [
       title,

@@ -84,7 +84,10 @@ const flushTimeoutMs = 5_000;
 
 const editBacklogWarning = 50;
 
-/** Slack as a surface: commands, buttons and forms come in, cards go out. Makes no call before `start`. */
+/**
+ * Creates the Slack adapter, which receives commands, button presses and forms, and posts the resulting messages. It
+ * doesn't contact Slack before `start`.
+ */
 export function connectSlack(options: SlackOptions): SlackAdapter {
   const { clock, log, slackApiUrl: apiUrl, fetch = globalThis.fetch } = options;
   const logger = createBoltLogger(log);

@@ -17,7 +17,10 @@ export interface SlackContext {
   /** Awaited before a command runs, so that requests that arrived at the same time are acknowledged first. */
   readonly waitForTurn: WaitForTurn;
   readonly dispatcher: Dispatcher;
-  /** Messages get these names from `notify` and the surface. Modals and acknowledgements need them explicitly. */
+  /**
+   * The configured slash command names. `notify` and the card surface already apply them to messages, but code that
+   * builds a modal or an acknowledgement must apply them itself.
+   */
   readonly commandNames: CommandNames;
   readonly members: MemberCheck;
   readonly deliveries: Deliveries;
@@ -42,9 +45,9 @@ export interface SlackContext {
 }
 
 /**
- * Records a delivery, and returns false if this bot pod already has the request. A duplicate gets the same
- * acknowledgement as the first delivery. Threat: a duplicate is acknowledged at once, and the pod dies before it has
- * stored or refused the first.
+ * Records a delivery, and returns false if this bot pod already has the request. A duplicate waits for the first
+ * delivery's acknowledgement and repeats it. Threat: if the duplicate were acknowledged at once, and the pod died
+ * before storing or refusing the first delivery, the request would be lost without any error.
  */
 export async function isFirstDelivery(
   { deliveries, acknowledgers }: SlackContext,

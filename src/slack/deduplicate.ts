@@ -33,8 +33,8 @@ export function createDeliveries(clock: Clock): Deliveries {
 }
 
 /**
- * Creates an ID that is the same for every delivery of one action, in every bot pod. It is a hash because it is
- * stored in journals, and anyone who has a trigger ID can open a modal.
+ * Creates an ID that is the same for every delivery of one action, in every bot pod. The ID is stored in journals, so
+ * it is a hash of Slack's trigger ID: anyone who had the trigger ID itself could open a modal.
  */
 export function createDeliveryId(action: {
   readonly trigger: string;

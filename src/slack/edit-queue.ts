@@ -197,7 +197,7 @@ interface Waiter {
 }
 
 /**
- * States within this time are batched into one edit: nobody could read them one by one, and each would use up
- * part of Slack's limit and delay the very step that it reports.
+ * Changes to a card within this time are batched into one edit. Nobody could read them one by one, and each edit
+ * would use up part of the Slack rate limit and delay the step that it reports.
  */
 const batchingMs = 250;

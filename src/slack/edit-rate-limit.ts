@@ -27,8 +27,9 @@ const minPerMinute = 6;
 const unansweredBackoff: Backoff = { initialMs: 500, maxMs: 10_000 };
 
 /**
- * A token bucket. A quarter of a minute's edits can go at once, and half of these are reserved for final
- * states. At 40 a minute, even the first minute with its burst stays within Slack's 50.
+ * Creates a token bucket. It allows a burst of a quarter of `perMinute`, and half of that burst is reserved for edits
+ * that show a card's final state. At 40 edits a minute, even a minute that starts with a full burst stays within the
+ * Slack limit of 50.
  */
 export function createEditRateLimit(perMinute: number, now: () => number): EditRateLimit {
   const capacity = Math.max(2, Math.floor(perMinute / 4));

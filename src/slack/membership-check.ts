@@ -27,7 +27,7 @@ export interface ClaimedUser {
 /** One action causes several requests: a command, its form, and one for each letter typed into a select. */
 const memberCacheMs = 10_000;
 
-/** How long a known member is still served while Slack doesn't answer. */
+/** How long an earlier successful membership check is still accepted while Slack doesn't respond. */
 const memberFallbackMs = 5 * 60_000;
 
 /** A form has to be acknowledged within three seconds, so we don't wait for a slow answer. */

@@ -58,9 +58,10 @@ export const noPreviewsOrMentions = {
 const maxWaitMs = { limited: 60_000, unsent: 15_000, unanswered: 15_000, refused: -1 } as const;
 
 /**
- * Slack posts one message per ID, and answers a repeated request with the first message. Its documentation mentions
- * the ID only in two errors of chat.postMessage, so the bot doesn't rely on it: an unanswered post is retried only
- * once. If Slack ignored the ID, there would be one duplicate at most.
+ * Derives a message ID that makes a post safe to retry: Slack posts one message per ID, and answers a repeated
+ * request with the first message. Slack's documentation mentions the ID only in two errors of chat.postMessage, so
+ * the bot doesn't fully rely on it. An unanswered post is retried only once, which gives at most one duplicate if
+ * Slack ignores the ID.
  */
 function messageId(target: PostTarget, name: string = randomUUID()): string {
   const hex = createHash('sha256')

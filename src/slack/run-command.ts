@@ -77,8 +77,9 @@ export async function runCommand(
 }
 
 /**
- * The card for a request that couldn't be acknowledged. A command without a journal gets none, because another bot
- * pod may be running a duplicate of it.
+ * Returns the "not started" card for a request that couldn't be acknowledged. Only a journaled command gets one,
+ * because its journal stops other bot pods from running it. Any other command may be running in a pod that received a
+ * duplicate, so the card could be wrong.
  */
 function unacknowledgedCard(request: DispatchRequest): Card | undefined {
   const { command, deliveryId } = request;
@@ -97,7 +98,10 @@ const noAcknowledger: Interaction['acknowledger'] = {
   recordAnswer: () => true,
 };
 
-/** How long a form stays open. Slack waits three seconds, and a refused request must be deleted within that time. */
+/**
+ * How long a submitted form may stay open before the bot acknowledges it, which closes it. Slack waits three seconds,
+ * and the rest of that time is needed to delete the stored request if it is refused.
+ */
 const formTimeoutMs = 1_800;
 
 /** How much longer a form can stay open. */
@@ -148,7 +152,8 @@ function lateCard(
   isAcknowledged: boolean,
 ): Card | undefined {
   if (card === undefined || refusal === undefined) return card;
-  // A command without a journal that was refused here may have succeeded in another bot pod.
+  // If the acknowledgement failed, report the refusal only for a journaled command. Any other command may have
+  // succeeded in a bot pod that received a duplicate.
   return isAcknowledged || isJournaled(request.command) ? withBackToFormButton(card, request) : undefined;
 }
 

@@ -74,7 +74,7 @@ export function toolResult({ result, ...card }: Report): CallToolResult {
   };
 }
 
-/** Bounds the lists and sanitises the text, as for the lines. */
+/** Prepares a result for an agent: cuts each list to `maxLines` entries, and sanitises every string. */
 function forAgent(result: CommandResult): object {
   let truncated: true | undefined;
   const json = JSON.stringify(result, (_key, value: unknown) => {

@@ -180,8 +180,8 @@ async function deleteExpired(requests: Records<StoredRequest>, clock: Clock, cal
 }
 
 /**
- * Derives a six-character code that both the Slack message and the page show. A fake page can't compute it without
- * the token.
+ * Derives a six-character code from the link's token. The Slack message and the page both show the code, so the user
+ * can check that the page is genuine. A fake page can't compute the code without the token.
  */
 function checkCode(token: string): string {
   const letters = 'ABCDEFGHJKLMNPQRSTUVWXYZ23456789';

@@ -29,7 +29,7 @@ export interface PageOptions {
   readonly store: RequestStore;
   /** The handler that receives the values, for each kind of request. */
   readonly handlers: ReadonlyMap<string, ValueHandler>;
-  /** The slash commands as Slack has them, because links are requested there. */
+  /** The configured slash command names. The page needs them because users request links in Slack. */
   readonly commandNames?: CommandNames;
   readonly clock: Clock;
   readonly log: Log;

@@ -17,7 +17,7 @@ export interface GitHostOptions {
   readonly base: BranchName;
   /** The label added to the bot's pull requests. */
   readonly label: string;
-  /** The API URL. It is part of the identity, because two hosts can have repositories with the same name. */
+  /** The API URL. It helps to identify the repository, because two hosts can have repositories with the same name. */
   readonly api: string;
 }
 
@@ -49,8 +49,8 @@ export function createGitHost(
     async commit(change, call) {
       assertOwnBranch(host, change.branch, base);
       const commit = async () => dialect.commit(change, await head(change.branch, call), call);
-      // An earlier request from a bot pod that gave up may have won the race. The second attempt then finds this
-      // change already on the branch.
+      // Retry once after a conflict. A bot pod that gave up may have sent the same commit earlier, and that request
+      // may have reached the host first. The second attempt then finds the change already on the branch.
       return commit().catch((error: unknown) => {
         if (!isKnownError(error, 'forge-conflict')) throw error;
         return commit();

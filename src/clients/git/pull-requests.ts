@@ -101,7 +101,10 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     throw responseError(host.describe(request), response);
   };
 
-  /** Checked in advance, because the hosts' errors for this case aren't machine-readable. */
+  /**
+   * Throws if either branch is missing, or if the base branch already has all of this branch's commits. This is
+   * checked before opening a pull request, because the hosts' own errors aren't machine-readable.
+   */
   const assertNotEmpty = async (branch: BranchName, call: Call): Promise<void> => {
     const [branchHead, baseHead] = await Promise.all([context.head(branch, call), context.head(base, call)]);
     if (branchHead === undefined || baseHead === undefined) {

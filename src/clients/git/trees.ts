@@ -58,7 +58,7 @@ export function readTree(host: HostClient): Pick<GitHost, 'readFile' | 'listFold
   };
 }
 
-/** A plan reads one commit, and few plans are made at a time. */
+/** How many commits' trees are cached. Planning a pull request reads one commit, and few are planned at a time. */
 const maxCommits = 4;
 
 /** Every folder of a commit, by path (`''` is the root), with its entries sorted by name. */

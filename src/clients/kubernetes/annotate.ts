@@ -36,9 +36,12 @@ export type Annotated = z.infer<typeof Annotated>;
 const maxAttempts = 3;
 
 /**
- * Sets an annotation to `mark` unless it already has that value, so it is safe to repeat. Every attempt sends the
- * resourceVersion that it read (optimistic concurrency). Threat: a pod that wakes from a long pause overwrites the
- * mark of the pod that took over. Throws kubernetes-conflict if someone else's mark has appeared in between.
+ * Sets an annotation to `mark`, the value that identifies this request. Does nothing if the annotation already has
+ * that value, so it is safe to repeat.
+ *
+ * Threat: a bot pod wakes from a long pause and overwrites the annotation of the pod that took over. Every attempt
+ * therefore sends the resourceVersion that it read (optimistic concurrency). Throws kubernetes-conflict if someone
+ * else has changed the annotation between two attempts.
  */
 export async function annotateOnce(
   api: KubernetesApi,
@@ -113,8 +116,8 @@ const Managed = z.object({
 });
 
 /**
- * When the API server stored the bot's annotation, in whole seconds of its own clock. It records this time for each
- * field manager.
+ * Returns when the API server stored the bot's annotation, in whole seconds of the server's clock. The time comes
+ * from `managedFields`, where the server records each field manager's last change.
  */
 export function annotatedAt(object: unknown): number | undefined {
   const fields = Managed.safeParse(object).data?.metadata.managedFields ?? [];

@@ -44,8 +44,9 @@ export interface KubernetesApi {
 export interface Annotation {
   readonly where: ResourceRef;
   /**
-   * Selects the annotation. sync: `force-sync` on an ExternalSecret. revalidate: on a store. reconcile: on a Flux
-   * object. restart: in a pod template.
+   * Which annotation to set. `sync` forces an ExternalSecret to sync. `revalidate` makes External Secrets check a
+   * store again. `reconcile` makes Flux reconcile an object. `restart` changes a pod template, which restarts the
+   * workload.
    */
   readonly what: keyof typeof ownAnnotations | 'restart';
   readonly mark: string;
@@ -71,7 +72,10 @@ export type JobRef = ResourceRef & { readonly kind: 'Job' };
 
 export type ReviewKind = 'SelfSubjectReview' | 'SelfSubjectAccessReview' | 'SelfSubjectRulesReview';
 
-/** The field manager of everything the bot writes. Flux would revert one whose name begins with `kubectl`. */
+/**
+ * The field manager for all of the bot's writes. It must not start with `kubectl`, because Flux reverts the changes
+ * of such managers.
+ */
 const fieldManager = 'chatelaine';
 
 const mergePatch = 'application/merge-patch+json';

@@ -45,9 +45,9 @@ interface Denial {
 }
 
 /**
- * The ValidatingAdmissionPolicy that refused the request, if one did. The API server has no code for this,
- * only this cause (staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/validating/dispatcher.go), and
- * the policy chooses the status code.
+ * Returns the ValidatingAdmissionPolicy that refused the request, if one did. The status code doesn't show this,
+ * because each policy chooses its own. The only sign is a message in the response's list of causes
+ * (staging/src/k8s.io/apiserver/pkg/admission/plugin/policy/validating/dispatcher.go).
  */
 export function policyDenial({ body }: Pick<HttpResponse, 'body'>): Denial | undefined {
   for (const { message } of causesOf(body)) {

@@ -87,7 +87,7 @@ function loadAddress(
     {
       name: 'server',
       server: trimEndSlashes(server),
-      // The library requires this for any http address. For https it stays off.
+      // client-node accepts an http:// URL only with `skipTLSVerify`. For https://, certificates are still verified.
       skipTLSVerify: plain,
       caFile,
     },

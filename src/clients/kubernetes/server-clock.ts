@@ -39,7 +39,8 @@ export class ServerClock implements Clock {
     return (date) => {
       const server = typeof date === 'string' ? Date.parse(date) : Number.NaN;
       const sent = { before, after: this.#machine.now() };
-      // Compared with the corrected clock: readings differ by a second and by each request's duration.
+      // Change the correction only if the corrected clock is clearly off. Readings always vary a little, because the
+      // header has whole seconds and each request takes time.
       const errorMs = clockSkew({ ...sent, server: server - this.#aheadMs });
       if (Math.abs(errorMs) > toleratedSkewMs) this.#adjust(clockSkew({ ...sent, server }));
     };

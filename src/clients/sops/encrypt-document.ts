@@ -148,7 +148,10 @@ function invalidPattern(by: SelectionKind): Error {
   });
 }
 
-/** A comment that switches encryption on stays readable. One that switches it off applies to itself, too. */
+/**
+ * Returns the comments that decide whether a location is encrypted. A comment that turns encryption on doesn't apply
+ * to itself, and a comment that turns encryption off does, so that both stay readable.
+ */
 function commentsAbove({ comments, isComment }: Location, selectsMatches: boolean): readonly string[] {
   const all = comments.flat();
   return selectsMatches && isComment ? all.slice(0, -1) : all;

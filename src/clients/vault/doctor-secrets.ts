@@ -13,7 +13,10 @@ import { getMetadata } from './read.ts';
 
 const findings = findingsFor('Vault');
 
-/** Lower than the limit for capabilities, because each path's metadata takes its own request. */
+/**
+ * The most paths whose metadata is read. Each takes its own request, so this is lower than `maxPathsToInspect`, whose
+ * paths share one request.
+ */
 const maxPathsToRead = 50;
 
 /** Checks that the secrets exist and that their versions are protected, without reading any value. */

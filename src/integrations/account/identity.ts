@@ -5,7 +5,10 @@ import { findingsFor } from '../../ports/doctor.ts';
 
 const findings = findingsFor('Kubernetes');
 
-/** The admission policy restricts the ServiceAccount that the chart creates in the bot's own namespace. */
+/**
+ * Warns unless the bot uses a dedicated ServiceAccount in its own namespace. The admission policy restricts only the
+ * ServiceAccount that the chart creates there, so any other account would be unrestricted.
+ */
 export function checkAccount(username: string, namespace: string): Finding {
   const accounts = `system:serviceaccount:${namespace}:`;
   if (username.startsWith(accounts) && username !== `${accounts}default`)

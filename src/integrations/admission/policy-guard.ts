@@ -26,8 +26,8 @@ export type ProtectedKind = GuardedKind | 'GitRepository' | 'Certificate';
 const enforcedCacheMs = 5 * 60_000;
 
 /**
- * Other results are cached only briefly. One rotation checks once per ExternalSecret, but someone who has just
- * applied the policy must not be told that it is missing.
+ * How long any result other than "enforced" is cached. The cache helps because a rotation checks once per
+ * ExternalSecret. It is brief so that someone who has just applied the policy isn't told that it is missing.
  */
 const otherCacheMs = 1_000;
 

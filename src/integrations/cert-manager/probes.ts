@@ -5,7 +5,10 @@ import type { Probe } from '../../clients/kubernetes/probes.ts';
 import { listProbes } from '../../clients/kubernetes/probes.ts';
 import type { Call } from '../../core/call.ts';
 
-/** If the change were applied, cert-manager would overwrite the time again. */
+/**
+ * Each probe sets `status.renewalTime`. That would be harmless even if it were applied, because cert-manager would
+ * overwrite the field.
+ */
 export function certificateProbes(api: KubernetesApi, call: Call): Promise<readonly Probe[]> {
   const body = { status: { renewalTime: '9999-12-31T23:59:59Z' } };
   return listProbes(api, { kind: 'Certificate', subresource: 'status' }, body, call);

@@ -22,8 +22,9 @@ export function createDatabases(context: DatabasesContext): Databases {
     passwordsSetAtStart: (change, call) => findStartupPasswords(context, change, call),
     async seenSecret(user, call) {
       const progress = await readProgress(context, user, call);
-      // Both versions are recorded, because either may lag behind the other. Threat: the lagging one catches up with
-      // the old password, and that is mistaken for the new one.
+      // An operator reports two versions of the Secret: the one it has seen, and the one whose password it has set.
+      // Record both, because either may lag behind the other. Threat: the lagging version catches up while the Secret
+      // still has the old password, and that change is mistaken for the new password being set.
       const versions = new Set([progress?.seen, progress?.set].filter((each) => each !== undefined));
       return versions.size === 0 ? undefined : [...versions].join('+');
     },

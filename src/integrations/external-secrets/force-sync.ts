@@ -14,8 +14,9 @@ import { parseSecret } from './external-secret.ts';
 import { syncedResourceVersion } from './synced-version.ts';
 
 /**
- * The annotation is conditional on the version of the object that was checked for generated values, so a generator
- * that is added in the meantime can't slip through.
+ * Forces a sync, unless that would replace generated values that the user hasn't agreed to lose. The annotation is
+ * sent with the resourceVersion of the object that was checked, so it is rejected if someone adds a generator after
+ * the check.
  */
 export async function forceSync(
   { api, index, guard }: SyncContext,

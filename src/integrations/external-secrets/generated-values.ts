@@ -74,8 +74,9 @@ function literalOf(source: unknown): readonly string[] {
 }
 
 /**
- * The bot can't read a template that lives in a ConfigMap or a Secret, and it may call a random function. That only
- * matters if the ExternalSecret rarely refreshes: nobody relies on a value that is replaced every day anyway.
+ * Treats a template in a ConfigMap or a Secret as a generated value, because the bot can't read the template and it
+ * may call a random function. ExternalSecrets that refresh at least daily are exempt: nobody relies on a random value
+ * that is replaced every day anyway.
  */
 function hiddenTemplatesOf({
   target,

@@ -38,10 +38,13 @@ function storeProblem({ store, name }: SecretSummary, stores: readonly Store[]):
 }
 
 /**
- * Returns the outcome once the status reflects the forced sync, and undefined until then. Any status other than the
- * one in the PATCH response is newer, because a reconcile of an older version fails with a conflict when it writes
- * the status. A later change by someone else therefore does no harm. Even with Ready=True, the reason can say that
- * nothing was written.
+ * Returns the outcome once the status reflects the forced sync, and undefined until then.
+ *
+ * Any `syncedResourceVersion` other than the one in the response to the bot's PATCH comes from a sync that started
+ * after that PATCH. A sync that started earlier can't write the status, because its write fails with a conflict. So
+ * the sync is recognised even if someone else changes the object afterwards.
+ *
+ * Ready=True isn't enough for success, because its reason can say that nothing was written.
  */
 export function evaluateStatus(
   secret: SecretSummary,

@@ -23,9 +23,9 @@ const unmanaged: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * Whether only Flux has set these spec fields. Threat: someone adds an entry by hand, and Flux leaves it in place. A
- * manager's name can be forged, but any field that is owned under Flux's name is reverted when Flux next applies the
- * object.
+ * Whether only Flux has set these spec fields, according to `managedFields`. If so, they match what is in Git.
+ * Threat: someone adds an entry by hand, and Flux leaves it in place. Forging Flux's field manager name doesn't last,
+ * because Flux reverts any field owned under its name when it next applies the object.
  */
 export function isAsApplied(
   { managedFields, annotations = {} }: Ownership,

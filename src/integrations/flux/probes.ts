@@ -5,7 +5,7 @@ import type { Probe } from '../../clients/kubernetes/probes.ts';
 import { listProbes } from '../../clients/kubernetes/probes.ts';
 import type { Call } from '../../core/call.ts';
 
-/** If one of these were applied, Flux would only wait a little longer. */
+/** The changes that the probes try in a dry run. Even if one were applied, Flux would only wait a little longer. */
 const harmlessChanges = {
   Kustomization: { spec: { retryInterval: '1h0m1s' } },
   GitRepository: { spec: { timeout: '1m1s' } },

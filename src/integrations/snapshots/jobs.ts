@@ -56,7 +56,10 @@ export async function findCronJob(
   throw unexpectedResponse({ verb: 'get', where, doing });
 }
 
-/** The Job that the CronJob would create, with a name that depends only on the mark. */
+/**
+ * Builds the Job that the CronJob would create. Its name ends in `mark`, which identifies the request, so a repeated
+ * request gets the same name and can't create a second Job.
+ */
 export function buildJob({ metadata, spec }: SnapshotCronJob, namespace: string, mark: string) {
   const { labels, annotations } = spec.jobTemplate.metadata ?? {};
   return {

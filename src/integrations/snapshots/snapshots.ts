@@ -52,8 +52,8 @@ function noCronJobError({ cronJob }: SnapshotContext, doing: string): Chatelaine
 }
 
 /**
- * The same mark gives the same name. If the CronJob already controls a Job with that name, an earlier attempt created
- * it.
+ * Creates the snapshot Job. Safe to repeat, because a request always gives the same Job name. If the CronJob already
+ * controls a Job with that name, an earlier attempt created it.
  */
 async function createJob(
   context: SnapshotContext,

@@ -14,7 +14,10 @@ import { evaluateRollout, timedOutRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
 import { readWorkload } from './workload.ts';
 
-/** Records the baseline for the next rollout, no matter who starts it. */
+/**
+ * Records a workload's current state as a baseline, so that its next rollout can be recognised no matter who starts
+ * it.
+ */
 export async function watchRollout(
   { api }: RolloutContext,
   workload: WorkloadName,
@@ -74,8 +77,9 @@ class RolloutWatch {
   }
 
   /**
-   * Uses the cached object only if it is at least as new as the last read and the bot's annotation. A HelmRelease has
-   * no field that would show this, so it is always read from the API server.
+   * Takes the workload from the cache, but only if the cached copy is at least as new as the last one read, and has
+   * the bot's annotation if one was set. No field shows how new a cached HelmRelease is, so HelmReleases are always
+   * read from the API server.
    */
   #updateFromCache(): void {
     const { workload, uid, mark } = this.#baseline;

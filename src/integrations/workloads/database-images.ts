@@ -21,7 +21,10 @@ const ownVariables = new Map<string, OwnPassword['taken']>([
   ['MYSQL_ROOT_PASSWORD', 'once'],
 ]);
 
-/** Apps use the additional variables too, for their own login, so these count only in a known server image. */
+/**
+ * The password variables that count in a known database image. Clients also use names like `POSTGRES_PASSWORD` for
+ * their own login, so in any other image only `ownVariables` count.
+ */
 const serverVariables = new Map<string, OwnPassword['taken']>([
   ...ownVariables,
   ['POSTGRES_PASSWORD', 'once'],

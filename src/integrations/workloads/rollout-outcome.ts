@@ -19,7 +19,7 @@ export function timedOutRollout(rollout: RolloutStatus | undefined, minGeneratio
       message: "the cluster's controller has not taken it up",
     };
   }
-  // Old pods may be ready too, so only the ready pods beyond their number are certainly new.
+  // The ready count includes old pods. Assume that all old pods are ready, so that the rest are certainly new.
   const readyOfNew = Math.max(0, Math.min(ready - oldPodCount(rollout), updated));
   return { state: 'late', ready: readyOfNew, wanted: desired, message: describeProgress(rollout) };
 }

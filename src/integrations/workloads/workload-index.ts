@@ -165,7 +165,10 @@ function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: numb
 /** The fraction of an interval to allow for Flux's jitter and for the time that a reconcile takes. */
 const jitter = 0.1;
 
-/** A Flux object's annotation counts only if Flux has handled that request successfully. */
+/**
+ * Returns the annotation value that identifies the bot's last restart or reconcile request. For a Kustomization or
+ * HelmRelease, returns it only once Flux has handled that request successfully.
+ */
 function markOf({ mark, flux }: WorkloadSummary): string | undefined {
   return flux === undefined || (flux.isHandled && flux.ready.status === 'True') ? mark : undefined;
 }

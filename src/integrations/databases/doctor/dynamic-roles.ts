@@ -1,4 +1,4 @@
-/** Checks that dynamic users last until External Secrets reads the next ones. */
+/** Checks that each dynamic database user stays valid until External Secrets fetches its replacement. */
 
 import pLimit from 'p-limit';
 import type { Call } from '../../../core/call.ts';
@@ -12,8 +12,9 @@ import type { Login } from './logins.ts';
 import { describeLogins, refreshMs } from './logins.ts';
 
 /**
- * After each read through a store, External Secrets revokes its token, and Vault drops the user that the token
- * created. The ExternalSecret stays Ready.
+ * Finds dynamic credentials that are read through a store, and so stop working at once. After each such read,
+ * External Secrets revokes its Vault token, and Vault drops the database user that the token created. The
+ * ExternalSecret still reports Ready.
  */
 export function checkRevokedOnRead(logins: readonly Login[]): readonly Finding[] {
   const ended = logins.filter(({ kind, through }) => kind === 'dynamic' && !through.isGenerator);

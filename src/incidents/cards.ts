@@ -16,7 +16,7 @@ export function lateLine(
   return [['Reported late, ', { time: publishedAt }, ': Slack could not be reached before.']];
 }
 
-/** Builds a message for an incident's thread. `now` is when it is posted. */
+/** Builds a reply for the Slack thread under an incident's alert. `now` is when the reply is posted. */
 export function timelineCard(entry: Entry, now: number, lines: readonly Text[] = []): Card {
   const { at, words, line, state, mention } = entry;
   return {

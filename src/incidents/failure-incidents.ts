@@ -67,7 +67,10 @@ export interface FailureObservation {
   readonly expected?: readonly SyncFailure[];
   /** The keys that Vault lacks, by ExternalSecret. */
   readonly missing?: ReadonlyMap<string, string>;
-  /** Whether a seal incident is open. Failures that Vault causes belong to that incident and its resync. */
+  /**
+   * Whether an incident about a sealed or unreachable Vault is open. Sync failures that Vault causes are then left to
+   * that incident, which syncs them again after the unseal.
+   */
   readonly hasSealIncident: boolean;
 }
 
@@ -122,7 +125,10 @@ function isReportable(
   );
 }
 
-/** An incident from before Vault was sealed is left unchanged, because its own cause may or may not be gone. */
+/**
+ * Whether an incident's ExternalSecrets are now failing because Vault is sealed. The seal hides whether the
+ * incident's original cause is gone, so the incident is left unchanged.
+ */
 function isHiddenBySeal(
   { group, calmSince }: FailureIncident,
   { hasSealIncident, failures }: FailureObservation,

@@ -257,8 +257,11 @@ export class IncidentStore<S extends Incidents> {
 }
 
 /**
- * The stored state wins, and this pod's messages that it doesn't refer to are duplicates. The exception is an
- * incident stored without a message, which keeps ours: the response to our save was lost while we were posting.
+ * Merges this pod's incidents with the stored ones. The stored state wins, and any Slack message of this pod that it
+ * doesn't refer to is returned as a duplicate.
+ *
+ * The exception is a stored incident without a message, for which this pod's version is kept. That happens if this
+ * pod saved the incident, missed the response, and posted the message in the meantime.
  */
 export function reconcileStored<S extends Incidents>(mine: S, stored: S): Reconciled<S> {
   const incidents = stored.incidents.map((each) => {

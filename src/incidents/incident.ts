@@ -28,7 +28,7 @@ export type Entry = z.infer<typeof Entry>;
 export const incidentFields = {
   number: z.int().min(1),
   since: timestamp,
-  /** The number of changes, and how many of them got no entry in the thread. */
+  /** The number of changes, and how many of them got no reply in the Slack thread under the incident's alert. */
   changes: z.int(),
   suppressed: z.int(),
   /** Times of the latest entries, for their rate limit. */
@@ -65,8 +65,8 @@ export function newIncident(number: number, at: number): Omit<PublishableInciden
 }
 
 /**
- * Counts a change, and adds an entry about it unless there were too many recently. Threat: a component that flaps all
- * night would produce an unreadable thread.
+ * Counts a change, and adds an entry about it to the incident's Slack thread unless there were too many recently.
+ * Threat: a component that flaps all night would produce an unreadable thread.
  */
 export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, entry: Entry): I {
   const at = Date.parse(entry.at);
@@ -74,7 +74,8 @@ export function addRateLimitedEntry<I extends PublishableIncident>(incident: I, 
   const changed = { ...incident, changes: incident.changes + 1, recent };
   if (recent.length < maxEntriesPerWindow)
     return addEntry({ ...changed, recent: addRecent(recent, entry.at) }, entry);
-  // This entry isn't added to `recent`, where one entry above the limit means that the limit was announced.
+  // An entry that mentions people is posted despite the limit. It isn't added to `recent`, because one extra item
+  // there means that the "It keeps changing" notice below was already posted.
   if (entry.mention) return addEntry(changed, entry);
   const suppressed = { ...changed, suppressed: incident.suppressed + 1 };
   if (recent.length > maxEntriesPerWindow) return suppressed;
@@ -97,8 +98,8 @@ export function addEntry<I extends PublishableIncident>(incident: I, entry: Entr
 }
 
 /**
- * Records an incident's message and when it was first published. That message already mentions people, so earlier
- * entries no longer do.
+ * Records an incident's Slack message and when it was first published. That message already mentions people, so the
+ * mentions are removed from thread entries that were queued before it.
  */
 export function markPublished<S extends Incidents>(
   state: S,

@@ -1,4 +1,4 @@
-/** Keeps the message and thread of each incident up to date. */
+/** Keeps each incident's Slack message, and the thread of replies under it, up to date. */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Call } from '../core/call.ts';

@@ -4,7 +4,10 @@ import { addRateLimitedEntry, updateIncident } from './incident.ts';
 import { describeResyncResult } from './resync-wording.ts';
 import { FailedResync, Resync, resyncStorageLimits, SealState } from './seal-state.ts';
 
-/** Records the progress of a resync, and adds its result to the thread. An abandoned resync is ignored. */
+/**
+ * Records the progress of a resync, and adds its result to the incident's Slack thread. An abandoned resync is
+ * ignored.
+ */
 export function applyResync(state: SealState, number: number, healing: Resync): SealState {
   return updateIncident(state, number, (incident) => {
     if (incident.healing?.since !== healing.since || incident.healing.endedAt !== undefined) return incident;
@@ -31,7 +34,10 @@ export interface ResyncObservation {
   readonly endedAt?: string | undefined;
 }
 
-/** An ExternalSecret that has failed once stays in `total`, and counts as live when it no longer fails. */
+/**
+ * Updates the counts of a resync. `total` counts every ExternalSecret that has failed at some point, and `live`
+ * counts those among them that no longer fail.
+ */
 export function updateResync(
   before: Resync,
   { failing, gone = [], failed, stores, endedAt }: ResyncObservation,

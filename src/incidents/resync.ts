@@ -297,7 +297,10 @@ export class ResyncRun {
     return `${name} (${store.ready.reason || 'no reason given'}${why === undefined ? '' : `; not asked: ${why}`})`;
   }
 
-  /** Every pod computes the same value, so a request that was already made is only watched. */
+  /**
+   * Returns the annotation value that requests a sync or a revalidation in this round. Every pod computes the same
+   * value, so a pod that takes over doesn't trigger a request again, and only waits for its result.
+   */
   #mark(round: number): string {
     const since = Date.parse(this.#task.healing.since).toString(36);
     return `seal-${this.#task.number}-${since}-${round}`;

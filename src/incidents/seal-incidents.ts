@@ -187,11 +187,11 @@ function shouldMention(open: SealIncident, severity: Severity, at: number): bool
 
 function isReminderDue({ remindAt, reminders }: SealIncident, at: number): boolean {
   const left = Date.parse(remindAt) - at;
-  // More than the whole delay is left, so the clock was set back.
+  // If more than the whole delay is left, the clock was set back. The reminder then counts as due.
   return left <= 0 || left > reminderDelayMs(reminders);
 }
 
-/** A reminder mentions nobody, because the people mentioned earlier follow the thread. */
+/** A reminder mentions nobody. Slack already notifies the people who were mentioned earlier in the same thread. */
 function addReminder(incident: SealIncident, state: SealState, at: number): SealIncident {
   const reminders = incident.reminders + 1;
   const age = describeAge(at - Date.parse(incident.since));

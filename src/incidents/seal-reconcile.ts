@@ -5,9 +5,10 @@ import type { SealIncident, SealState } from './seal-state.ts';
 import { findOpenIncident } from './seal-state.ts';
 
 /**
- * Merges the states of two pods that published incidents without knowing of each other. If both have the same
- * incident, ours continues. If only a new leader has an open incident, it is appended to the stored ones. Otherwise
- * the stored state wins.
+ * Merges this pod's state with the stored one, after two pods published incidents without knowing of each other.
+ *
+ * If both states have the same open incident, this pod's version continues. If this pod is the new leader and only it
+ * has an open incident, that incident is appended to the stored ones. Otherwise the stored state wins.
  */
 export function reconcileSeals(
   mine: SealState,
@@ -22,7 +23,10 @@ export function reconcileSeals(
   return { state: stored, duplicates: isStored ? [] : [ours] };
 }
 
-/** Keeps the stored incidents, because they have ended but their messages may not say so yet. */
+/**
+ * Appends this pod's incidents to the stored ones. The stored incidents have ended, but are kept because their Slack
+ * messages may not say so yet.
+ */
 function append(stored: SealState, mine: SealState): SealState {
   const ended = stored.incidents.filter((each) => !mine.incidents.some((own) => isSameIncident(own, each)));
   const isTaken = ended.some((each) => mine.incidents.some(({ number }) => number === each.number));
@@ -41,7 +45,10 @@ function isSameIncident(ours: SealIncident, theirs: SealIncident): boolean {
   return ours.number === theirs.number && ours.since === theirs.since;
 }
 
-/** Continues with the stored message. Both pods may have posted one if neither Slack nor the API server answered. */
+/**
+ * Continues an incident that both states have, and prefers the stored Slack message. Both pods may have posted a
+ * message if neither Slack nor the API server answered.
+ */
 function continueIncident(mine: SealState, ours: SealIncident, theirs: SealIncident): Reconciled<SealState> {
   const messageRef = theirs.messageRef ?? ours.messageRef;
   const same: SealIncident = { ...ours, ...(messageRef === undefined ? {} : { messageRef }) };

@@ -16,7 +16,10 @@ export const ObservedReplica = z.strictObject({
 
 export type ObservedReplica = z.infer<typeof ObservedReplica>;
 
-/** The ExternalSecrets that need Vault next: the first few, how many more within the hour, and how many are overdue. */
+/**
+ * The ExternalSecrets whose next refresh needs Vault: the first few by name, the number of others that are due within
+ * the hour, and the number that are overdue.
+ */
 export const SecretsDue = z.strictObject({
   next: z.array(z.strictObject({ name: z.string().max(320), at: timestamp })).max(3),
   more: z.int(),

@@ -9,7 +9,11 @@ import { ObservedReplica, SealState } from './seal-state.ts';
 
 export const servedAgain = 'Vault serves secrets again';
 
-/** Describes a change and its outcome for the thread. Returns undefined if nothing changed. */
+/**
+ * Words an entry for the Slack thread under an incident's alert. The entry says which Vault nodes changed state
+ * between two polls. If `outcome` is given (such as "Vault serves secrets again"), it becomes the headline, and the
+ * nodes' changes go on a second line. Returns undefined if no node changed and there is no outcome.
+ */
 export function describeChange(
   before: SealState,
   after: SealState,

@@ -27,7 +27,7 @@ export interface NewLease {
   readonly holder: string;
   readonly durationSeconds: number;
   /**
-   * ISO 8601 with microseconds. It is only written for people and other tools. To decide whether a Lease has expired,
+   * ISO 8601 with microseconds. It is written for people and other tools. To decide whether a Lease has expired,
    * the bot uses the times at which it saw the Lease change.
    */
   readonly renewTime: string;

@@ -77,9 +77,9 @@ export interface StoredRequest {
   readonly asked: Readonly<Record<string, unknown>>;
   /** Aborts when another pod has taken over the request. This pod must then stop working on it. */
   readonly signal: AbortSignal;
-  /** The saved answer, if it only remains to be shown. */
-  readonly answer?: Card | undefined;
   /** The answer that was saved earlier. If set, the work is done, and only this card remains to be shown. */
+  readonly answer?: Card | undefined;
+  /** Why the request was abandoned. If set, nothing is left to do but report this error. */
   readonly fault?: ChatelaineError | undefined;
   /**
    * Saves an answer before it is shown, so that a pod that takes over shows it instead of repeating the work. Throws

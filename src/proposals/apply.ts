@@ -30,8 +30,8 @@ export interface ApplyOptions {
 }
 
 /**
- * Values are generated and written first, because the cluster reads them as soon as the deployer applies the change.
- * Safe to repeat.
+ * The operation that runs after a proposal is merged. It generates the values and writes them to Vault before it asks
+ * the deployer to apply the commit, because the cluster reads them as soon as the commit is applied. Safe to repeat.
  */
 export function applyOperation({ random, gitops }: ApplyOptions): Operation {
   return defineOperation({
@@ -67,7 +67,10 @@ async function finishInVault(
   }
 }
 
-/** An existing path may have other ExternalSecrets, which this operation did not check. */
+/**
+ * Whether every ExternalSecret that reads the path was seen to sync. A path that existed before the proposal may be
+ * read by other ExternalSecrets too, which this operation did not check.
+ */
 function areAllReadersVerified({ state, secretSync }: StepContext<ApplyState>, path: VaultPath): boolean {
   const { progress, readers } = state;
   if (!readers.every((each) => each.state === 'live')) return false;
@@ -80,12 +83,13 @@ type ApplyRequest = Pick<
 >;
 
 /**
- * Applies keys that were approved and merged earlier, but still have no values in Vault. No pull request is opened.
- * Returns the final card, or undefined if another bot pod is handling the request. Throws bad-argument if a person
- * must enter a missing value.
+ * Generates and writes the values for keys that are already in Git, but still missing in Vault. Git doesn't change,
+ * so no pull request is opened. Returns the final card, or undefined if another bot pod is handling the request.
+ * Throws bad-argument if a missing value can't be generated and a person must enter it.
  *
- * Threat: nobody approves this request, and a user with `propose` may have merged an ExternalSecret that reads
- * someone else's path. So it requires `rotate`, which already allows writing without approval.
+ * Threat: a user with the `propose` permission merges an ExternalSecret that reads someone else's path, and then uses
+ * this function to write to that path. Without a pull request, no second person would approve the write. So the user
+ * needs the `rotate` permission for the path, which allows writing there without approval anyway.
  */
 export async function startApply(request: ApplyRequest, planned: ProposeState): Promise<Card | undefined> {
   const { actor, settings, permissions, gitops, call } = request;

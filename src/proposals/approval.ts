@@ -48,8 +48,8 @@ export async function readApproval(
 ): Promise<NewStatus> {
   const { proposal, requester, people } = source;
   const { bot } = await host.info(call);
-  // The reviews are read after the head commit. A push in between can then only make an approval count for an earlier
-  // commit, never for a later one.
+  // The caller has already read the head commit. If someone pushes before the reviews are read, the result describes
+  // that earlier commit. An approval can never be credited to the newly pushed commit.
   const reviews = await host.reviews(proposal.number, call);
   const later =
     proposal.state === 'merged'

@@ -114,7 +114,10 @@ async function isInCluster(
   return secretOwners(context, kind, target.namespace).some(({ name }) => name === target.name);
 }
 
-/** A cluster without External Secrets can still have certificates and encrypted files. */
+/**
+ * Lists the namespace's ExternalSecrets with the Secrets that they create. For a new certificate or encrypted file,
+ * the list is empty while the cache isn't ready, because those must also work in a cluster without External Secrets.
+ */
 function secretOwners(
   { cluster, secretSync }: Pick<CollisionContext, 'cluster' | 'secretSync'>,
   kind: ManifestKind,

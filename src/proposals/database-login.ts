@@ -54,8 +54,10 @@ type LoginContext = Pick<
 >;
 
 /**
- * Plans the Secret's label and keys, and the user's declaration. The changes are added to `first`, if given. An
- * operator only reads Secrets in its database's namespace, so a database in another namespace gets its own
+ * Plans the changes that let a database operator set a user's password: the label and keys that the Secret needs, and
+ * the user's declaration in the database's manifest. If `first` is given, the changes are added to that plan.
+ *
+ * An operator only reads Secrets in its database's namespace, so a database in another namespace gets its own
  * ExternalSecret.
  */
 export async function planLogin(

@@ -7,10 +7,10 @@ import type { RecordKind, RecordStore, Records } from '../engine/records.ts';
 import { KeptPlace } from '../engine/records.ts';
 
 /**
- * The versions of a removed secret's path can be restored until a person destroys them.
+ * Records the soft-deleted Vault path of a removed secret. Its versions can be restored until a person destroys them.
  *
- * Threat: anyone with a signing key can forge this record. It only leads to a reminder, and the path is checked in
- * Vault first.
+ * Threat: anyone with a signing key can forge this record. A forged record can only cause a reminder to destroy the
+ * path, and the bot checks the path in Vault before it sends one.
  */
 export const DeletedPath = z.strictObject({
   /** The ID of the operation that deleted the path. */

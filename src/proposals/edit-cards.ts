@@ -41,8 +41,9 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
 }
 
 /**
- * The commands are built for each card, because anyone with a signing key could forge stored ones. The names can't
- * contain shell metacharacters.
+ * Returns the shell commands with which a person edits the file. They are rebuilt for each card and never stored,
+ * because anyone with a signing key could forge stored commands. The branch and file names in them can't contain
+ * shell metacharacters.
  */
 function editCommands({ branch, edit, object, progress }: EditDetails): readonly string[] {
   return [

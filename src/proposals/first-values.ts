@@ -14,11 +14,13 @@ import { mayConcernPath } from './rejected-proposals.ts';
 import type { ProposalServices } from './services.ts';
 
 /**
- * Returns a check that throws not-permitted while a proposal for these keys is waiting for approval. Threat: the
- * requester merges the pull request alone, and uses another command to write the value once the change is applied.
+ * Returns a check to run before the first value of a new key is written to Vault. The check throws not-permitted
+ * while a proposal for these keys is waiting for approval. Threat: the requester merges the pull request without
+ * approval, waits until the change is in the cluster, and writes the value with another command.
  *
- * The check throws record-rejected if an unreadable proposal may concern the path, even if no approval is required.
- * An entered value could not be compared with the texts that this proposal published.
+ * The check throws record-rejected if an unreadable proposal may concern the path, even if no approval is required. A
+ * value that a person enters must not appear in the text that its proposal published on the Git host, and that can't
+ * be verified without reading the proposal.
  */
 export function createFirstValueCheck(
   gitops: Pick<ProposalServices, 'proposals' | 'approval'> | undefined,
@@ -52,7 +54,7 @@ function notApprovedYet({ properties, proposal, target }: ProposalProgress): Cha
 
 /**
  * Lists the approved and merged secrets that still wait for a person to enter values. Throws if the proposals can't
- * be read, because a value that was already published would otherwise be accepted.
+ * be read. Without them, the bot would accept a value that appears in a proposal's public text.
  */
 export async function approvedValues(
   { gitops, gitHost }: { readonly gitops?: Pick<ProposalServices, 'proposals'>; readonly gitHost?: GitHost },

@@ -54,8 +54,8 @@ export function assertNotPublished(
 }
 
 /**
- * A match proves nothing if the value is short, or is part of the secret's names, as `jellyfin` is part of
- * `media/jellyfin`.
+ * Whether finding this value in a text would show a leak. It wouldn't if the value is short, or is part of the
+ * secret's names, as `jellyfin` is part of `media/jellyfin`.
  */
 function isSearchable(value: SecretValue, { target, where = '', properties }: ProposalProgress): boolean {
   const names = [target, where, ...properties].join(' ');

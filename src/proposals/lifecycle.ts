@@ -46,7 +46,8 @@ export class ProposalLifecycle {
     const { record } = stored;
     const number = record.progress.proposal?.number;
     if (number === undefined) return this.#runPhase(stored, undefined, call);
-    // An unfinished replacement decides which pull request to follow, so it comes first.
+    // After a merge conflict, the bot replaces the pull request with a new one. Finish that first, because it decides
+    // which pull request to follow.
     const isReplacing = (record.rebasing ?? record.replaces) !== undefined;
     if (isReplacing && (await freezeBlocking(this.#options, record)) === undefined)
       return finishReplacing(this.#options, stored, call);

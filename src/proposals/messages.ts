@@ -36,9 +36,9 @@ export class ProposalMessages {
   }
 
   /**
-   * Notifies the requester in the message's thread, because Slack doesn't notify anyone of an edit. Call this before
-   * saving the change: a bot pod that repeats the reply finds the earlier one by `event`. Throws if the reply may not
-   * have been posted.
+   * Notifies the requester with a reply in the Slack thread of the proposal's message, because Slack doesn't notify
+   * anyone of an edit. Call this before saving the change, so that a crash can't lose the reply. Repeating it posts
+   * no duplicate, because the earlier reply is found by `event`. Throws if the reply may not have been posted.
    */
   async reply(
     { id, actor, messageRef }: ProposalRecord,
@@ -87,7 +87,10 @@ export class ProposalMessages {
     this.#lastShown.clear();
   }
 
-  /** Updates wait for the 'propose' operation, because its final "waits for approval" card would overwrite them. */
+  /**
+   * Whether the proposal's message may be edited now. Edits wait until the 'propose' operation has shown its final
+   * card ("waits for approval"), because that card would overwrite them.
+   */
   #canUpdate({ id, messageRef, progress }: ProposalRecord): boolean {
     const isMissing = messageRef === undefined && progress.proposal !== undefined;
     return !isMissing && !this.#isStillProposing(id);
@@ -104,7 +107,8 @@ export class ProposalMessages {
     const cardText = JSON.stringify(fullCard);
     if (messageRef === undefined || this.#lastShown.get(id) === cardText) return;
     this.#lastShown.set(id, cardText);
-    // Threat: this bot pod is paused here, and resumes after the next leader has finished the work.
+    // Drop the edit if this pod is no longer the leader. Threat: the pod is paused here, resumes after the next
+    // leader has finished the work, and overwrites the newer card.
     const isStillWanted = (): boolean => {
       const isLeading = role() === 'leader';
       if (!isLeading) this.#lastShown.delete(id);

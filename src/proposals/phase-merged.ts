@@ -139,7 +139,10 @@ async function holdMerge(
   if (JSON.stringify(held) !== JSON.stringify(stored.record)) await proposals.change(stored, held, call);
 }
 
-/** Many people read a card, so it says "by you" only if the configuration lists a single person. */
+/**
+ * Names who merged the pull request. Many people read the same card, so it says "by you" only if the configuration
+ * lists a single person.
+ */
 function mergedBy({ mergedBy: login }: Proposal, { people }: Pick<ProposalServices, 'people'>): string {
   if (login === undefined) return '';
   const [logins = []] = people.size === 1 ? people.values() : [];

@@ -163,8 +163,8 @@ function assertNoneExists(
 }
 
 /**
- * Threat: a key was approved with a value that a person will enter. Someone else has it generated instead, and it is
- * reported as entered.
+ * Refuses to generate a value for a key that is waiting for a person to enter one. Threat: the key was approved with
+ * an entered value, but someone else has a value generated for it, and the bot then reports that value as entered.
  */
 function assertNotAwaitingValue(
   properties: readonly PropertyName[],

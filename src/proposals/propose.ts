@@ -80,7 +80,8 @@ function undoOnFailure(step: (context: StepContext<ProposeState>) => Promise<voi
 }
 
 /**
- * Gives up before the engine would, which leaves some attempts for deleting the branch. An open pull request is kept.
+ * Runs a step, unless other pods have taken over the operation too often. The limit is half of the engine's, so that
+ * some attempts are left for deleting the branch. It doesn't apply once the pull request is open.
  */
 function unlessTakenOverTooOften(
   context: StepContext<ProposeState>,

@@ -54,8 +54,9 @@ export async function rebase(
   if (plan === undefined || plan.files.length === 0) return undefined;
   const next = nextBranch(branch);
   const commit = await push(options, record, { proposal, plan, base, branch: next }, call);
-  // Save the branch before it can be merged. Otherwise a lost response, with the conflict gone by the next check,
-  // would leave a pull request that nobody follows.
+  // Save the new branch before opening its pull request. Otherwise, if the Git host's response were lost and the
+  // conflict were gone by the next check, the bot would never learn of that pull request, although people could merge
+  // it.
   const rebasing = { branch: next, commit, base };
   const begun = await gitops.proposals.change(stored, { ...record, rebasing }, call);
   return begun && finishRebase(options, begun, call);

@@ -33,7 +33,8 @@ export async function softDelete(
     );
     const versions = Array.from({ length: currentVersion }, (_, index) => index + 1);
     const lateReason = await retryWhileUnavailable(context.clock, call, async () => {
-      // A reader can appear while the repository is searched or Vault is unavailable.
+      // Check the cluster again right before deleting. An ExternalSecret may have started to read the path while the
+      // repository was searched or Vault was unavailable.
       const inUse = findUseInCluster(context, path);
       if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
       return inUse;

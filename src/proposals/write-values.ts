@@ -120,7 +120,8 @@ async function writeGenerated(
   // Wait for any operation on another key of this path.
   const what = `writing what was approved for ${target}`;
   await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, writeTimeoutMs);
-  // A path that this proposal creates must end up with a single version, no matter which attempt wrote it.
+  // A path that this proposal creates must end up with a single version. So if an earlier attempt may already have
+  // written it, no new values are generated.
   const isFirst = change === 'new' && generated.length === context.state.sources.length;
   const values =
     isFirst && (await mayHaveWritten(context, path))

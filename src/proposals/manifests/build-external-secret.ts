@@ -95,8 +95,8 @@ export function propertyTemplate(property: string): string {
 }
 
 /**
- * Whether a key can be written as `.name` in a template. If the key is missing, `.name` fails, whereas `index`
- * renders an empty string.
+ * Whether a key can be written as `.name` in a template. That form is preferred because it fails if the key is
+ * missing, whereas the alternative, `index . "name"`, renders an empty string.
  */
 export function isGoIdentifier(property: string): boolean {
   return /^[A-Za-z_]\w*$/.test(property);

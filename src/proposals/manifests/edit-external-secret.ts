@@ -250,8 +250,8 @@ export function withTemplateData(spec: PlainMap, data: PlainMap): PlainMap {
 }
 
 /**
- * Warns that the Secret will have an empty value until the user enters one. This happens if the template must use
- * `index`.
+ * Warns that the Secret will have an empty value until the user enters one. This happens if the template has to read
+ * the key with `index`, which renders a missing key as an empty string instead of failing.
  */
 export function emptyValueNotes(
   { property, isValuePending = false }: RequestedProperty,

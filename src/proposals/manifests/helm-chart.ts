@@ -1,6 +1,7 @@
 /**
  * Handles Helm's template syntax for manifests in a chart's `templates/` directory. Helm and External Secrets use the
- * same syntax, and Helm silently renders `{{ .KEY }}` as an empty string unless it is escaped.
+ * same `{{ … }}` syntax. An expression meant for External Secrets, such as `{{ .KEY }}`, must therefore be escaped,
+ * or Helm silently renders it as an empty string.
  */
 
 import { quote } from '../../core/sanitize.ts';

@@ -36,8 +36,8 @@ const chartNote =
   'This file is part of a Helm chart. If the chart is deployed by version, raise the version in Chart.yaml.';
 
 /**
- * Threat: if the directory later gets its own Flux Kustomization, both would apply the same object and keep
- * overwriting each other.
+ * Warns that a file is listed in the kustomization file of a parent directory. Threat: if the file's own directory
+ * later gets a Flux Kustomization, two Kustomizations would apply the same object and keep overwriting each other.
  */
 function listedAboveNote({ folder }: Survey, { path }: TextFile): string {
   return `${folder} has no kustomization.yaml, so the file is listed in ${path}. There is nothing to do about that now; only if the folder gets its own Flux Kustomization one day, remove that line first.`;

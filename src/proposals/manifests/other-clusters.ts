@@ -38,8 +38,8 @@ export async function otherClusterNotes(
 }
 
 /**
- * Parses a file only if it could contain a Kustomization: it has either that word, or a backslash that could be an
- * escape within the word.
+ * Parses a file only if it could contain a Kustomization. That needs either the word `Kustomization`, or a backslash,
+ * because a YAML escape sequence could spell part of that word.
  */
 function readKustomizations(text: string): readonly unknown[] {
   return /Kustomization|\\/.test(text) ? (plainDocuments(text) ?? []) : [];

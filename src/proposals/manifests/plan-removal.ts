@@ -20,8 +20,8 @@ export async function planRemovedObject(
 ): Promise<Plan> {
   const located = await locateUnshared(settings, snapshot, name);
   const { file, object } = located.found;
-  // Survey again around the file, which may not be in the directory that was searched. Its kustomization file is near
-  // it.
+  // The file may be outside the directory that was searched. Read the manifests around the file itself, because the
+  // kustomization file that lists it is there.
   const survey = await surveyAround(snapshot, file.path, name.target, located.survey.covering);
   const planned = plannedObject(survey, located.found, name.kind, name.target);
   await assertNotNeededByFlux(snapshot, planned);

@@ -124,7 +124,10 @@ function namespaceIn({ folders }: Built, kustomization: TextFile | undefined): N
   return folders.find(({ path }) => path === folder)?.namespace ?? namespaceSetBy(kustomization);
 }
 
-/** Puts the directory's own files first. Those that nothing is known to build get the directory's namespace. */
+/**
+ * Orders the paths so that the directory's own files come first. A file there that Flux isn't known to build is
+ * included too, with the directory's namespace.
+ */
 function folderFirst(
   built: readonly BuiltPath[],
   inFolder: readonly string[],

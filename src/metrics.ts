@@ -183,8 +183,8 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
 }
 
 /**
- * A single Vault node is labelled `vault`. If the configuration lists no nodes, its name is its address, which would
- * reveal a namespace.
+ * Returns whether each reachable Vault node is sealed. A single node is labelled `vault` instead of its name: if the
+ * configuration lists no nodes, the name is the Vault URL, which would reveal a namespace.
  */
 function sealsOf({ replicas = [] }: Readings): readonly (readonly [replica: string, isSealed: boolean])[] {
   return replicas

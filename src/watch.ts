@@ -185,8 +185,8 @@ function mergeReadings(watching: readonly { readings(): Readings }[]): Readings 
 const signaturePollMs = 5 * 60_000;
 
 /**
- * Re-signs records, so that an old key can be removed a few minutes after a new one is listed before it. Every bot
- * pod runs this.
+ * Re-signs stored records with the current signing key, which is the first one listed. An old key can therefore be
+ * removed a few minutes after a new one is added above it. Every bot pod runs this.
  */
 function signatureRenewal(options: WatchOptions): Loop {
   return everyWhileLeading(options, {

@@ -495,7 +495,8 @@ const Recovery = z.strictObject({
   snapshots: z
     .strictObject({
       namespace: Namespace.default('vault-snapshots' as Namespace).meta({ description: 'the CronJob’s' }),
-      // The Job's name is longer than this one, and must fit in a label on its pods.
+      // The name of each snapshot Job is this name plus a suffix, and must fit in a 63-character label on the Job's
+      // pods.
       cronJob: ResourceName.refine((name) => name.length <= 40, 'is longer than 40 characters')
         .default('vault-snapshots' as ResourceName)
         .meta({ description: 'which takes Raft snapshots, as the chart makes it' }),

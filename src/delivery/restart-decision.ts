@@ -84,8 +84,9 @@ function reasonNotToRestart(
 }
 
 /**
- * Environment variables and subPath mounts never change in a running pod. An object that Flux has filled a value into
- * doesn't change until it is reconciled.
+ * Whether the workload gets a new value only through a restart or a reconcile. Environment variables and subPath
+ * mounts never change in a running pod. Kustomizations and HelmReleases that use a Secret count as workloads too, and
+ * keep the old value until Flux reconciles them.
  */
 function needsRestart({ kind, uses }: Workload): boolean {
   return isReconciled(kind) || uses.includes('env') || uses.includes('subPath');

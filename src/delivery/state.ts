@@ -112,8 +112,9 @@ export const DatabaseUserProgress = z.strictObject({
   /** The Secret version that the operator had seen before the change, or `none` if it had not seen the Secret. */
   before: z.string().optional(),
   /**
-   * Whether the Secret may have changed before `before` was recorded. If so, an unchanged version doesn't mean that
-   * the database has the old password.
+   * Whether the Secret may already have had the new password when `before` was recorded. If so, the operator may have
+   * set the password already, and a version that still equals `before` doesn't mean that the database has the old
+   * one.
    */
   mayBeSet: z.boolean().optional(),
   state: z.enum(['waiting', 'working', 'set', 'unprovable', 'failed', 'late', 'gone', 'skipped']),

@@ -14,9 +14,12 @@ import type { DeliveryState } from './state.ts';
 import { isUnfinished, ReaderProgress } from './state.ts';
 
 /**
- * Retries on conflicts, because another secret of the same app may be delivered at the same moment. The sync or
- * restart that the other operation triggered may have started before our value was written, so our annotation must
- * still be set after it. By the time of the retry, a bot pod that was paused has learned that another pod took over.
+ * Retries an annotation after a conflict, because another operation may be delivering another secret of the same app.
+ * That operation's sync or restart may have started before this value was written, so this operation must still set
+ * its own annotation.
+ *
+ * A conflict can also mean that this bot pod was paused and another pod took over. Retrying is still safe, because
+ * this pod has learned of the takeover by the time of the retry.
  */
 export const retryOnConflict = { also: ['kubernetes-conflict'] } as const;
 

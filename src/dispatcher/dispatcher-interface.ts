@@ -9,7 +9,10 @@ import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
 import type { Command } from './command.ts';
 import type { RawArguments } from './raw-arguments.ts';
 
-/** The interface between the commands and the surfaces. Slack and the terminal only collect input and show cards. */
+/**
+ * The interface between the commands and the user interfaces ("surfaces"), such as Slack and the terminal. A surface
+ * only collects input and shows the resulting messages ("cards").
+ */
 export interface Dispatcher {
   readonly commands: readonly Command[];
   /** Parses words such as `secret rotate media/jellyfin`. Makes no request: it answers from caches. */

@@ -45,7 +45,7 @@ export class OpenHomePages {
     const since = new Date(this.#clock.now()).toISOString();
     for (let tries = 0; tries < maxAttempts; tries += 1) {
       const stored = await this.#records.get(call);
-      // The page is still shown, but the leader won't keep it up to date.
+      // Don't overwrite an unreadable record. The user still sees the page, but the leader won't keep it up to date.
       if (stored?.rejected?.problem === 'unreadable') return;
       const others = this.#recent(stored?.record).filter((each) => each.person !== person);
       const open = [{ person, since }, ...others].slice(0, maxOpen);

@@ -1,4 +1,4 @@
-/** Builds the result facts that several read-only commands share. */
+/** Builds the machine-readable result fields that several read-only commands share. */
 
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry } from '../core/result.ts';
@@ -18,7 +18,10 @@ export function externalSecretFacts(secret: SyncedSecret): ResultEntry<'external
 
 type Source = ResultEntry<'unchecked'>;
 
-/** The sources that are marked true, and the cluster if its cache may be out of date. */
+/**
+ * Lists the data sources that couldn't be checked: those set to true in `others`, and the cluster if its cache may be
+ * out of date.
+ */
 export function uncheckedSources(
   cluster: Pick<Cluster, 'health'>,
   others: Partial<Record<Source, boolean>> = {},

@@ -1,4 +1,4 @@
-/** The arguments of a command as a surface collected them, before validation. */
+/** The arguments of a command as Slack, the terminal or an agent supplied them, before validation. */
 
 import type { Card } from '../core/card.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';

@@ -6,8 +6,9 @@ import type { ResultFacts } from '../core/result.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 
 /**
- * Replaces the entries that the caller can't see with their number. A path can have readers in any namespace, and a grant
- * for one of them must not reveal the others. Workloads and database users are in the namespace of their ExternalSecret.
+ * Removes the entries that the caller may not see from a result, and reports only how many there are. ExternalSecrets
+ * in any namespace can read the same path, and a grant for one of them must not reveal the others. Workloads and
+ * database users are filtered by namespace, because each is in the same namespace as its ExternalSecret.
  */
 export function visibleFacts(facts: ResultFacts, secrets: Pick<Secrets, 'all'>): ResultFacts {
   if (facts.externalSecrets === undefined) return facts;

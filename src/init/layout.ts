@@ -92,8 +92,8 @@ function findBases(files: Checkout['files'], isOwn: (path: string) => boolean): 
       .map((entry) => trimSlashes(join(dirname(path), entry)))
       .filter((folder) => !isOwn(folder) && !files.has(folder))
       .map((folder) => {
-        // A base with manifests besides its kustomization file is one namespace or app. Otherwise its subdirectories
-        // are.
+        // If a base directory has manifests besides its kustomization file, it represents one namespace or app.
+        // Otherwise each of its subdirectories represents one.
         const isSingleUnit = [...files.keys()].some(
           (each) => dirname(each) === folder && !kustomizationNames.includes(basename(each)),
         );

@@ -25,7 +25,8 @@ export async function deleteLeakedVersions(
   const { vault, cluster, secretSync, call } = context;
   const { path } = rotation;
   const keys = await listKeysByVersion(context, path);
-  // Listing keys takes one request per version, so everything that can change is read afterwards.
+  // Listing the keys is slow, at one request per version. Read the metadata and the ExternalSecrets afterwards, so
+  // that they are current when deciding what to delete.
   const metadata = await vault.metadata(path, call);
   const readers = secretSync.readersOf(path);
   const otherReaders = secretSync.possibleReadersOf(path, 'other-stores');

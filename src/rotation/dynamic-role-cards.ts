@@ -63,8 +63,8 @@ function detailsOf(state: DynamicRoleState): readonly Text[] {
   const { readers, roles } = state;
   return [
     ...reasonLines(state),
-    // Threat: someone names another team's role in their own namespace. That sync fails, so the card must not show
-    // them the command that revokes all of the role's users.
+    // Show the command that revokes all of a role's users only if a sync succeeded. Threat: someone names another
+    // team's role in an ExternalSecret in their own namespace. That sync fails, so they aren't shown the command.
     ...(readers.some(isUpToDate) ? roles : []).map(
       (role): Text => [
         'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',

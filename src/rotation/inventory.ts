@@ -80,8 +80,8 @@ interface CachedPath {
   /** The most recent versions, newest first. */
   readonly written: readonly Omit<DatedVersion, keyof PathReaders>[];
   /**
-   * The ExternalSecret syncs that had been seen when the entry was cached. Any other sync probably means that there
-   * is a new version.
+   * The syncs of the path's ExternalSecrets that were known when the entry was cached. A sync that isn't in this list
+   * probably means that there is a new version.
    */
   readonly syncs: readonly string[];
 }
@@ -273,7 +273,8 @@ export class MetadataInventory {
     const metadata = await this.#vault.metadata(path, call);
     const policies = readRotationPolicies(metadata);
     const written = newestFirst(writtenVersions(metadata)).slice(0, maxLatest);
-    // Earlier syncs are kept, because each user sees a different subset of a path's ExternalSecrets.
+    // Keep the syncs that were already recorded. Each user sees a different subset of a path's ExternalSecrets, so
+    // replacing the list would make another user's syncs look new.
     const entry = { policies, written, syncs: [...new Set([...(cached?.syncs ?? []), ...syncs])] };
     this.#cache ??= new LRUCache({
       max: maxCachedPaths,

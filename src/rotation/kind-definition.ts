@@ -40,9 +40,12 @@ export interface RecipeOptions {
 }
 
 export interface RotationDefinition<Schema extends z.ZodObject> {
-  /** The card is added in the table, so that the steps don't depend on the wording. */
+  /**
+   * The operation without its card. kinds.ts adds the card, so that the code for the steps doesn't depend on the
+   * wording.
+   */
   readonly operation: Omit<Operation<Schema>, 'card'>;
-  /** Whether the request means this kind, given that no earlier row of the table applies. */
+  /** Whether this kind handles the request. It is asked only if no earlier kind in kinds.ts does. */
   applies(request: RotationRequest): boolean;
   /** Returns the operation's initial state, or throws if the rotation is refused. Changes nothing. */
   plan(context: VersionContext, request: RotationRequest): Promise<z.infer<Schema>>;

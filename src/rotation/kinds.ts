@@ -41,7 +41,10 @@ export function kindFor(request: RotationRequest, kinds = rotationKinds): Rotati
   return kind;
 }
 
-/** A batch stores the state of its running rotation without the kind, so the kinds' schemas must not overlap. */
+/**
+ * Finds the kind of a batch's running rotation by testing its state against each kind's schema. The journal doesn't
+ * store the kind, so no state may match two schemas.
+ */
 export function kindOfBatchState(state: unknown): BatchKind {
   const kind = batchKinds.find(({ operation }) => operation.state.safeParse(state).success);
   if (kind === undefined) throw new Error('the state belongs to no kind of rotation');

@@ -17,8 +17,9 @@ import { maxDays } from '../secrets/rotation-policy.ts';
 export const RolePolicy = z.strictObject({
   role: z.strictObject({ mount: VaultMount, name: RoleName }),
   /**
-   * The secret that the user named, such as `home/paperless`. Scheduled rotations use this name. Threat: someone
-   * reads the password from their own namespace, and the rotation is then requested for their secret instead.
+   * The secret that the user named, such as `home/paperless`. It is stored so that scheduled rotations don't have to
+   * pick a secret that reads the role. Threat: someone adds an ExternalSecret for the role in their own namespace,
+   * and the rotation is then requested for their secret instead.
    */
   target: z.string().max(320),
   days: z.int().min(1).max(maxDays),

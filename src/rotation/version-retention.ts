@@ -91,7 +91,10 @@ function reasonOfReader(
     : undefined;
 }
 
-/** A `find` over the whole mount has no entry in `reads`, so a reader without a matching entry reads everything. */
+/**
+ * Returns the ways in which an ExternalSecret reads this path. If no entry in `reads` matches, it is assumed to read
+ * every key, because a `find` over the whole mount has no entry there.
+ */
 function readsOfPath({ reads }: SyncedSecret, path: VaultPath): readonly SecretRead[] {
   const matching = reads.filter(
     (read) => read.path === path || (read.how === 'find' && path.startsWith(`${read.path}/`)),

@@ -55,7 +55,8 @@ export async function readActiveLogin(
   const found = [one, other].find((each) => each.key === key);
   if (found === undefined) return undefined;
   const idle = found === one ? other : one;
-  // A name that matches neither role may still refer to the idle login.
+  // Vault metadata names the role whose password change is unconfirmed, if any. Any name other than the active role's
+  // counts, because an unrecognised name may still refer to the idle login.
   const isIdlePasswordUncertain = (readChangingLogin(custom) ?? found.role.name) !== found.role.name;
   return { path, active: found, idle, record: readLoginRecord(custom), isIdlePasswordUncertain };
 }
@@ -93,7 +94,8 @@ export async function requireActiveLogin(
 }
 
 /**
- * Threat: an app whose ExternalSecret reads one of the passwords differently is locked out when that password
+ * Throws unless every ExternalSecret that uses these roles or this path describes the same dual login. Threat: an app
+ * that reads one of the passwords in another way doesn't switch with the others, and is locked out when that password
  * changes.
  */
 function assertAllReadersAgree(

@@ -59,17 +59,19 @@ function combine(strategy: Decoding | undefined, inTemplate: boolean): KeyDecodi
 }
 
 /**
- * Returns a recipe whose values arrive intact, or throws not-rotatable.
+ * Returns a recipe (the format of a generated value) whose values reach the Secret unchanged, or throws
+ * not-rotatable.
  *
- * `Auto` decodes whatever is valid base64, as 32 letters and digits are. Go's decoders reject any length that isn't a
- * multiple of four, so a password gets one more character unless the user chose its length.
+ * With `decodingStrategy: Auto`, External Secrets decodes anything that is valid base64, and a password of 32 letters
+ * and digits is. Go's decoders reject any length that isn't a multiple of four. So the password gets one more
+ * character to prevent decoding, unless the user chose its length.
  */
 export function recipeThatArrives(
   recipe: Recipe,
   decodings: readonly KeyDecoding[],
   { doing, isLengthChosen }: { readonly doing: string; readonly isLengthChosen: boolean },
 ): Recipe {
-  // The reader expects random bytes in base64, which is what this kind generates.
+  // An ExternalSecret that decodes base64 expects encoded random bytes, which is what the `base64` kind generates.
   const isBinary = recipe.kind === 'base64' && decodings.some(({ decoding }) => decoding === 'Base64');
   const harmless = ['None', 'Auto', ...(isBinary ? ['Base64'] : [])];
   const strict = decodings.find(({ decoding }) => !harmless.includes(decoding));

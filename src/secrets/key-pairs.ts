@@ -90,7 +90,8 @@ function generateSsh({ comment }: KeyPairRecipe, random: Random): Halves {
   const seed = drawBytes(random, 32);
   const key = { seed, publicKey: derivePublicKey('ed25519', seed), check: drawBytes(random, 4) };
   const { privateText, publicText } = formatSshKey(key, comment);
-  // The private text contains the public key too, so one of its lines can start like the public text.
+  // An OpenSSH private key embeds its public key, so one of its lines can start with public text. Leave such lines
+  // out of `secretPart`, so that a leak check doesn't mistake the public key for a leak.
   const lines = privateText.split('\n').filter((line) => !publicText.includes(line.slice(0, 16)));
   return { secret: privateText, other: publicText, isPublic: true, secretPart: { secret: lines.join('\n') } };
 }

@@ -43,8 +43,9 @@ interface LocationList {
 }
 
 /**
- * Older releases treat a word they don't know as unanswered, and would overwrite the value. So an encryption key is
- * stored as `external`, which they refuse to rotate, and is marked in a list of its own.
+ * The metadata list that stores locations. Older releases treat a location they don't know as undeclared, and would
+ * overwrite the value. So an encryption key is stored here as `external`, which they refuse to rotate. A separate
+ * list, `encryptionKeysKey`, says that it is an encryption key.
  */
 const currentList: LocationList = {
   key: 'chatelaine-locations',

@@ -90,7 +90,10 @@ function lookUp(tree: KeyTree, name: string): KeyTree | null | undefined {
 /** A key that an operation writes, as its journal stores it. */
 export const KeyChoice = z.strictObject({
   name: PropertyName,
-  /** Absent for a top-level key. Older releases reject a journal with this field, so they can't take the name literally. */
+  /**
+   * Absent for a top-level key. Older releases reject a journal that has this field, which is intended: they would
+   * write a top-level key named `smtp.password` instead of the nested one.
+   */
   isNested: z.literal(true).optional(),
 });
 

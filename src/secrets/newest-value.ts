@@ -13,7 +13,7 @@ import type { ActiveLogin } from './active-login.ts';
 import { isActiveLoginVerified } from './active-login.ts';
 import { readSeenSecrets, readVerifiedVersion, readVersionRecords } from './version-metadata.ts';
 
-/** The newest value of a KV path or a database role, with the known facts about its delivery. */
+/** The newest value of a KV path or a database role, with what is known about its delivery. */
 export interface NewestValue extends Pick<RestartRules, 'isOtherLogin'> {
   isReadBy(reader: SyncedSecret): boolean;
   /** ISO 8601; empty if unknown. */
@@ -112,8 +112,10 @@ function hasVersion(consumer: Consumer, newest: NewestValue): 'yes' | 'no' | 'un
 }
 
 /**
- * StatefulSets and DaemonSets don't report when their pods started, so their creation time is the only evidence. It counts
- * only for a path's first version: a recreated workload can adopt older pods, which may hold an earlier one.
+ * Whether the workload was created more than one refresh interval after the path's only version was written, by which
+ * time the Secret had that value. StatefulSets and DaemonSets don't report when their pods started, so their creation
+ * time is the only evidence. It isn't enough if the path has had other versions: a recreated workload can adopt older
+ * pods, which may hold an earlier version.
  */
 function isCreatedAfterOnlyVersion(
   { workload, reader }: Consumer,

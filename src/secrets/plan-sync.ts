@@ -49,7 +49,8 @@ export async function planSync(
   const needsRestart = (each: Consumer): boolean => {
     if (getsNewValues(each) || versionFor(each, 'no') !== undefined) return true;
     const updates = reconcilerOf(each.workload.kind)?.updates;
-    // An extra reconciliation is harmless, but a release is only upgraded if its values have changed.
+    // If a Kustomization's version is unknown, reconcile it, because an extra reconcile is harmless. That wouldn't
+    // work for a HelmRelease, which Flux upgrades only if its values have changed.
     if (updates === 'on-request' && versionFor(each, 'unknown') !== undefined) return true;
     return mode === 'all' && updates !== 'on-change' && !isRestartedByHand(each);
   };
@@ -72,8 +73,8 @@ export async function planSync(
     if (found === undefined) return undefined;
     const missing = versionFor(found, 'no') ?? versionFor(found, 'unknown');
     if (missing !== undefined) return missing.mark;
-    // A workload that already has the value only restarts again if its annotation changes. The new annotation must
-    // still identify the value.
+    // A workload that already has the value restarts again only if its restart annotation changes. Append the time to
+    // the current annotation, so that its first part still shows which value the pods have.
     const known = baseRestartMark(found.workload);
     const isMark = known !== undefined && [...versions, ...passwords].some(({ mark }) => mark === known);
     return isMark ? `${known}~${clock.now()}` : undefined;

@@ -37,8 +37,8 @@ export function findProtections(
     if (location === 'unreadable') return unreadableLocation(target, name);
     // An external key is never rotated anyway, and the refusal for external keys is more helpful.
     if (location === 'external') return undefined;
-    // A stored `vault-only` doesn't clear the suspicion: users truthfully give that answer for an encryption key that
-    // only the app has.
+    // A suspected encryption key stays protected even if its location is `vault-only`. Users truthfully give that
+    // answer for an encryption key that only the app has, although stored data depends on it.
     if (suspected.includes(name) && !isConfirmedRotatable(custom, name)) return suspectedKey(target, name);
     return !hasFormat && hasUnreadableRecipe(custom, name) ? unreadableRecipe(name) : undefined;
   };

@@ -68,7 +68,9 @@ async function wait(context: StepContext<SetByHandState>): Promise<void> {
   }
 }
 
-/** Restoring now would also undo a rotation that happened in the meantime. */
+/**
+ * The error for an undo when a new version has appeared since the request. Restoring now would undo that version too.
+ */
 function changedMeanwhile({ mount, path, target }: SetByHandState, version: number): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-conflict',

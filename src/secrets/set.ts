@@ -42,7 +42,7 @@ export interface SetValuesOptions extends Omit<SetContext, 'actor' | 'call' | 's
 
 /**
  * The request that `secret set` stores until the value is entered. Threat: anyone with a signing key can forge a
- * request.
+ * request. It is therefore validated when it is read, and the permission is checked again before the write.
  */
 export const SetRequest = z.strictObject({
   target: z.string(),

@@ -99,8 +99,8 @@ export function verifiedVersionPatch(version: number, before?: number): Record<s
 }
 
 /**
- * Lists, for each database user, the version that its Secret had before the last write. A later sync uses it to tell
- * whether the database has applied the new password.
+ * Lists, for each database user, the version that its Kubernetes Secret had before the last write to Vault. A later
+ * sync compares this with the version that the operator reports, to tell whether the database has the new password.
  */
 const databasesKey = 'chatelaine-databases';
 

@@ -84,9 +84,12 @@ function progressOf({ state }: WriteContext): WriteProgress {
 }
 
 /**
- * The number of requests to send while responses are lost. Check-and-set ensures that only one can succeed. The
- * pauses between requests double. They add up to the duration of an election, or to eight minutes if `timeoutMs` is
- * set: standby nodes may answer every read during an outage, so that only the writes fail.
+ * The most write requests to send if their responses keep getting lost. Check-and-set ensures that only one can
+ * succeed.
+ *
+ * The pauses between requests double. In total they last as long as a Vault leader election, or eight minutes if
+ * `timeoutMs` is set. They must span the outage themselves, because standby nodes may keep answering reads while only
+ * the writes fail.
  */
 function maxRequests({ timeoutMs }: WriteOptions): number {
   return timeoutMs === undefined ? 5 : 10;

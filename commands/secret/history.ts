@@ -67,7 +67,10 @@ function historyFacts({ currentVersion, versions, custom }: SecretMetadata): Par
   };
 }
 
-/** Lists the versions, newest first. They are lines because table cells can't contain mentions or local times. */
+/**
+ * Lists the versions, newest first. It returns lines instead of a table, because table cells can't contain mentions
+ * or local times.
+ */
 function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
   const records = new Map(readVersionRecords(custom).map((record) => [record.version, record]));
   const proven = readVerifiedVersion(custom);

@@ -16,14 +16,18 @@ import type { AccessRole } from '../../src/ports/vault.ts';
 
 const [minLengthMs, maxLengthMs] = [5 * 60_000, 12 * 3_600_000];
 
-/** An hour gives approvers time to respond, but keeps them from approving a request that is no longer needed. */
+/**
+ * How long a request can be approved. An hour gives approvers time to respond, but keeps them from approving a
+ * request that is no longer needed.
+ */
 const approvalTimeoutMs = 3_600_000;
 
 const maxNamedApprovers = 3;
 
 /**
- * A teammate approves the request in Vault, and Vault revokes the credential when it expires. The bot has no
- * permission to do either. See decision 14.
+ * Requests temporary access to a credential. A teammate approves the request in Vault, and Vault revokes the
+ * credential when it expires. The bot has no permission to do either. See
+ * docs/decisions/0014-access-in-two-halves.md.
  */
 export const lease = defineCommand({
   name: 'secret lease',
@@ -97,7 +101,10 @@ function isWithinBounds(milliseconds: number): boolean {
   return milliseconds >= minLengthMs && milliseconds <= maxLengthMs;
 }
 
-/** Parses `mount/name`. Threat: both names become part of commands that people run. */
+/**
+ * Parses `mount/name`, and returns undefined unless both parts are valid names. Threat: a name injects shell code
+ * into the commands that people copy and run.
+ */
 function roleOf(target: string): AccessRole | undefined {
   const [mount, name, ...more] = target.split('/').map((part) => RoleName.safeParse(part).data);
   return mount === undefined || name === undefined || more.length > 0 ? undefined : { mount, name };

@@ -50,7 +50,8 @@ export const list = defineCommand({
     const failures = notReady.filter((each) => !waiting.includes(each)).map(formatObjectName);
     const summary = summaryOf(all, { notReady: failures.length, waiting: waiting.length }, namespace);
     const { lines: frozen, freezes } = await reportFreezes(context);
-    // A failing secret may only be waiting for the value of a merged pull request.
+    // Without a signing key, the records of pull requests can't be checked. Say so if any secret is failing, because
+    // it may only be waiting for a value after its pull request was merged.
     const proposals = context.noSigningKey !== undefined && gitops !== undefined && notReady.length > 0;
     const notes = [
       ...(proposals ? uncheckedLines(['freezes', 'proposals']) : frozen),

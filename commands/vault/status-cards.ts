@@ -150,7 +150,8 @@ function raftLines(raft: RaftView, replicas: readonly Replica[]): readonly strin
   return [
     ...peers.filter(({ role }) => role === 'non-voter').map(({ name }) => `${name} has no vote in Raft.`),
     ...peers.filter(({ healthy }) => !healthy).map(laggingLine),
-    // A missing peer means something only if the Raft node IDs match the names in the configuration.
+    // Report nodes that aren't Raft peers, but only if at least one configured node name matches a Raft node ID
+    // (`known`). Otherwise the names just differ, and every node would look missing.
     ...replicas
       .filter((replica) => known && isUp(replica) && peerOf(replica.name, raft) === undefined)
       .map(({ name }) => `${name} is unsealed, and no peer of Raft: it has to join again.`),

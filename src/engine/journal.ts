@@ -255,7 +255,8 @@ export class Journal {
     const { current } = read;
     if (current === undefined) throw this.#loseDeleted();
     if (!this.#isOurs(current, wanted)) throw this.#lose('another replica has gone on with it');
-    // A plain renewal changes only renewTime, and other pods take over if that stays the same.
+    // The write counts as a success only if `renewTime` changed. A plain renewal changes nothing else, so equal
+    // annotations don't show that it was stored, and other pods take over if the Lease stays the same.
     const isRenewed = current.renewTime !== this.#lease.renewTime;
     const isSame = isDeepStrictEqual(current.annotations, wanted.annotations);
     this.#lease = current;
@@ -284,12 +285,18 @@ export class Journal {
     return this.#options.clock.monotonic() - this.#renewedAt;
   }
 
-  /** 70% of the lease duration. Other pods may take over at 100%, which they count from a later moment. */
+  /**
+   * How long this pod keeps working without a renewal: 70% of the lease duration. Other pods wait for the whole
+   * duration and start counting later, so this pod has stopped before they take over.
+   */
   #maxMsWithoutRenewal(): number {
     return this.#options.durationSeconds * 700;
   }
 
-  /** If the lease hadn't expired, someone deleted the Lease. Otherwise another pod may have finished the operation. */
+  /**
+   * Gives up the journal because its Lease is gone. If this pod's lease was still valid, no other pod can have taken
+   * over, so someone deleted the Lease. Otherwise another pod may have finished the operation and removed it.
+   */
   #loseDeleted(): ChatelaineError {
     this.#removed = this.#msSinceRenewal() <= this.#maxMsWithoutRenewal();
     return this.#lose('somebody removed its journal');

@@ -49,7 +49,8 @@ export class Leadership {
   role(): Role {
     const now = this.#options.clock.monotonic();
     if (this.#lease !== undefined && now - this.#renewedAt <= this.#durationMs() * 0.7) return 'leader';
-    // A pod that was paused has no recent failure, so it stays a follower until it has tried the API server.
+    // A pod acts without an election only if its requests have failed recently. A pod that was merely paused has no
+    // recent failure, so it stays a follower until it has tried the API server.
     const failing = this.#failedAt > this.#answeredAt && now - this.#failedAt <= this.#durationMs();
     if (!failing) return 'follower';
     const waitMs = this.#wasLastLeader ? this.#durationMs() * 0.7 : this.#options.graceMs;

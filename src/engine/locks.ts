@@ -28,7 +28,8 @@ export async function acquireLocks(
   try {
     for (const lock of entry.locks) await acquireLock(options, lock, { id, entry }, call);
   } catch (error) {
-    // Other errors are retried. An operation that was taken over halfway must keep its locks through them.
+    // Release the locks only if another operation holds one of them. Other errors are retried, and an operation that
+    // was taken over halfway must keep its locks in the meantime.
     if (isKnownError(error, 'already-at-work'))
       await releaseLocks(options, id, entry, call).catch(() => undefined);
     throw error;
@@ -144,8 +145,8 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
 }
 
 /**
- * Returns a hint for users if the holder looks dead. It compares the wall clocks of two machines, so no takeover may
- * rely on it.
+ * Returns a hint for users if the pod that runs the lock's operation looks dead. The check compares the wall clocks
+ * of two machines, which may disagree, so it must never decide a takeover.
  */
 function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);

@@ -31,10 +31,12 @@ const removeTimeoutMs = 60_000;
 const removePauseMs = 1_000;
 
 /**
- * Removes a card that this pod posted but couldn't save before it lost the journal, if the pod that took over posted
- * another one. Otherwise the card would show work in progress forever. The card is kept if the journal refers to it
- * or no longer exists, because it may be the operation's final card. Retries for a minute while the other pod has
- * posted no card, and while the API server or the surface is unreachable. Never throws.
+ * Removes a duplicate card. If this pod posted a card but lost the journal before saving the card's reference, the
+ * pod that took over posts another one, and ours would show work in progress forever.
+ *
+ * Our card is kept if the journal refers to it or no longer exists, because it may then be the operation's final
+ * card. Retries for a minute while the other pod has posted no card, and while the API server or the surface is
+ * unreachable. Never throws.
  */
 export async function removeUnsavedCard(options: CardOptions, journal: Journal, call: Call): Promise<void> {
   if (journal.entry.messageRef === undefined || call.signal.aborted) return;
@@ -80,7 +82,8 @@ export async function showLastCard(
   call: Call,
 ): Promise<boolean> {
   let { messageRef } = entry;
-  // If the edit is refused, the new post must not find the old message by its name.
+  // Posting under an existing name edits that message instead. So if the message is known, post without a name: this
+  // post is only made after an edit of that message was refused.
   const name = messageRef === undefined ? continues : undefined;
   for (let retry = 0; ; retry += 1) {
     try {

@@ -54,13 +54,14 @@ export interface Operation<State extends z.ZodObject = z.ZodObject> extends Oper
   readonly steps: readonly OperationStep<z.infer<State>>[];
   card(state: z.infer<State>, status: OperationStatus): Card;
   /**
-   * Replies to post in the thread of the final card. An edit notifies nobody, so these tell a requester who has moved
-   * on to something else.
+   * Replies to post in the Slack thread under the final card. Editing a card notifies nobody, so these replies reach
+   * a requester who has moved on to something else.
    */
   repliesAtEnd?(state: z.infer<State>, end: OperationEnd): readonly Card[];
   /**
-   * For an operation whose message is reused by later ones: a card that stays true whatever they have shown since. It
-   * is used instead of the final card to repair a late edit.
+   * For an operation whose message is reused by later operations. If a delayed edit overwrites a newer card, the bot
+   * normally shows the final card again, but that card may be outdated by then. It shows this card instead, which
+   * must stay true whatever the later operations did.
    */
   lastingCard?(state: z.infer<State>): Card;
   /**
@@ -115,8 +116,8 @@ export interface StepContext<State> extends Context {
   /** Shows a change without saving it. Use it for progress that can be read again after a crash. */
   show(change: Partial<State>): void;
   /**
-   * Posts a card in the operation's thread. Safe to repeat, because an existing reply is found by its name. Throws
-   * only the call's abort reason.
+   * Posts a card in the Slack thread under the operation's message. Safe to repeat, because an existing reply is
+   * found by its name. Throws only the call's abort reason.
    */
   reply(card: Card, name: string): Promise<void>;
   /** Returns the operation's call with a deadline. */
@@ -290,17 +291,20 @@ export interface Gate {
   pass(call: Call): Promise<void>;
   /** Starts reading the freezes, so that the next `pass` is faster. */
   prefetch(): void;
-  /** Wraps the ports so that every change has to pass the gate first. */
+  /** Wraps the ports so that every change first calls `pass`, which throws if a freeze stops the operation. */
   guard(ports: Ports): Ports;
 }
 
 /**
+ * Creates an operation's gate: the freeze check that runs before each step and each change.
+ *
  * `touches` returns the scopes that the operation changes in its current state. `assertHeld` throws lease-lost if
- * another pod may have taken over. Threat: a paused pod wakes up right before a change.
+ * another pod may have taken over. The gate calls it too, because of this threat: a paused pod wakes up right before
+ * a change, and makes it after another pod has taken over.
  */
 export type CreateGate = (touches: () => Touched, assertHeld: () => void) => Gate;
 
-/** The gate for operations that change no secret, which no freeze stops. */
+/** A freeze check that always passes, for operations that change no secret. */
 export const openGate: Gate = {
   pass: async () => undefined,
   prefetch: () => undefined,

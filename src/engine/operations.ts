@@ -82,7 +82,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   }
 
   /**
-   * The first pod may have died before it acquired the locks. An operation that has acquired them since has priority.
+   * Acquires the locks after a takeover, because the first pod may have died before it did. If another operation has
+   * acquired one of them since, that operation continues and this one ends with an error.
    */
   async function reacquireLocks(journal: Journal, call: Call): Promise<void> {
     try {
@@ -226,7 +227,8 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     } catch (error) {
       // Another pod has taken over.
       if (journal.signal.aborted) throw journal.signal.reason as Error;
-      // The refusal is the answer to the request, so the journal is kept to store it.
+      // If the journal was created when the request was received, keep it. This error is the answer to the request,
+      // and the journal stores the answer until it is shown.
       if (received.get(journal.id) === journal) throw error;
       const removed = await journal.remove(withShortTimeout(call)).then(
         () => true,

@@ -9,7 +9,10 @@ export const signers = ['bot', 'terminal', 'agent'] as const;
 
 export type Signer = (typeof signers)[number];
 
-/** These signers may only sign requests of the actor with the same name. */
+/**
+ * The signers other than the bot: the CLI (`terminal`) and a coding agent (`agent`). Each may only sign requests that
+ * it makes under its own name.
+ */
 export type TerminalSigner = Exclude<Signer, 'bot'>;
 
 /**

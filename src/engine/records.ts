@@ -129,7 +129,8 @@ export class RecordStore {
     // The signature is verified before anything is parsed.
     const signer = this.#verify(kind.role, lease, text);
     if (signer === undefined) return reject('unsigned', notSigned);
-    // The bot also signs with the less trusted keys, because other signers can't verify the bot's own signature.
+    // Trust a signature from this process's own key, or from a more trusted one. A terminal can't verify the bot's
+    // key, but it accepts the bot's records this way, because the bot also signs them with the terminal's key.
     const isTrustedSigner = signers.indexOf(signer) <= signers.indexOf(this.#self);
     if (!isTrustedSigner && kind.terminalMaySign === undefined) return reject('unsigned', signedByTerminal);
     const { format, content } = parseRecordText(text);
@@ -195,7 +196,10 @@ export class RecordStore {
     return signers.find((signer) => this.#options.keys[signer].length > 0) ?? 'agent';
   }
 
-  /** Returns undefined for a rejected record. Threat: the next save would sign forged fields. */
+  /**
+   * Returns the stored text whose unknown fields the next save keeps, or undefined for a rejected record. Threat: the
+   * next save would copy fields from a forged record, and sign them.
+   */
   #trustedText<T>(kind: RecordKind<T>, lease: Lease): RecordText | undefined {
     if (this.read(kind, lease).rejected !== undefined) return undefined;
     return parseRecordText(lease.annotations[recordAnnotation] ?? '');
@@ -211,8 +215,8 @@ export class RecordStore {
   }
 
   /**
-   * Also signs with the terminal and agent keys. Those signers can't verify the bot's signature, but must be able to
-   * read freezes.
+   * Signs with this process's own key, and also with the less trusted terminal and agent keys. A terminal or an agent
+   * doesn't have the bot's key, but must be able to verify records such as freezes.
    */
   #sign<L extends NewLease & Partial<Lease>>(lease: L, text: string): L {
     const signed = signedText(lease.labels[roleLabel] ?? '', lease, lease.uid, text);
@@ -316,7 +320,10 @@ export class Records<T> {
     };
   }
 
-  /** Omits rejected records. If the absence of a record would permit or verify something, use `scan`. */
+  /**
+   * Omits rejected (unsigned or unreadable) records, so they look as if they didn't exist. Use `scan` instead if the
+   * caller would allow something, or report it as verified, because it found no record.
+   */
   async list(call: Call): Promise<readonly StoredRecord<T>[]> {
     return (await this.scan(call)).readable;
   }

@@ -13,9 +13,10 @@ export interface RejectedRecord {
   /** Completes "The Lease x …". */
   readonly reason: string;
   /**
-   * Returns the unvalidated JSON in the Lease, or undefined if there is none. Threat: anyone who can write Leases
-   * controls this content. Use it only to narrow what the record blocks, since they could also lift the block by
-   * deleting the Lease.
+   * Returns the unvalidated JSON in the Lease, or undefined if there is none.
+   *
+   * Threat: anyone who can write Leases controls this content. Use it only to narrow down what the rejected record
+   * blocks. That gives an attacker nothing new, because they could lift the whole block by deleting the Lease.
    */
   readonly readContent: () => unknown;
 }

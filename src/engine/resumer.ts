@@ -117,7 +117,8 @@ export class Resumer {
   }
 
   async #takeOver(lease: Lease, call: Call): Promise<void> {
-    // Checked first, or an older release would keep taking the journal from a pod that can run it.
+    // Check that this release knows the operation before taking over. Otherwise a pod of an older release would keep
+    // taking the journal away from a pod that can run it.
     this.#options.assertKnown(this.#options.records.decode(journals, lease));
     const journal = await Journal.takeOver(this.#options, lease, call);
     // If the operation has already ended, only its final card is left to show.

@@ -87,7 +87,7 @@ class OperationRun {
   readonly #shutdownCall: Call;
   readonly #call: Call;
   readonly #startedAt: number;
-  /** Checked before each step, and by the ports before each change. */
+  /** The freeze check. It runs before each step, and the ports run it before each change. */
   readonly #gate: Gate;
   readonly #ports: Ports;
   /** The saved state, plus progress that is only shown. */
@@ -378,6 +378,8 @@ class OperationRun {
   }
 
   /**
+   * Shows the final card again after a delayed edit from this pod may have overwritten it.
+   *
    * Threat: a pod is paused while it sends an edit, and wakes up after another pod has ended the operation. The card
    * would then say "working" forever. If the other pod is still running the operation, it will edit the card again
    * itself.

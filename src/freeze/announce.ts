@@ -55,7 +55,8 @@ async function announce(options: AnnounceOptions, announcements: Announcements, 
   }
   for (const [key, card] of now) {
     if (announced.some((each) => each.key === key)) continue;
-    // An unreadable record has no time, so its message must not replace that of an earlier one.
+    // Posting under an existing name edits that message. A freeze's key includes its time, but every unreadable
+    // record has the same key. So its message gets no name, or it would replace an earlier announcement.
     const name = key === unreadableKey ? undefined : `freeze ${key}`;
     const shown = await options.surface.show(options.place, card, call, name);
     await announcements.update((all) => [...all, { key, shown: { ...shown } }], call);

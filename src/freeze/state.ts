@@ -48,7 +48,8 @@ export const freezeRecord: RecordKind<FreezeState> = {
   role: 'freeze',
   schema: FreezeState,
   legacyAnnotation: 'chatelaine.dev/freezes',
-  // The record holds everyone's freezes. Anyone who can write Leases could also lift them by deleting it.
+  // All freezes share this one record, so a terminal that may sign it can also drop other people's freezes. That is
+  // accepted, because anyone who can write Leases could lift them all by deleting the Lease anyway.
   terminalMaySign: () => true,
 };
 

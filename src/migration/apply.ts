@@ -1,6 +1,7 @@
 /**
  * Applies an admin's answers to one old Lease. The signed record is always saved before the old one is removed, so an
- * interrupted run loses nothing. Every change to the old Lease names the resourceVersion that was shown.
+ * interrupted run loses nothing. Every change carries the resourceVersion that the admin reviewed, so it fails if the
+ * Lease has changed since.
  */
 
 import type { Call } from '../core/call.ts';
@@ -91,7 +92,8 @@ async function signProposal(
   proposal: ProposalRecord,
   call: Call,
 ): Promise<void> {
-  // The bot reuses these journal names for the proposal, and can't start its work while an old journal has one.
+  // The bot derives the names of a proposal's journals from its ID. An old journal with one of these names would keep
+  // the bot from starting its work on the proposal.
   for (const name of [proposal.id, `${proposal.id}a`].map(journalName)) {
     const journal = await store.leases.get(name, call);
     if (journal !== undefined && isOldFormat(journal))

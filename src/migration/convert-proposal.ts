@@ -83,7 +83,7 @@ function findInconsistency({ story, makings, path, object }: OldProposal): strin
   const written = propertyNames(makings);
   if (story.change === 'add' && written.toSorted().join() !== story.properties.toSorted().join())
     return 'the keys that it would write are not the keys that it lists';
-  // A path on a removal means that the whole path is deleted.
+  // If a removal has a Vault path, the whole path is deleted. So a removal of only some keys must not have one.
   const mayHavePath = story.change === 'remove' ? story.properties.length === 0 : story.change !== 'edit';
   return path === undefined || mayHavePath ? undefined : 'it names a Vault path that it should not change';
 }
@@ -94,7 +94,8 @@ function findMismatch(old: OldProposal, pull: Proposal | undefined, bot: string)
   const { change } = old.story;
   if (pull === undefined) return change === 'edit' ? undefined : 'it names no pull request';
   if (pull.branch !== old.branch) return `pull request #${pull.number} is for another branch`;
-  // A person opens the pull request for an encrypted file, and nothing is written to Vault after it.
+  // For an edit of an encrypted file, a person opens the pull request, so its author and text can't be checked. That
+  // is safe, because merging it writes nothing to Vault.
   if (change === 'edit') return undefined;
   if (pull.author.toLowerCase() !== bot.toLowerCase())
     return `the bot did not open pull request #${pull.number}`;

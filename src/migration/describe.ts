@@ -1,4 +1,7 @@
-/** The wording for old records. Everything is a plain string, so no surface renders a mention or a link from it. */
+/**
+ * The wording for old records. Everything is a plain string, so that text from a forged record can't become a mention
+ * or a link in Slack or a terminal.
+ */
 
 import type { Actor } from '../core/names.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';

@@ -14,8 +14,9 @@ export const runInBotPod =
   'Run this command in a bot pod, where the key is mounted. docs/upgrading.md shows how.';
 
 /**
- * The bot signs each record with its own key first, then with the terminal key and the agent key. So the bot's key made
- * the first signature of some record, and never a later one. Throws config-invalid.
+ * Throws config-invalid unless the configured key is the bot's own. The bot signs each record with its own key first,
+ * then with the terminal key and the agent key. So the configured key is accepted only if it made the first signature
+ * of some existing record, and no later signature of any record.
  */
 export async function assertBotKey(options: RecordStoreOptions, call: Call): Promise<void> {
   const keys = { bot: options.keys.bot, terminal: [], agent: [] };

@@ -48,10 +48,10 @@ export type Touched = readonly string[] | undefined;
 export const everything = '**' as FreezeScope;
 
 /**
- * Whether a freeze with this scope blocks a write. One match is enough.
+ * Whether a freeze with this scope blocks a write. It does if the scope matches any name that the write affects.
  *
- * Threat: a regular expression for a pattern with many wildcards could take practically forever. Names contain no
- * wildcards, so `coversPattern` gives the same answer safely.
+ * Threat: as a regular expression, a scope with many wildcards could take practically forever to match. So this uses
+ * `coversPattern`, which doesn't backtrack. It gives the same answer here, because names contain no wildcards.
  */
 export function blocks(scope: FreezeScope, touched: Touched): boolean {
   return scope === everything || touched === undefined || touched.some((each) => coversPattern(scope, each));

@@ -30,7 +30,8 @@ export async function findSecretOrCertificate(
   try {
     return { secret: findSecret() };
   } catch (error) {
-    // Threat: a different error would reveal namespaces to people who may see nothing in them.
+    // Look for a certificate only if no secret has the name, and rethrow any other error unchanged. Threat: if the
+    // error depended on which certificates exist, it would reveal namespaces to people who may see nothing in them.
     if (!isKnownError(error, 'no-such-secret')) throw error;
     const certificate = await findCertificate(search, target);
     if (certificate === undefined) throw error;

@@ -29,7 +29,10 @@ async function createJob(context: StepContext<TakeSnapshotState>): Promise<void>
   await context.save({ job });
 }
 
-/** The port is missing if a pod with a different configuration has taken over. */
+/**
+ * Throws if snapshots aren't configured. That can happen here if a pod with a different configuration has taken over
+ * the operation.
+ */
 function requireSnapshots({ snapshots }: Pick<StepContext<TakeSnapshotState>, 'snapshots'>): Snapshots {
   if (snapshots !== undefined) return snapshots;
   throw new ChatelaineError({

@@ -219,7 +219,10 @@ function truncateMembers(members: readonly Member[]): Pick<FailureIncident, 'mem
   };
 }
 
-/** Returns one line for the thread, or undefined if nothing changed. It is a success only if it reports only recoveries. */
+/**
+ * Returns one line for the Slack thread under the incident's alert, or undefined if nothing changed. The line counts
+ * as a success only if it reports nothing but recoveries.
+ */
 function describeFailureChange(
   before: FailureIncident,
   members: readonly Member[],

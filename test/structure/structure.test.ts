@@ -40,6 +40,13 @@ describe('the structure', () => {
     expect([...bot, ...playground].flatMap((each) => rule(each))).toEqual([]);
   });
 
+  test('every file begins with a comment that states its job', () => {
+    const hasHeader = ({ text }) => /^\/\*\*(?:(?!\*\/)[^])+\*\/\n(?:\n|import )/.test(text);
+    expect(
+      [...bot, ...playground, ...scripts].filter((each) => !hasHeader(each)).map(({ path }) => path),
+    ).toEqual([]);
+  });
+
   test('no files import each other in a circle', () => {
     expect(circles([...bot, ...playground])).toEqual([]);
   });
@@ -121,7 +128,7 @@ describe('the rules find what they are for', () => {
     expect(rule(sourceOf(path, text))).toEqual([]);
   });
 
-  test('circles of types, short files with one reader, and names with two meanings', () => {
+  test('import cycles of types, and names that are exported twice', () => {
     const one = sourceOf('src/core/one.ts', "import type { B } from './other.ts';\nexport type A = B;");
     const other = sourceOf('src/core/other.ts', "import type { A } from './one.ts';\nexport function A() {}");
     expect(circles([one, other])).toEqual(['src/core/one.ts ↔ src/core/other.ts']);

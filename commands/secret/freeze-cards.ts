@@ -22,7 +22,10 @@ export function uncheckedCard(done: Card, scope: FreezeScope): Card {
   };
 }
 
-/** Threat: a mistyped scope is reported as frozen, while all writes continue. */
+/**
+ * The failure card for a scope that matches nothing. Threat: without it, a mistyped scope would be reported as frozen
+ * while all writes continue.
+ */
 export function nothingCoveredCard(scope: FreezeScope): Card {
   return {
     state: 'failure',

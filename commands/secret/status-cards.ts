@@ -37,8 +37,8 @@ export function jsonPartsOf(
 }
 
 /**
- * The card for a secret that has no first value yet. External Secrets reports an error in this state, but nothing is
- * broken.
+ * The card for a new secret whose value hasn't been written to Vault yet. External Secrets reports an error in this
+ * state, but nothing is broken.
  */
 export function awaitingValueCard({ name }: Secret, paths: readonly PathStatus[]): Card {
   return {

@@ -40,7 +40,10 @@ function keepsOldValue({ kind, uses, replicas, restartedBy }: Workload): boolean
   return isFixed && kind !== 'CronJob' && replicas > 0 && restartedBy.who !== 'reloader';
 }
 
-/** Within a year, homelab apps are restarted for some other reason anyway. */
+/**
+ * Roles with a rotation period this long or longer aren't reported, because homelab apps are restarted within a year
+ * for some other reason anyway.
+ */
 const yearMs = 365 * 24 * 3_600_000;
 
 export function checkStaleAfterRotation(

@@ -1,4 +1,4 @@
-/** Defines cards: the messages that the bot shows, in a form that every surface can render. */
+/** Defines cards: the messages that the bot shows, in a form that both Slack and a terminal can render. */
 
 import { ChatelaineError } from './errors.ts';
 import { quotation } from './message.ts';
@@ -23,7 +23,7 @@ export interface Card {
   readonly table?: Table;
   /** Shown while the operation runs. Afterwards the steps move into the details. */
   readonly steps?: readonly Step[];
-  /** Background that isn't needed for a decision. A surface that has buttons hides it behind a button. */
+  /** Background that isn't needed for a decision. Slack hides it behind a button. */
   readonly details?: readonly Text[];
   /** Buttons, with the most likely choice first. */
   readonly actions?: readonly Action[];
@@ -42,7 +42,7 @@ export interface Card {
  */
 export type CardState = 'working' | 'waiting' | 'success' | 'warning' | 'failure' | 'info';
 
-/** Text with parts that each surface renders in its own way. Strings are plain text, never markup. */
+/** Text with parts that Slack and a terminal each render in their own way. Strings are plain text, never markup. */
 export type Text = string | readonly Inline[];
 
 export type Inline =
@@ -148,14 +148,17 @@ export function mentionActor(actor: string | undefined, text = actor ?? ''): rea
 }
 
 /**
- * Finds the Slack user IDs in advice that was read from a record, because records don't list their mentions. A word
- * without a digit, such as USERNAME, is not treated as an ID.
+ * Finds the Slack user IDs in the advice of a stored error. Only the text of the advice is stored, so the people to
+ * mention must be recovered from it. A word without a digit, such as USERNAME, is not treated as an ID.
  */
 export function storedMentions(text: string): readonly string[] {
   return [...text.matchAll(markup)].flatMap(([, , , id = '']) => (/\d/.test(id) ? [id] : []));
 }
 
-/** Builds the thread reply for a card. It mentions the requester, because editing a card notifies nobody. */
+/**
+ * Builds a reply to post in the Slack thread under a card. The reply mentions the requester, because editing the card
+ * itself notifies nobody.
+ */
 export function replyFor(asker: Actor, { state, title, lines = [], actions, links }: Card): Card {
   const first = lines.slice(0, 1).flatMap((line) => [' ', line].flat());
   return { state, title, lines: [[{ person: asker }, ...first]], actions, links };
@@ -216,9 +219,12 @@ export interface Answer {
   readonly refusal?: ChatelaineError;
   /** The last card of an operation. It was already shown where the operation was requested. */
   readonly operationCard?: Card;
-  /** The operation that the card previews. The dispatcher derives `facts` from it. */
+  /** The operation that the card previews. The command dispatcher derives the `result` of JSON output from it. */
   readonly planned?: { readonly kind: string; readonly state: unknown };
-  /** For the `result` of JSON output. Not part of the card, because cards are stored, and computed only on demand. */
+  /**
+   * Computes the command's data for the `result` of JSON output. It is separate from the card, so that it isn't
+   * stored with the card and is only computed when needed.
+   */
   readonly facts?: () => ResultFacts;
   /** Replaces these parts of the card in JSON output, which keeps the fields and columns of earlier releases. */
   readonly jsonParts?: () => Pick<Card, 'fields' | 'table' | 'actions'>;

@@ -120,7 +120,8 @@ function containsRandomRun(run: string): boolean {
 function isRandom(part: string): boolean {
   const all = (form: RegExp): readonly string[] => part.match(form) ?? [];
   if (all(/[A-Z]/g).length < 3 || all(/[a-z]/g).length < 3) return false;
-  // A name such as `ApiKeyForTheDatabase` has few pieces for its length, and consists almost entirely of words.
+  // Tell random text from a camel-case name. Split at changes of case and at digits, a name such as
+  // `ApiKeyForTheDatabase` has few pieces for its length, and almost all of them are words.
   const pieces = all(/[A-Z]?[a-z]+|[A-Z]+|\d+/g).length;
   const inWords = all(/[A-Z]?[a-z]{2,}/g).join('').length / part.length;
   return pieces > 12 || (pieces > 9 && inWords < 0.9);

@@ -288,7 +288,7 @@ function syncActions({ failed }: Resync): readonly Action[] {
     : [{ label: 'All that fail', command: 'secret list --failing' }];
 }
 
-/** Builds a thread entry. If things got worse, it includes instructions. */
+/** Builds a reply for the Slack thread under the incident's alert. If things got worse, it includes instructions. */
 export function sealEntryCard(
   entry: Entry,
   { replicas }: SealState,

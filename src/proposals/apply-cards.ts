@@ -26,7 +26,8 @@ export function applyCard(state: ApplyState, status: OperationStatus): Card {
 
 function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['fault']>): Card {
   const { path, write } = state;
-  // If the private key was never written, it is lost. Hide the public key, so that nobody installs it.
+  // A generated private key is stored only in Vault, so it is lost if it was never written there. Hide its public key
+  // then, so that nobody installs it.
   const isWritten = path === undefined || (write !== undefined && write.state !== 'waiting');
   const progress = isWritten ? state.progress : { ...state.progress, keys: undefined };
   // A conflict means that someone else wrote a value to Vault.

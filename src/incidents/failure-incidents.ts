@@ -143,32 +143,35 @@ function updateOpen(
   seen: FailureObservation,
   { calmMs }: FailureRules,
 ): FailureIncident {
-  const { at, missing } = seen;
-  const members = membersOf(failures, at);
+  const members = membersOf(failures, seen.at);
   const unrecovered = unrecoveredMembers(open, seen);
-  const { calmSince: since, lastNames, missing: _, ...rest } = open;
+  const at = isoTime(seen.at);
+  const { calmSince: _calmSince, lastNames: _lastNames, missing: _missing, ...rest } = open;
+  const next: FailureIncident =
+    members.length === 0
+      ? { ...rest, ...truncateMembers(unrecovered), ...calmFields(open, unrecovered, at) }
+      : {
+          ...rest,
+          ...describeCause(failures[0]),
+          ...truncateMembers(members),
+          ...missingOf(members, seen.missing),
+          peak: Math.max(open.peak, members.length),
+        };
   const change = describeFailureChange(open, members, unrecovered);
-  const withChange = (incident: FailureIncident): FailureIncident =>
-    change === undefined
-      ? incident
-      : addRateLimitedEntry(incident, { at: isoTime(at), ...change, mention: false });
-  if (members.length === 0 && unrecovered.length > 0)
-    return withChange({ ...rest, ...truncateMembers(unrecovered), calmSince: earliest(since, isoTime(at)) });
-  // The calm period starts when the last member recovers.
-  const calmSince = hasOtherCause(open) ? undefined : since;
-  const next: FailureIncident = {
-    ...rest,
-    ...(failures.length === 0 ? {} : describeCause(failures[0])),
-    ...truncateMembers(members),
-    ...missingOf(members, missing),
-    peak: Math.max(open.peak, members.length),
-    ...(members.length > 0
-      ? {}
-      : { calmSince: earliest(calmSince, isoTime(at)), lastNames: lastNames ?? namesOf(open) }),
-  };
-  if (change !== undefined) return withChange(next);
-  const isCalm = calmSince !== undefined && at - Date.parse(calmSince) >= calmMs;
-  return members.length === 0 && isCalm ? { ...next, endedAt: isoTime(at) } : next;
+  if (change !== undefined) return addRateLimitedEntry(next, { at, ...change, mention: false });
+  const isCalm = next.members.length === 0 && seen.at - Date.parse(next.calmSince ?? at) >= calmMs;
+  return isCalm ? { ...next, endedAt: at } : next;
+}
+
+/** The fields of an incident whose own cause is no longer seen. The calm period starts when its last member recovers. */
+function calmFields(
+  open: FailureIncident,
+  unrecovered: readonly Member[],
+  at: string,
+): Pick<FailureIncident, 'calmSince' | 'lastNames'> {
+  const calmSince = earliest(open.calmSince, at);
+  if (unrecovered.length > 0) return { calmSince };
+  return { calmSince: hasOtherCause(open) ? at : calmSince, lastNames: open.lastNames ?? namesOf(open) };
 }
 
 /** Returns the members that still fail, for any reason. If not all names are stored, any failure may be a member's. */

@@ -11,7 +11,7 @@ import { poll, waitUntil } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
-import { accessCard, approvedCard, outcomeTitle } from './cards.ts';
+import { accessCard, approvedCard, describeOutcome } from './cards.ts';
 import { AccessState, formatRole, maxOtherLogins } from './state.ts';
 
 type AccessContext = StepContext<AccessState>;
@@ -28,10 +28,10 @@ export const access = defineOperation({
     { name: 'login', run: awaitLogin },
     { name: 'end', run: awaitEnd },
   ],
-  repliesAtEnd: ({ outcome, role }, { actor }) =>
-    outcome === undefined
+  repliesAtEnd: (state, { actor }) =>
+    state.outcome === undefined
       ? []
-      : [{ state: 'info', title: [{ person: actor }, outcomeTitle(outcome, formatRole(role))] }],
+      : [{ state: 'info', title: [{ person: actor }, describeOutcome(state).title] }],
 });
 
 const pollMs = 3_000;
@@ -46,21 +46,47 @@ function pollVault<T>(
 }
 
 async function awaitApproval(context: AccessContext): Promise<void> {
-  const { vault, clock, call, log, state, requestId, actor } = context;
-  const { role, person, ticket, askedUntil } = state;
-  if (state.outcome !== undefined) return;
+  const { vault, call, log, state, requestId, actor } = context;
+  const { role } = state;
+  if (state.outcome !== undefined || state.login !== undefined) return;
   if (state.fetchUntil === undefined) {
-    const fetchUntil = await pollVault(context, pollMs, async () => {
-      const found = await vault.accessTicket(role, person, ticket, call);
-      return found ?? (isPast(clock, askedUntil) ? 'nobody' : undefined);
-    });
-    if (fetchUntil === 'nobody') return context.save({ outcome: 'not approved' });
-    const otherLogins = await pollVault(context, pollMs, () => vault.accessLogins(role, call));
-    await context.save({ fetchUntil, otherLogins: otherLogins.slice(0, maxOtherLogins) });
+    if (state.otherLogins === undefined) {
+      const logins = await pollVault(context, pollMs, () => vault.accessLogins(role, call));
+      await context.save({ otherLogins: logins.slice(0, maxOtherLogins) });
+    }
+    if (!(await pollVault(context, pollMs, () => checkApproval(context)))) {
+      const { possibleLogins } = context.state;
+      return possibleLogins === undefined
+        ? context.save({ outcome: 'not approved' })
+        : saveLogins(context, possibleLogins);
+    }
     log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access approved');
   }
-  const { fetchUntil } = context.state;
-  await context.reply(approvedCard({ ...state, fetchUntil }), 'is approved');
+  await context.reply(approvedCard(context.state), 'is approved');
+}
+
+/**
+ * Returns whether the request was approved, or undefined while it can still be. A secret ID that is registered and
+ * used between two checks leaves no trace but a new login, so every new login may be the requester's.
+ */
+async function checkApproval(context: AccessContext): Promise<boolean | undefined> {
+  const { vault, clock, call, state } = context;
+  const { role, person, ticket, askedUntil, otherLogins = [], possibleLogins = [] } = state;
+  const isExpired = isPast(clock, askedUntil);
+  // Listed first: if the secret ID is unused afterwards, none of these logins came from it.
+  const logins = await vault.accessLogins(role, call);
+  const fetchUntil = await vault.accessTicket(role, person, ticket, call);
+  if (fetchUntil !== undefined) {
+    await context.save({
+      fetchUntil,
+      otherLogins: logins.slice(0, maxOtherLogins),
+      possibleLogins: undefined,
+    });
+    return true;
+  }
+  const added = logins.filter((each) => !otherLogins.includes(each)).slice(0, maxOtherLogins);
+  if (added.some((each) => !possibleLogins.includes(each))) await context.save({ possibleLogins: added });
+  return isExpired ? false : undefined;
 }
 
 /** Vault reports an expired secret ID until it tidies up, and its clock may differ from the bot's. */
@@ -71,41 +97,55 @@ function isPast(clock: Clock, time: string): boolean {
 }
 
 async function awaitLogin(context: AccessContext): Promise<void> {
-  const { vault, clock, call, log, state, requestId, actor } = context;
+  const { log, state, requestId, actor } = context;
   if (state.outcome !== undefined) return;
   if (state.login === undefined) {
-    const login = await findLogin(context);
-    if (login === undefined) return context.save({ outcome: 'not used' });
-    const endsAt = await retryWhileUnavailable(clock, call, () => vault.accessEnd(state.role, login, call));
-    await context.save({ login, endsAt });
+    const logins = await findLogins(context);
+    if (logins === 'unused') return context.save({ outcome: 'not used' });
+    if (logins.length === 0) return context.save({ outcome: 'ended' });
+    await saveLogins(context, logins);
     log.info({ requestId, actor: actor.id, path: formatRole(state.role) }, 'access began');
   }
   // Release the lock, so that a requester who lost their shell can ask again. That needs another approval.
   await context.lock([]);
 }
 
-/** Returns undefined if nobody logged in with the secret ID in time. */
-async function findLogin(context: AccessContext): Promise<string | undefined> {
+/** Waits until the secret ID is used or expires. Returns the logins that may have come from it. */
+async function findLogins(context: AccessContext): Promise<readonly string[] | 'unused'> {
   const { vault, clock, call, state } = context;
   const { role, person, ticket, fetchUntil = '', otherLogins = [] } = state;
+  const found = new Set<string>();
   let others: readonly string[] = otherLogins;
   let isGone = false;
-  const login = await pollVault(context, pollMs, async () => {
+  let isExpired = false;
+  return pollVault<readonly string[] | 'unused'>(context, pollMs, async () => {
     const before = await vault.accessLogins(role, call);
-    const open = await vault.accessTicket(role, person, ticket, call);
-    if (open !== undefined && !isPast(clock, fetchUntil)) {
+    if ((await vault.accessTicket(role, person, ticket, call)) !== undefined) {
       others = before;
-      return undefined;
+      isExpired = clock.now() > Date.parse(fetchUntil);
+      return isPast(clock, fetchUntil) ? 'unused' : undefined;
     }
-    // If someone else logged in within the same few seconds, the two logins may be mixed up, and each card then shows
-    // the other's end.
-    const found = (await vault.accessLogins(role, call)).find((each) => !others.includes(each));
+    for (const each of await vault.accessLogins(role, call)) if (!others.includes(each)) found.add(each);
     // Vault consumes the secret ID a moment before it lists the login, so check once more.
     const isLastCheck = isGone;
     isGone = true;
-    return found ?? (isLastCheck ? 'none' : undefined);
+    if (!isLastCheck) return undefined;
+    return found.size === 0 && isExpired ? 'unused' : [...found].slice(0, maxOtherLogins);
   });
-  return login === 'none' ? undefined : login;
+}
+
+async function saveLogins(context: AccessContext, logins: readonly string[]): Promise<void> {
+  const { vault, clock, call, state } = context;
+  const ends: string[] = [];
+  for (const login of logins) {
+    const end = await retryWhileUnavailable(clock, call, () => vault.accessEnd(state.role, login, call));
+    if (end !== undefined) ends.push(end);
+  }
+  await context.save({
+    login: logins[0],
+    endsAt: ends.toSorted().at(-1),
+    ...(logins.length > 1 ? { possibleLogins: [...logins] } : {}),
+  });
 }
 
 const endPollMs = 10_000;
@@ -114,15 +154,19 @@ async function awaitEnd(context: AccessContext): Promise<void> {
   const { clock, log, state, requestId, actor } = context;
   const { role, login, endsAt = '' } = state;
   if (login === undefined) return;
+  const logins = state.possibleLogins ?? [login];
   // A pod that died may have saved the login without showing it.
   context.show({});
   await waitUntil(context, { intervalMs: endPollMs }, async () => {
-    if (await hasEnded(context, login)) return true;
+    let ended = 0;
+    for (const each of logins) if (await hasEnded(context, each)) ended += 1;
+    if (ended === logins.length) return true;
+    if (ended > 0 && context.state.mayHaveEnded !== true) context.show({ mayHaveEnded: true });
     // The card must not say that the access has ended until Vault confirms it.
     if (isPast(clock, endsAt) && context.state.isOverdue !== true) context.show({ isOverdue: true });
     return false;
   });
-  await context.save({ outcome: 'ended' });
+  await context.save({ outcome: state.fetchUntil === undefined ? 'not approved' : 'ended' });
   log.info({ requestId, actor: actor.id, path: formatRole(role) }, 'access ended');
 }
 

@@ -26,24 +26,31 @@ export function accessCard(state: AccessState, { phase, fault }: OperationStatus
   if (phase === 'ended') return endedCard(state, fields);
   if (state.login !== undefined) return activeCard(state, fields);
   if (state.fetchUntil !== undefined) return { ...approvedCard(state), fields };
+  return { ...requestCard(state), fields };
+}
+
+function requestCard(state: AccessState): Card {
+  const { asker, role, length, approvers, askedUntil, possibleLogins } = state;
+  const howToApprove: readonly Text[] = [
+    [
+      ...namesOf(approvers),
+      ' can approve it until ',
+      { time: askedUntil },
+      ', with their own login to Vault:',
+    ],
+    [{ code: approveCommand(state) }],
+  ];
+  const request = `${formatRole(role)} for ${describeLength(length)}`;
+  if (possibleLogins === undefined)
+    return { state: 'waiting', title: [{ person: asker }, ` asks for ${request}`], lines: howToApprove };
   return {
     state: 'waiting',
-    title: [
-      { person: state.asker },
-      ` asks for ${formatRole(state.role)} for ${describeLength(state.length)}`,
-    ],
-    lines: [
-      [
-        ...namesOf(state.approvers),
-        ' can approve it until ',
-        { time: state.askedUntil },
-        ', with their own login to Vault:',
-      ],
-      [{ code: approveCommand(state) }],
-    ],
-    fields,
+    title: [{ person: asker }, ` requested ${request}, and may already have logged in`],
+    lines: [`${unknownLogin} If nobody has approved this request yet, it is still open.`, ...howToApprove],
   };
 }
+
+const unknownLogin = 'Someone logged in to this role while the request was open, and Vault doesn’t say who.';
 
 type Fields = Card['fields'];
 
@@ -51,7 +58,11 @@ type Fields = Card['fields'];
 function untrackedCard({ role, length, fetchUntil }: AccessState, why: readonly Text[]): Card {
   const name = formatRole(role);
   if (fetchUntil === undefined)
-    return { state: 'failure', title: `Nobody was let in to ${name}`, lines: why };
+    return {
+      state: 'failure',
+      title: `Can’t track the request for ${name}`,
+      lines: [...why, 'An approval in Vault still works, but it won’t be shown here.'],
+    };
   return {
     state: 'warning',
     title: `When access to ${name} ends can’t be seen`,
@@ -71,9 +82,18 @@ export function approvedCard(state: AccessState): Card {
   };
 }
 
-function activeCard({ asker, role, login, endsAt, isOverdue }: AccessState, fields: Fields): Card {
-  const until: Text = endsAt === undefined ? 'Vault ends it.' : ['Vault ends it at ', { time: endsAt }, '.'];
-  const revoke = { code: `bao lease revoke auth/lease/${formatRole(role)}/login/${login}` };
+function activeCard(state: AccessState, fields: Fields): Card {
+  const { asker, role, login, possibleLogins, fetchUntil, endsAt, isOverdue, mayHaveEnded } = state;
+  const latest = possibleLogins === undefined ? '' : ' at the latest';
+  const until: Text =
+    endsAt === undefined ? 'Vault ends it.' : ['Vault ends it at ', { time: endsAt }, `${latest}.`];
+  const revoke = {
+    code: (possibleLogins ?? [login])
+      .map((each) => `bao lease revoke auth/lease/${formatRole(role)}/login/${each}`)
+      .join('; '),
+  };
+  const shared: readonly Text[] =
+    possibleLogins === undefined ? [] : ['That command may also end someone else’s access.'];
   if (isOverdue === true) {
     return {
       state: 'warning',
@@ -81,9 +101,24 @@ function activeCard({ asker, role, login, endsAt, isOverdue }: AccessState, fiel
       lines: [
         'Its time is over, but Vault hasn’t said that it has ended: it does that as soon as it is unsealed and reaches the database.',
         ['If it doesn’t, a Vault administrator can: ', revoke],
+        ...shared,
       ],
       fields,
       actions: [{ label: 'Vault status', command: 'vault status' }],
+    };
+  }
+  const details: readonly Text[] = [['A Vault administrator can end it now: ', revoke], ...shared];
+  if (fetchUntil === undefined || mayHaveEnded === true) {
+    const why =
+      fetchUntil === undefined
+        ? `No approval was seen. ${unknownLogin}`
+        : 'Several people logged in at about the same time, and Vault doesn’t say which login is whose. At least one has ended, and at least one is still open.';
+    return {
+      state: 'warning',
+      title: [{ person: asker }, ` may still have access to ${formatRole(role)}`],
+      lines: [why, until],
+      fields,
+      details,
     };
   }
   return {
@@ -91,18 +126,20 @@ function activeCard({ asker, role, login, endsAt, isOverdue }: AccessState, fiel
     title: [{ person: asker }, ` has access to ${formatRole(role)}`],
     lines: [until, ['Done earlier? In the same shell: ', { code: 'bao token revoke -self' }]],
     fields,
-    details: [['A Vault administrator can end it now: ', revoke]],
+    details,
   };
 }
 
 function endedCard(state: AccessState, fields: Fields): Card {
-  const { asker, role, outcome = 'ended' } = state;
+  const { asker, outcome = 'ended', login } = state;
+  const { title, line } = describeOutcome(state);
+  const isVerified = outcome === 'ended' && login !== undefined;
   return {
-    state: outcome === 'ended' ? 'success' : 'info',
-    title: [{ person: asker }, outcomeTitle(outcome, formatRole(role))],
-    lines: [outcomeLines[outcome]],
+    state: isVerified ? 'success' : 'info',
+    title: [{ person: asker }, title],
+    lines: [line],
     fields,
-    actions: outcome === 'ended' ? [] : [askAgain(state)],
+    actions: isVerified ? [] : [askAgain(state)],
   };
 }
 
@@ -114,24 +151,37 @@ function askAgain({ role, length }: AccessState): Action {
   };
 }
 
-/** Returns the part of the title that follows the person's name. */
-export function outcomeTitle(outcome: NonNullable<AccessState['outcome']>, name: string): string {
+/** `title` is the part of the title that follows the person's name. */
+export function describeOutcome({ role, login, outcome = 'ended' }: AccessState): {
+  readonly title: string;
+  readonly line: string;
+} {
+  const name = formatRole(role);
+  const again = 'Ask again if it is still needed.';
   switch (outcome) {
     case 'ended':
-      return ` has no access to ${name} any more`;
+      return login === undefined
+        ? {
+            title: ` may have used ${name}, but has no open login from this request`,
+            line: `The approval is gone from Vault, and no login was seen. It expired, was withdrawn, or was used for a login that has already ended. ${again}`,
+          }
+        : {
+            title: ` has no access to ${name} any more`,
+            line: 'Vault has ended the login, and removes the credentials that it had fetched.',
+          };
     case 'not used':
-      return ` got no access to ${name}`;
-    // The wording is cautious, because the bot misses an approval that is used before its next poll.
+      return {
+        title: ` got no access to ${name}`,
+        line: `It was approved, and nobody logged in with it in time. ${again}`,
+      };
+    // The wording is cautious, because an approval, a login and its end can all fall between two checks.
     case 'not approved':
-      return `’s request for ${name} has expired`;
+      return {
+        title: `’s request for ${name} has expired`,
+        line: `No approval was seen in time. ${login === undefined ? '' : `${unknownLogin} All such logins have ended. `}${again}`,
+      };
   }
 }
-
-const outcomeLines: Readonly<Record<NonNullable<AccessState['outcome']>, string>> = {
-  ended: 'Vault has ended the login, and removes the credentials that it had fetched.',
-  'not approved': 'No approval was seen in time. Ask again if it is still needed.',
-  'not used': 'It was approved, and nobody logged in with it in time. Ask again if it is still needed.',
-};
 
 /** Formats names like `@bob or @carol`. */
 function namesOf(approvers: readonly Actor[]): readonly Inline[] {

@@ -25,13 +25,21 @@ export const AccessState = z.strictObject({
   askedUntil: z.string().max(64),
   /** When the secret ID expires. */
   fetchUntil: z.string().max(64).optional(),
-  /** The logins that already existed at approval, which therefore belong to other people. */
+  /** The logins that existed before the secret ID could have been used, which therefore belong to other people. */
   otherLogins: z.array(z.string().max(200)).max(maxOtherLogins).optional(),
   login: z.string().max(200).optional(),
-  /** When Vault revokes the login. */
+  /**
+   * The logins that may be the requester's, because Vault doesn't say whose a login is. Stored only if the bot can't
+   * tell. `login` is then just the first of them, and all of them have to end.
+   */
+  possibleLogins: z.array(z.string().max(200)).max(maxOtherLogins).optional(),
+  /** True if some of the possible logins have ended. */
+  mayHaveEnded: z.boolean().optional(),
+  /** When Vault revokes the login, or the last of the possible logins. */
   endsAt: z.string().max(64).optional(),
   /** True if the login has expired but Vault hasn't reported its revocation yet. */
   isOverdue: z.boolean().optional(),
+  /** `ended` without a `login` means that the secret ID disappeared and no login was seen. */
   outcome: z.enum(['not approved', 'not used', 'ended']).optional(),
 });
 

@@ -167,6 +167,75 @@ describe('secret lease', () => {
     expect(card?.lines).toEqual(['No approval was seen in time. Ask again if it is still needed.']);
   });
 
+  const saying = (house: House, words: string): Promise<unknown> =>
+    until(
+      `the message says “${words}”`,
+      () => house.messages.length > 0 && shownText(shown(house)).includes(words),
+    );
+
+  function someoneElseLogsIn({ vault: { access } }: House): LeasedAccess {
+    access.look('database/readonly', 'robin', 'other');
+    const [other] = access.all();
+    if (other === undefined) throw new Error('nothing was asked');
+    access.logIn(other);
+    return other;
+  }
+
+  test.each(['own', 'other'])(
+    'with two logins at once, reports the end only after both, if the %s login ends first',
+    async (first) => {
+      const house = openLeasing();
+      const { access } = house.vault;
+      const ended = house.ask(asks, mediaPerson);
+      const own = await asked(house);
+      access.approve(own);
+      await saying(house, 'approved, not fetched');
+      access.logIn(own);
+      const other = someoneElseLogsIn(house);
+      await saying(house, 'has access');
+      access.logOut(first === 'own' ? own : other);
+      await saying(house, 'may still have access');
+      access.logOut(first === 'own' ? other : own);
+      expect((await ended).state).toBe('success');
+    },
+  );
+
+  test('says that a login without a seen approval may be the requester’s, until the approval is seen', async () => {
+    const house = openLeasing();
+    const { access } = house.vault;
+    const ended = house.ask(asks, mediaPerson);
+    const own = await asked(house);
+    someoneElseLogsIn(house);
+    await saying(house, 'may already have logged in');
+    expect(shownText(shown(house))).toContain('custom-secret-id');
+    access.approve(own);
+    await saying(house, 'approved, not fetched');
+    access.logIn(own);
+    await saying(house, 'has access');
+    access.logOut(own);
+    expect((await ended).state).toBe('success');
+  });
+
+  test('does not let a request expire while a login that may be the requester’s is open', async () => {
+    const house = openLeasing();
+    const login = someoneElseLogsIn(house);
+    const ended = resumeWith(house, { otherLogins: [] });
+    await saying(house, 'may still have access');
+    house.vault.access.logOut(login);
+    expect(plainText((await ended)?.lines?.[0] ?? '')).toContain('All such logins have ended');
+  });
+
+  test('does not claim that nobody logged in if a login began and ended between two checks', async () => {
+    const house = openLeasing();
+    const ended = house.ask(asks, mediaPerson);
+    const own = await asked(house);
+    house.vault.access.approve(own);
+    await saying(house, 'approved, not fetched');
+    house.vault.access.logIn(own);
+    house.vault.access.logOut(own);
+    expect(shownText(await ended)).toContain('· @kim may have used database/readonly');
+  });
+
   test('goes on once a sealed Vault is open again, and while everything is frozen', async () => {
     const house = openLeasing();
     await house.ask('secret freeze --reason trouble');

@@ -97,7 +97,7 @@ export async function assemble(
   const kubernetes = await openKubernetes(options);
   vault.start();
   const { cluster, secretSync, workloads, databases, snapshots, deployer, certificates, clock } = kubernetes;
-  const permissions = permissionsFrom(loaded.grants, secretSync);
+  const permissions = permissionsFrom(loaded.grants, { secretSync, deployer });
   const records = isKnownError(keys)
     ? keylessRecordStore(keys, { clock, log })
     : new RecordStore({ leases: kubernetes.leases, clock, log, keys });

@@ -45,7 +45,7 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
     createConfigurationDoctorCheck({
       configuration,
       namespaces: async (call) => kubernetes?.inventory.namespaces(call),
-      secretSync: () => (kubernetes?.cluster.health().ready === true ? kubernetes.secretSync : undefined),
+      readers: () => (kubernetes?.cluster.health().ready === true ? kubernetes : undefined),
     }),
     ...(configuration.slack === undefined
       ? []
@@ -78,7 +78,7 @@ export function createDoctorChecks({ loaded, log }: StartOptions, parts: Adapter
     ...(records === undefined ? [] : [createStoredRecordInspector(records, recordChecks(parts.kinds))]),
     ...(records === undefined || kubernetes === undefined
       ? []
-      : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes.secretSync))]),
+      : [createOldRecordDoctorCheck(records, permissionsFrom(loaded.grants, kubernetes))]),
     ...(git === undefined ? [] : [git.inspector(webhookCheckOptions(loaded, connectionCount !== undefined))]),
   ];
 }

@@ -95,7 +95,7 @@ export async function saveRolePolicy(
 }
 
 export async function saveInterval(
-  { vault, secretSync, workloads, databases, call, rotations, permissions, actor }: CommandContext,
+  { vault, secretSync, deployer, workloads, databases, call, rotations, permissions, actor }: CommandContext,
   { name, target }: Secret,
   path: VaultPath,
   { properties, every, auto = false }: IntervalChange,
@@ -115,7 +115,7 @@ export async function saveInterval(
     lockedOut,
     protections,
   } = await findReplaceable(
-    { secretSync, workloads, databases, call },
+    { secretSync, deployer, workloads, databases, call },
     { target: name, path, custom: metadata.custom, tree, properties: candidates },
   );
   if (names.length === 0 || properties.length > 0)

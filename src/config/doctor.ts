@@ -6,6 +6,7 @@ import type { ObjectName, VaultPath } from '../core/names.ts';
 import { isExclusivePath, reachesEveryPath } from '../permissions/check-permission.ts';
 import { matchesPattern } from '../permissions/patterns.ts';
 import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { Deployer } from '../ports/deployer.ts';
 import type { DoctorCheck, Finding } from '../ports/doctor.ts';
 import { findingsFor, listSome } from '../ports/doctor.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
@@ -16,10 +17,13 @@ export interface ConfigurationCheckOptions {
   /** The cluster's namespaces; undefined if they can't be read. */
   readonly namespaces: (call: Call) => Promise<readonly string[] | undefined>;
   /** Returns undefined if the cluster's ExternalSecrets aren't known. */
-  readonly secretSync: () => SecretReaders | undefined;
+  readonly readers: () => SecretReaders | undefined;
 }
 
-type SecretReaders = Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'sourceNamespaces'>;
+interface SecretReaders {
+  readonly secretSync: Pick<SecretSync, 'externalSecrets' | 'readersOf' | 'definingObjects'>;
+  readonly deployer: Pick<Deployer, 'reviewedSources'>;
+}
 
 const findings = findingsFor('Configuration');
 
@@ -27,7 +31,7 @@ const findings = findingsFor('Configuration');
 export function createConfigurationDoctorCheck({
   configuration,
   namespaces,
-  secretSync,
+  readers,
 }: ConfigurationCheckOptions): DoctorCheck {
   return {
     area: 'Configuration',
@@ -35,7 +39,7 @@ export function createConfigurationDoctorCheck({
       const found = [
         ...checkGrants(configuration),
         ...checkNamespaces(configuration, await namespaces(call)),
-        ...tryCheckCoverage(configuration, secretSync()),
+        ...tryCheckCoverage(configuration, readers()),
         ...checkTransport(configuration),
         ...checkReplicas(configuration),
         ...checkApprovers(configuration),
@@ -152,10 +156,10 @@ function checkNamespaces(
 
 function tryCheckCoverage(
   configuration: Configuration,
-  secretSync: SecretReaders | undefined,
+  readers: SecretReaders | undefined,
 ): readonly Finding[] {
   try {
-    return checkCoverage(configuration, secretSync);
+    return checkCoverage(configuration, readers);
   } catch (error) {
     if (!isKnownError(error, 'cache-not-ready')) throw error;
     return [findings.unknown('which paths the grants reach', error.wrong)];
@@ -163,29 +167,32 @@ function tryCheckCoverage(
 }
 
 /** Finds grants for specific namespaces that cover more or fewer Vault paths than an admin would expect. */
-function checkCoverage({ grants }: Configuration, secretSync: SecretReaders | undefined): readonly Finding[] {
+function checkCoverage({ grants }: Configuration, readers: SecretReaders | undefined): readonly Finding[] {
   return grants.flatMap((grant, index) => {
     const { namespaces, paths, may } = grant;
     const isNarrow = !reachesEveryPath({ namespaces }) && namespaces.length > 0;
     if (
-      secretSync === undefined ||
+      readers === undefined ||
       !isNarrow ||
       !may.some((permission) => writePermissions.includes(permission))
     )
       return [];
+    const { secretSync, deployer } = readers;
     const read = secretSync
       .externalSecrets()
       .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
       .flatMap(pathsOf);
     // There can be thousands of paths, so only direct readers count here. Readers through other stores are looked up
     // only when someone writes to a path.
-    const readers = {
+    const direct = {
       possibleReadersOf: (path: VaultPath) => secretSync.readersOf(path),
       readersOfRole: () => [],
-      sourceNamespaces: (secret: ObjectName) => secretSync.sourceNamespaces(secret),
+      definingObjects: (secret: ObjectName) => secretSync.definingObjects(secret),
     };
     const all = [...new Set(read)].toSorted();
-    const own = new Set(all.filter((path) => isExclusivePath(namespaces, path, readers)));
+    const own = new Set(
+      all.filter((path) => isExclusivePath(namespaces, path, { secretSync: direct, deployer })),
+    );
     const foreign = all.filter((path) => !own.has(path));
     const key = `grants[${index}]`;
     if (reachesEveryPath(grant)) {

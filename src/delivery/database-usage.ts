@@ -5,7 +5,6 @@ import type { PropertyName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Ports } from '../engine/operation.ts';
 import type { DatabaseUser, PasswordsSetAtStart, ValueChange } from '../ports/databases.ts';
-import type { SecretSync } from '../ports/secret-sync.ts';
 import { DatabaseUserProgress } from './state.ts';
 
 /** How databases use the changed keys. */
@@ -28,11 +27,14 @@ interface PasswordUsage {
  * applied from Git are trusted.
  */
 export function readersForDatabases(
-  secretSync: Pick<SecretSync, 'readersOf' | 'sourceNamespaces'>,
+  { secretSync, deployer }: Pick<Ports, 'secretSync' | 'deployer'>,
   { path, readers }: Pick<ValueChange, 'path' | 'readers'>,
 ): ValueChange['readers'] {
   const namespaces = new Set(secretSync.readersOf(path).map(({ namespace }) => namespace));
-  return readers.filter((reader) => namespaces.size === 1 || secretSync.sourceNamespaces(reader).length > 0);
+  return readers.filter(
+    (reader) =>
+      namespaces.size === 1 || deployer.reviewedSources(secretSync.definingObjects(reader)).length > 0,
+  );
 }
 
 /**
@@ -40,7 +42,7 @@ export function readersForDatabases(
  * as setting the password.
  */
 export async function findDatabaseUsage(
-  { secretSync, databases }: Pick<Ports, 'secretSync' | 'databases'>,
+  { secretSync, deployer, databases }: Pick<Ports, 'secretSync' | 'deployer' | 'databases'>,
   change: ValueChange,
   call: Call,
 ): Promise<DatabaseUsage> {
@@ -51,7 +53,7 @@ export async function findDatabaseUsage(
     ]);
     return { users, atStart };
   };
-  const trustedReaders = readersForDatabases(secretSync, change);
+  const trustedReaders = readersForDatabases({ secretSync, deployer }, change);
   const all = await find(change.readers);
   return {
     ...all,

@@ -9,6 +9,7 @@ export type PlanContext = Pick<
   | 'clock'
   | 'cluster'
   | 'secretSync'
+  | 'deployer'
   | 'workloads'
   | 'databases'
   | 'permissions'

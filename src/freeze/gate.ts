@@ -77,7 +77,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'readersOf',
     'readersOfRole',
     'possibleReadersOf',
-    'sourceNamespaces',
+    'definingObjects',
     'stores',
     'failures',
     'awaitSync',
@@ -88,7 +88,7 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
   databases: ['databasesIn', 'databaseUsers', 'passwordsSetAtStart', 'seenSecret', 'awaitPassword'],
   // Taking a snapshot changes no secret, so a freeze doesn't stop it.
   snapshots: ['status', 'policyStatus', 'start', 'awaitEnd'],
-  deployer: ['deployments'],
+  deployer: ['deployments', 'reviewedSources'],
   certificates: ['list', 'find', 'issuers', 'lastRequest', 'awaitRenewed'],
   gitHost: [
     'info',

@@ -6,7 +6,6 @@ import { SupervisedInformer } from '../clients/kubernetes/informer.ts';
 import type { ResourceKind } from '../clients/kubernetes/resources.ts';
 import { resources } from '../clients/kubernetes/resources.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import type { ObjectName } from '../core/names.ts';
 import { Namespace, ResourceName } from '../core/names.ts';
 import type { ClusterHealth } from '../ports/cluster.ts';
 import type { WorkloadKind } from '../ports/workloads.ts';
@@ -151,23 +150,12 @@ export class ClusterCache {
   }
 
   /**
-   * The namespaces of the Flux sources that an ExternalSecret comes from. Empty if it isn't from the reviewed
-   * repository, or somebody has since changed what it reads. Throws cache-not-ready. Threat: tenants change a
-   * store or a generator in their own namespace, so that an approved key refers to somebody else's path.
+   * The index of what Flux applies from the reviewed repository. Undefined if no repository is configured. Throws
+   * cache-not-ready while it would be incomplete.
    */
-  sourceNamespaces(name: ObjectName): readonly Namespace[] {
-    this.#require([...secretKinds, ...reviewKinds]);
-    const summary = this.secrets.summary(name);
-    const applied = this.#appliedFromGit;
-    if (summary?.isAsApplied !== true || applied === undefined) return [];
-    const sources = this.secrets
-      .ownSourcesOf(summary)
-      .map((source) =>
-        source?.isAsApplied === true
-          ? applied.sourceNamespaces({ namespace: name.namespace, name: source.name }, source.kind)
-          : [],
-      );
-    return applied.sourceNamespaces(name).filter((each) => sources.every((from) => from.includes(each)));
+  requireAppliedFromGit(): AppliedFromGit | undefined {
+    this.#require(reviewKinds);
+    return this.#appliedFromGit;
   }
 
   #require(kinds: readonly ResourceKind[]): void {

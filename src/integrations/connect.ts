@@ -140,7 +140,6 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     index: cache.secrets,
     requireSecrets: () => cache.requireSecrets(),
     requireLogins: () => cache.requireLogins(),
-    sourceNamespaces: (secret) => cache.sourceNamespaces(secret),
   });
   const workloads = createWorkloads({
     ...context,
@@ -149,7 +148,11 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   });
   const inventory = createInventory(send, cache);
   const { namespace, vault, snapshots: cronJob } = options;
-  const deployer = createFluxDeployer({ ...context, repository: options.repository });
+  const deployer = createFluxDeployer({
+    ...context,
+    repository: options.repository,
+    appliedFromGit: () => cache.requireAppliedFromGit(),
+  });
   const certificates = createCertificates(context);
   const snapshotContext =
     cronJob === undefined

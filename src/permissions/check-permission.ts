@@ -7,15 +7,15 @@ import type { FreezeScope } from './freeze-scope.ts';
 import { describeWrites, grantCovers } from './freeze-scope.ts';
 import { compilePattern } from './patterns.ts';
 import { describeScope, namesOf, notPermittedError } from './permission-errors.ts';
-import type { Grant, PathReaders, Permission, Permissions, Scope } from './permissions.ts';
+import type { Grant, Permission, Permissions, ReaderPorts, Scope } from './permissions.ts';
 
-export function permissionsFrom(grants: readonly Grant[], secretSync: PathReaders): Permissions {
+export function permissionsFrom(grants: readonly Grant[], ports: ReaderPorts): Permissions {
   // The patterns are compiled once, because listing checks thousands of secrets.
   const rules = grants.map(compileGrant);
   const gives = (rule: Rule, permission: Permission, { namespace }: Scope): boolean =>
     rule.grant.may.has(permission) && inScope(rule.namespaces, namespace);
   const covers = (rule: Rule, permission: Permission, scope: Scope): boolean =>
-    gives(rule, permission, scope) && whyNotCovered(rule, permission, scope, secretSync) === undefined;
+    gives(rule, permission, scope) && whyNotCovered(rule, permission, scope, ports) === undefined;
   const allows: Permissions['allows'] = (actor, permission, scope) =>
     rules.some((rule) => appliesTo(rule.grant, actor) && covers(rule, permission, scope));
   const grantsOver = (permission: Permission, scope: FreezeScope): readonly Grant[] =>
@@ -28,7 +28,7 @@ export function permissionsFrom(grants: readonly Grant[], secretSync: PathReader
       if (allows(actor, permission, scope)) return;
       // If the actor has the permission in the namespace, explain why the grant doesn't cover the path.
       const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope));
-      const reason = near && `: ${near.grant.key} ${whyNotCovered(near, permission, scope, secretSync)}`;
+      const reason = near && `: ${near.grant.key} ${whyNotCovered(near, permission, scope, ports)}`;
       throw notPermittedError(
         permission,
         `${describeScope(scope)}${reason ?? ''}`,
@@ -74,7 +74,7 @@ function whyNotCovered(
   rule: Rule,
   permission: Permission,
   scope: Scope,
-  secretSync: PathReaders,
+  ports: ReaderPorts,
 ): string | undefined {
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
@@ -84,8 +84,10 @@ function whyNotCovered(
       : 'has this right here, but its `paths` leave this one out';
   if (!writePermissions.has(permission)) return undefined;
   const readers =
-    role === undefined ? secretSync.possibleReadersOf(path as VaultPath) : secretSync.readersOfRole(role);
-  const reason = whyNotExclusive(rule.namespaces, readers, secretSync);
+    role === undefined
+      ? ports.secretSync.possibleReadersOf(path as VaultPath)
+      : ports.secretSync.readersOfRole(role);
+  const reason = whyNotExclusive(rule.namespaces, readers, ports);
   return reason && `names no paths, and ${reason}`;
 }
 
@@ -117,25 +119,23 @@ const writePermissions: ReadonlySet<Permission> = new Set(['rotate', 'set', 'pol
 function whyNotExclusive(
   namespaces: readonly RegExp[],
   readers: readonly ObjectName[],
-  secretSync: PathReaders,
+  ports: ReaderPorts,
 ): string | undefined {
   if (!readers.every(({ namespace }) => inScope(namespaces, namespace)))
     return 'other namespaces read this one, too';
   const isApproved = (reader: ObjectName): boolean =>
-    secretSync.sourceNamespaces(reader).some((source) => !inScope(namespaces, source));
+    ports.deployer
+      .reviewedSources(ports.secretSync.definingObjects(reader))
+      .some((source) => !inScope(namespaces, source));
   return readers.length > 0 && readers.every(isApproved)
     ? undefined
     : 'what reads this one was not applied by Flux from Git';
 }
 
 /** Whether a grant for these namespaces, without paths, lets people write to this path. */
-export function isExclusivePath(
-  namespaces: readonly string[],
-  path: VaultPath,
-  secretSync: PathReaders,
-): boolean {
+export function isExclusivePath(namespaces: readonly string[], path: VaultPath, ports: ReaderPorts): boolean {
   return (
-    whyNotExclusive(namespaces.map(compilePattern), secretSync.possibleReadersOf(path), secretSync) ===
+    whyNotExclusive(namespaces.map(compilePattern), ports.secretSync.possibleReadersOf(path), ports) ===
     undefined
   );
 }

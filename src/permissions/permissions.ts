@@ -2,6 +2,7 @@
 
 import { Message } from '../core/message.ts';
 import type { Actor, Namespace, ObjectName, VaultPath } from '../core/names.ts';
+import type { Deployer, NamespacedObject } from '../ports/deployer.ts';
 import type { StaticRole } from '../ports/vault.ts';
 import type { FreezeScope } from './freeze-scope.ts';
 
@@ -53,11 +54,14 @@ export interface PathReaders {
   possibleReadersOf(path: VaultPath): readonly ObjectName[];
   /** Every ExternalSecret that reads the role's password. */
   readersOfRole(role: StaticRole): readonly ObjectName[];
-  /**
-   * The namespaces of the Flux sources that an ExternalSecret comes from. Empty unless it matches what was approved
-   * in Git.
-   */
-  sourceNamespaces(secret: ObjectName): readonly Namespace[];
+  /** The objects that must have been reviewed before an ExternalSecret is trusted. Empty if it can't be trusted. */
+  definingObjects(secret: ObjectName): readonly NamespacedObject[];
+}
+
+/** What decides whether a grant without `paths` covers a path. */
+export interface ReaderPorts {
+  readonly secretSync: PathReaders;
+  readonly deployer: Pick<Deployer, 'reviewedSources'>;
 }
 
 /** All permissions, as they are named in the configuration. */

@@ -16,6 +16,12 @@ export interface Deployer {
    */
   deployments(call: Call): Promise<Deployments>;
   /**
+   * Proof that people have reviewed these objects: the namespaces of the sources through which the deployer applies
+   * every one of them from the configured repository. Empty if it doesn't, or if no object is given. Answered from a
+   * cache, which tracks the kinds that `SecretSync.definingObjects` returns. Throws cache-not-ready.
+   */
+  reviewedSources(objects: readonly NamespacedObject[]): readonly Namespace[];
+  /**
    * Asks the deployer to fetch and apply a commit. Waits until it has, or until the call times out (state 'late').
    * `mark` identifies the request. Safe to repeat with the same mark, even after a crash: a commit that is already
    * applied is not requested again. Throws policy-not-enforced, kubernetes-denied.
@@ -80,6 +86,12 @@ export type Coverage =
   | { readonly state: 'covered'; readonly unit: DeployUnit }
   /** `why` is a sentence without its full stop. */
   | { readonly state: 'uncovered'; readonly why: string };
+
+export interface NamespacedObject {
+  readonly kind: string;
+  readonly namespace: Namespace;
+  readonly name: string;
+}
 
 export interface AppliedObject {
   /** Empty for a cluster-scoped kind. */

@@ -2,6 +2,7 @@
 
 import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
+import type { NamespacedObject } from './deployer.ts';
 import type { DynamicRole, StaticRole } from './vault.ts';
 
 /** The bot reads ExternalSecrets and their stores through this port, but never a Secret itself. */
@@ -17,11 +18,10 @@ export interface SecretSync {
   /** The ExternalSecrets that read the password of a static role in the Vault database engine. */
   readersOfRole(role: StaticRole): readonly SyncedSecret[];
   /**
-   * Proof that people have approved what an ExternalSecret reads: the namespaces of the GitRepositories
-   * through which Flux applies it from the configured repository. Empty if Flux doesn't, or if somebody has
-   * changed it in the cluster.
+   * The objects that decide what an ExternalSecret reads: itself, and its stores and generators in its own namespace.
+   * Empty if one of them is missing, or somebody has changed it in the cluster. Throws cache-not-ready.
    */
-  sourceNamespaces(secret: ObjectName): readonly Namespace[];
+  definingObjects(secret: ObjectName): readonly NamespacedObject[];
   /**
    * Every ExternalSecret that might refer to this path, whatever its store: the store may be missing, or may reach
    * the same Vault at another URL. This finds more than `readersOf`, so check it before deleting anything. With

@@ -104,8 +104,8 @@ export class VerifiedProposals {
    * and permission to enter a value can depend on that. If it never appears, people are asked anyway.
    */
   #trackInventory({ id, object }: ProposalRecord): boolean {
-    const { secretSync, clock } = this.#options;
-    if (secretSync.sourceNamespaces(object).length > 0) return true;
+    const { secretSync, deployer, clock } = this.#options;
+    if (deployer.reviewedSources(secretSync.definingObjects(object)).length > 0) return true;
     const now = clock.monotonic();
     const since = this.#unlistedSince.get(id) ?? now;
     this.#unlistedSince.set(id, since);

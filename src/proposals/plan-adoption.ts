@@ -88,7 +88,7 @@ async function findLogin(
 ): Promise<FoundLogin> {
   const { secretSync, databases, call } = context;
   const { secret, property, user } = request;
-  const readers = readersForDatabases(secretSync, { path, readers: secretSync.readersOf(path) });
+  const readers = readersForDatabases(context, { path, readers: secretSync.readersOf(path) });
   const taken = await databases.databaseUsers({ readers, path, properties: [property] }, call);
   const done = taken.find(
     ({ password, updateBlocker }) => updateBlocker === undefined && password.includes(property),

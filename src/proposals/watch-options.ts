@@ -24,7 +24,7 @@ export interface ProposalWatchOptions {
   readonly surface: ThreadedSurface;
   readonly vault: Pick<Vault, 'properties'>;
   readonly cluster: Pick<Cluster, 'health'>;
-  readonly secretSync: Pick<SecretSync, 'externalSecret' | 'sourceNamespaces'>;
+  readonly secretSync: Pick<SecretSync, 'externalSecret' | 'definingObjects'>;
   readonly deployer: Deployer;
   readonly freezes: Pick<Freezes, 'readRecent'>;
   readonly role: () => Role;

@@ -95,7 +95,7 @@ export interface Replaceable {
 }
 
 export async function findReplaceable(
-  context: Pick<VersionContext, 'secretSync' | 'workloads' | 'databases' | 'call'>,
+  context: Pick<VersionContext, 'secretSync' | 'deployer' | 'workloads' | 'databases' | 'call'>,
   {
     target,
     path,

@@ -3,6 +3,7 @@ import { stringify } from 'yaml';
 import { configurationErrorFindings, createConfigurationDoctorCheck } from '../../src/config/doctor.ts';
 import { checkConfigurationFile, readConfiguration } from '../../src/config/load.ts';
 import { externalSecret, FakeCluster } from '../support/fake-cluster.ts';
+import { FakeFlux } from '../support/fake-flux.ts';
 
 const replicas = [{ name: 'vault-0', address: 'http://vault-0.vault-internal.security.svc:8200' }];
 const vault = { address: 'http://vault.security.svc:8200', auth: { kubernetes: {} }, replicas };
@@ -24,7 +25,7 @@ async function problemsIn(changes: object): Promise<readonly string[]> {
   const inspector = createConfigurationDoctorCheck({
     configuration,
     namespaces: async () => existing,
-    secretSync: () => cluster,
+    readers: () => ({ secretSync: cluster, deployer: new FakeFlux() }),
   });
   const found = await inspector.inspect(call);
   for (const { state, fix } of found) expect(fix === undefined).toBe(state === 'ok' || state === 'unknown');
@@ -131,7 +132,7 @@ describe('the configuration’s inspector', () => {
     const inspector = createConfigurationDoctorCheck({
       configuration,
       namespaces: async () => existing,
-      secretSync: () => shared,
+      readers: () => ({ secretSync: shared, deployer: new FakeFlux() }),
     });
     expect(await inspector.inspect(call)).toContainEqual(
       expect.objectContaining({
@@ -147,7 +148,7 @@ describe('the configuration’s inspector', () => {
     const blind = createConfigurationDoctorCheck({
       configuration,
       namespaces: async () => undefined,
-      secretSync: () => undefined,
+      readers: () => undefined,
     });
     expect(await blind.inspect(call)).toContainEqual(
       expect.objectContaining({ state: 'unknown', what: 'whether the namespaces in the grants exist' }),

@@ -8,6 +8,7 @@ import { Namespace } from '../../src/core/names.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { permissionNames } from '../../src/permissions/permissions.ts';
 import { FakeCluster } from '../support/fake-cluster.ts';
+import { FakeFlux } from '../support/fake-flux.ts';
 
 const canary = 'xoxb-CANARY-6f1c0d';
 
@@ -69,7 +70,7 @@ describe('a valid configuration', () => {
     );
     expect(grants[0]).toMatchObject({ key: 'grants[0]', to: ['@admins', 'U03'] });
     expect([...(grants[0]?.actors ?? [])]).toEqual(['U01', 'U02', 'U03']);
-    const permissions = permissionsFrom(grants, new FakeCluster());
+    const permissions = permissionsFrom(grants, { secretSync: new FakeCluster(), deployer: new FakeFlux() });
     const actor = { id: 'U02', name: 'x', surface: 'slack' } as const;
     expect(permissions.allows(actor, 'rotate', { namespace: Namespace.parse('media') })).toBe(true);
     expect(permissions.allows(actor, 'rotate', { namespace: Namespace.parse('home') })).toBe(false);

@@ -54,7 +54,10 @@ function dispatcherOf(command: Command, deadline?: number) {
     freezes: new Freezes({ records: recordsIn(new FakeLeases()), clock: systemClock }),
     inspectors: [],
     peopleInVault: {},
-    permissions: permissionsFrom([grant(0, admin.id, ['read'], ['*'])], new FakeCluster()),
+    permissions: permissionsFrom([grant(0, admin.id, ['read'], ['*'])], {
+      secretSync: new FakeCluster(),
+      deployer: new FakeFlux(),
+    }),
     recovery: {
       confirmations: new Confirmations(recordsIn(new FakeLeases()), systemClock),
       shareHolders: [],

@@ -127,7 +127,7 @@ export class Replica {
           paths: ['**'],
         },
       ],
-      this.#cluster(),
+      { secretSync: this.#cluster(), deployer: new FakeFlux() },
     );
     const freezes = new Freezes({ records: recordsIn(leases), clock: options.freezeClock ?? systemClock });
     this.operations = createOperations({
@@ -189,7 +189,7 @@ export class Replica {
       readersOf: () => [],
       possibleReadersOf: () => [],
       readersOfRole: () => [],
-      sourceNamespaces: () => [],
+      definingObjects: () => [],
       workloadsUsing: () => [],
       stores: () => [],
       failures: () => this.#call('failures', () => []),

@@ -1,32 +1,57 @@
 import { expect, test } from 'vitest';
 import type { Call } from '../../src/core/call.ts';
 import { systemClock } from '../../src/core/clock.ts';
+import { Namespace, ResourceName } from '../../src/core/names.ts';
 import { createGates } from '../../src/freeze/gate.ts';
 import { permissionsFrom } from '../../src/permissions/check-permission.ts';
 import { clusterPorts } from '../support/fake-cluster.ts';
+import { FakeFlux } from '../support/fake-flux.ts';
 import { FakeSnapshots } from '../support/fake-snapshots.ts';
 import { openHouse } from '../support/house.ts';
 
 const call: Call = { signal: new AbortController().signal, requestId: 'test' };
 
-test.each(['vault', 'cluster', 'secretSync', 'workloads', 'databases', 'snapshots', 'certificates'] as const)(
-  'a freeze blocks a new method of the %s port until it is listed as harmless',
-  async (name) => {
-    const house = openHouse();
-    await house.ask('secret freeze --reason moving');
-    const permissions = permissionsFrom([], house.cluster);
-    const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
-      () => ['media'],
-      () => undefined,
-    );
-    const ports = {
-      ...house,
-      ...clusterPorts(house.cluster),
-      snapshots: new FakeSnapshots(),
-      deployer: house.flux,
-    };
-    const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
-    const guarded = gate.guard(ports)[name] as typeof port;
-    await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
-  },
-);
+test.each([
+  'vault',
+  'cluster',
+  'secretSync',
+  'workloads',
+  'databases',
+  'snapshots',
+  'deployer',
+  'certificates',
+] as const)('a freeze blocks a new method of the %s port until it is listed as harmless', async (name) => {
+  const house = openHouse();
+  await house.ask('secret freeze --reason moving');
+  const permissions = permissionsFrom([], { secretSync: house.cluster, deployer: new FakeFlux() });
+  const gate = createGates({ freezes: house.freezes, permissions, clock: systemClock })(
+    () => ['media'],
+    () => undefined,
+  );
+  const ports = {
+    ...house,
+    ...clusterPorts(house.cluster),
+    snapshots: new FakeSnapshots(),
+    deployer: house.flux,
+  };
+  const port = Object.assign(ports[name], { invented: async (_call: Call) => 'done' });
+  const guarded = gate.guard(ports)[name] as typeof port;
+  await expect(guarded.invented(call)).rejects.toMatchObject({ code: 'frozen' });
+});
+
+test('a freeze doesn’t block the question whether an ExternalSecret was reviewed', async () => {
+  const house = openHouse();
+  await house.ask('secret freeze --reason moving');
+  const ports = { ...house, ...clusterPorts(house.cluster), deployer: house.flux };
+  const gate = createGates({
+    freezes: house.freezes,
+    permissions: permissionsFrom([], ports),
+    clock: systemClock,
+  })(
+    () => ['media'],
+    () => undefined,
+  );
+  const { secretSync, deployer } = gate.guard(ports);
+  const secret = { namespace: Namespace.parse('media'), name: ResourceName.parse('jellyfin') };
+  expect(deployer.reviewedSources(secretSync.definingObjects(secret))).toEqual(['flux-system']);
+});

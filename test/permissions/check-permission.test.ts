@@ -9,12 +9,13 @@ import { matchesPattern } from '../../src/permissions/patterns.ts';
 import type { Grant, Permission, Permissions, Scope } from '../../src/permissions/permissions.ts';
 import { permissionNames } from '../../src/permissions/permissions.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
+import { FakeFlux } from '../support/fake-flux.ts';
 import { admin, grant, mediaPerson, openHouse, shell, stranger } from '../support/house.ts';
 
 const cluster = openHouse().cluster;
 
 function permissionsOf(grants: readonly Grant[]): Permissions {
-  return permissionsFrom(grants, cluster);
+  return permissionsFrom(grants, { secretSync: cluster, deployer: new FakeFlux() });
 }
 
 const scope: Scope = { namespace: Namespace.parse('media'), path: VaultPath.parse('media/jellyfin') };
@@ -152,7 +153,7 @@ describe('a grant for a namespace that names no paths', () => {
   tenants.changedByHand.add('media/made-by-hand');
   const permissions = permissionsFrom(
     [grant(0, mediaPerson.id, ['read', 'rotate', 'set', 'policy', 'propose'], ['media'])],
-    tenants,
+    { secretSync: tenants, deployer: new FakeFlux() },
   );
   const inMedia = (path: string): Scope => ({
     namespace: Namespace.parse('media'),
@@ -184,16 +185,23 @@ describe('a grant for a namespace that names no paths', () => {
 
   test('a source in the same namespace proves nothing: whoever may write there made it', () => {
     const forged = { ...grant(0, mediaPerson.id, ['rotate'], ['media', 'flux-system']) };
-    expect(permissionsFrom([forged], tenants).allows(mediaPerson, 'rotate', inMedia('media/sonarr'))).toBe(
-      false,
-    );
+    expect(
+      permissionsFrom([forged], { secretSync: tenants, deployer: new FakeFlux() }).allows(
+        mediaPerson,
+        'rotate',
+        inMedia('media/sonarr'),
+      ),
+    ).toBe(false);
   });
 
   test.each([
     ['all namespaces', ['*'], undefined],
     ['the path by name', ['media'], ['security/dex']],
   ])('reaches any path with %s', (_words, namespaces, paths) => {
-    const wide = permissionsFrom([grant(0, mediaPerson.id, ['rotate'], namespaces, paths)], tenants);
+    const wide = permissionsFrom([grant(0, mediaPerson.id, ['rotate'], namespaces, paths)], {
+      secretSync: tenants,
+      deployer: new FakeFlux(),
+    });
     expect(wide.allows(mediaPerson, 'rotate', inMedia('security/dex'))).toBe(true);
   });
 });

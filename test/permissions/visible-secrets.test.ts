@@ -7,6 +7,7 @@ import type { Permission } from '../../src/permissions/permissions.ts';
 import type { Secrets } from '../../src/permissions/visible-secrets.ts';
 import { secretsVisibleTo, singlePath } from '../../src/permissions/visible-secrets.ts';
 import { externalSecret } from '../support/fake-cluster.ts';
+import { FakeFlux } from '../support/fake-flux.ts';
 import { admin, grant, mediaPerson, openHouse, stranger } from '../support/house.ts';
 
 const { cluster } = openHouse();
@@ -22,7 +23,7 @@ function secretsOf(actor: Actor): Secrets {
         grant(0, '@platform-admins', ['read', 'rotate', 'sync', 'policy'], ['*']),
         grant(1, mediaPerson.id, ['read', 'rotate'], ['media'], ['media/**']),
       ],
-      cluster,
+      { secretSync: cluster, deployer: new FakeFlux() },
     ),
   });
 }
@@ -158,7 +159,7 @@ describe('all', () => {
           grant(0, mediaPerson.id, ['read'], ['media'], ['media/**']),
           grant(1, mediaPerson.id, ['read'], ['home'], ['home/**']),
         ],
-        cluster,
+        { secretSync: cluster, deployer: new FakeFlux() },
       ),
     });
     for (const each of secrets.all()) {

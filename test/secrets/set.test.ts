@@ -44,7 +44,10 @@ function stateAt(write: SetState['write']): SetState {
 
 async function takeOver(vault: FakeVault, write: SetState['write'], pendingValues = new PendingValues()) {
   const leases = new FakeLeases();
-  const permissions = permissionsFrom([grant(0, admin.id, ['set'], ['*'])], new FakeCluster());
+  const permissions = permissionsFrom([grant(0, admin.id, ['set'], ['*'])], {
+    secretSync: new FakeCluster(),
+    deployer: new FakeFlux(),
+  });
   const operations = createOperations({
     records: recordsIn(leases),
     createGate: createGates({

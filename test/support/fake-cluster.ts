@@ -178,8 +178,10 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return [...this.external.values()].filter(reads);
   }
 
-  sourceNamespaces(secret: ObjectName) {
-    return this.changedByHand.has(formatObjectName(secret)) ? [] : [Namespace.parse('flux-system')];
+  definingObjects(secret: ObjectName) {
+    return this.changedByHand.has(formatObjectName(secret))
+      ? []
+      : [{ kind: 'ExternalSecret', namespace: secret.namespace, name: secret.name }];
   }
 
   possibleReadersOf(path: VaultPath, through?: 'other-stores') {

@@ -1,6 +1,7 @@
+import { Namespace } from '../../src/core/names.ts';
 import { fluxDeployments } from '../../src/integrations/flux/deployments.ts';
 import type { FluxStatus } from '../../src/integrations/flux/status.ts';
-import type { ApplyOutcome, CommitToApply, Deployer } from '../../src/ports/deployer.ts';
+import type { ApplyOutcome, CommitToApply, Deployer, NamespacedObject } from '../../src/ports/deployer.ts';
 
 /** A Flux that says what a test wants it to say; not installed unless told. */
 export class FakeFlux implements Deployer {
@@ -11,6 +12,10 @@ export class FakeFlux implements Deployer {
 
   async deployments() {
     return fluxDeployments(this.sight);
+  }
+
+  reviewedSources(objects: readonly NamespacedObject[]) {
+    return objects.length === 0 ? [] : [Namespace.parse('flux-system')];
   }
 
   async apply(wanted: CommitToApply, mark: string): Promise<ApplyOutcome> {

@@ -140,7 +140,10 @@ export function openHouse(
   const cluster = over?.cluster ?? seededCluster();
   const flux = over?.flux ?? new FakeFlux();
   const certificates = over?.certificates ?? seededCertificates();
-  const permissions = permissionsFrom([...grants, ...(options.grants ?? [])], cluster);
+  const permissions = permissionsFrom([...grants, ...(options.grants ?? [])], {
+    secretSync: cluster,
+    deployer: flux,
+  });
   const lines: LogLine[] = [];
   const log = keepingLog(lines);
   const messages = over?.messages ?? [];
@@ -182,6 +185,7 @@ export function openHouse(
       assertApproved: createFirstValueCheck(gitops),
       vault,
       ...clusterPorts(cluster),
+      deployer: flux,
       permissions,
       settings: { ...settings, ...options.settings },
       operations,

@@ -3,12 +3,13 @@
 import type { SecretSync } from '../../ports/secret-sync.ts';
 import { awaitSync } from './await-sync.ts';
 import type { SyncContext } from './context.ts';
+import { definingObjects } from './defining-objects.ts';
 import { forceSync } from './force-sync.ts';
 import { revalidateStore } from './revalidate-store.ts';
 import { SecretIndex } from './secret-index.ts';
 import { listFailures } from './sync-failures.ts';
 
-export interface SecretSyncOptions extends SyncContext, Pick<SecretSync, 'sourceNamespaces'> {
+export interface SecretSyncOptions extends SyncContext {
   /** Throws cache-not-ready until the index has every ExternalSecret and store. */
   readonly requireSecrets: () => void;
   /** Like `requireSecrets`, but also requires the generators, through which database passwords are read. */
@@ -30,7 +31,7 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
       return options.index.readersOfRole(role);
     },
     possibleReadersOf: (path, through) => completeIndex().possibleReadersOf(path, through),
-    sourceNamespaces: (secret) => options.sourceNamespaces(secret),
+    definingObjects: (secret) => definingObjects(completeIndex(), secret),
     stores: () => completeIndex().stores(),
     failures: async (call) => listFailures({ api: options.api, index: completeIndex() }, call),
     forceSync: (target, mark, call) => forceSync(options, target, mark, call),

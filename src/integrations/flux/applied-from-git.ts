@@ -5,6 +5,7 @@ import type { RepositoryName } from '../../core/git-names.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, Namespace } from '../../core/names.ts';
 import { hasRepositoryName } from '../../core/repository-url.ts';
+import type { NamespacedObject } from '../../ports/deployer.ts';
 import type { GitSource, Kustomization } from './objects.ts';
 import { readKustomization } from './objects.ts';
 import { isAsApplied, Ownership } from './ownership.ts';
@@ -50,11 +51,13 @@ export class AppliedFromGit {
     this.#applied = undefined;
   }
 
-  /** The namespaces of an object's GitRepositories. Empty if Flux doesn't apply it from the repository. */
-  sourceNamespaces(
-    { namespace, name }: { readonly namespace: string; readonly name: string },
-    kind: 'ExternalSecret' | 'SecretStore' | 'VaultDynamicSecret' = 'ExternalSecret',
-  ): readonly Namespace[] {
+  /** The namespaces of the GitRepositories through which Flux applies every one of these objects. */
+  reviewedSources(objects: readonly NamespacedObject[]): readonly Namespace[] {
+    const [first = [], ...others] = objects.map((object) => this.#sourcesOf(object));
+    return first.filter((source) => others.every((sources) => sources.includes(source)));
+  }
+
+  #sourcesOf({ kind, namespace, name }: NamespacedObject): readonly Namespace[] {
     this.#applied ??= this.#findApplied();
     return [...(this.#applied.get(`${kind} ${namespace}/${name}`) ?? [])];
   }

@@ -1,16 +1,24 @@
 /** Implements the Deployer port for Flux. */
 
 import type { Deployer } from '../../ports/deployer.ts';
+import { AppliedFromGit } from './applied-from-git.ts';
 import type { ApplyWatchOptions } from './apply-watch.ts';
 import { ApplyWatch } from './apply-watch.ts';
 import { fluxDeployments } from './deployments.ts';
 import type { FluxReader } from './status.ts';
 import { readFluxStatus } from './status.ts';
 
-export function createFluxDeployer(options: ApplyWatchOptions & FluxReader): Deployer {
+type FluxDeployerOptions = ApplyWatchOptions &
+  FluxReader & {
+    /** Undefined if no repository is configured. Throws cache-not-ready while the index is incomplete. */
+    readonly appliedFromGit: () => AppliedFromGit | undefined;
+  };
+
+export function createFluxDeployer(options: FluxDeployerOptions): Deployer {
   return {
     name: 'Flux',
     deployments: async (call) => fluxDeployments(await readFluxStatus(options, call)),
+    reviewedSources: (objects) => options.appliedFromGit()?.reviewedSources(objects) ?? [],
     apply: (request, mark, call) => new ApplyWatch(options, request, mark, call).run(),
   };
 }

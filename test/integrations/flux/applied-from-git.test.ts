@@ -21,7 +21,7 @@ function sourcesOf(
   const applied = new AppliedFromGit(repository);
   for (const each of kustomizations) applied.putKustomization(each);
   for (const each of sources) applied.putSource(each);
-  return applied.sourceNamespaces(objectName(secret));
+  return applied.reviewedSources([{ kind: 'ExternalSecret', ...objectName(secret) }]);
 }
 
 describe('an ExternalSecret is applied from the reviewed repository', () => {
@@ -191,7 +191,8 @@ test('the cluster knows it of what Flux applies', async () => {
     },
     options: { repository },
   });
-  const sources = (name: string) => adapter.secretSync.sourceNamespaces(objectName(name));
+  const sources = (name: string) =>
+    adapter.deployer.reviewedSources(adapter.secretSync.definingObjects(objectName(name)));
   await until(() => sources('media/jellyfin').length > 0, 'the inventory to be seen');
   expect(sources('media/jellyfin')).toEqual(['flux-system']);
   expect(sources('media/by-hand')).toEqual([]);

@@ -319,6 +319,7 @@ test('what fails after its source has recovered is given its own time to retry',
     },
   };
   const flux = createFluxDeployer({
+    appliedFromGit: () => undefined,
     api: { get: async ({ kind }: { kind: string }) => objects[kind]?.() } as unknown as KubernetesApi,
     guard: { require: async () => undefined },
     send: undefined as never,

@@ -2,7 +2,8 @@
  * The operation that tracks a person's temporary access to dynamic Vault credentials.
  *
  * A teammate approves the access in Vault, and Vault revokes it. The bot only shows the commands to run, polls Vault,
- * and reports to the channel. A stolen bot token can do no more than that, and no access stays open if the bot dies.
+ * and reports to the channel. Because the bot neither grants nor revokes access, a stolen bot token can't grant any,
+ * and access still ends on time if the bot dies.
  */
 
 import type { Clock } from '../core/clock.ts';
@@ -89,7 +90,10 @@ async function checkApproval(context: AccessContext): Promise<boolean | undefine
   return isExpired ? false : undefined;
 }
 
-/** Vault reports an expired secret ID until it tidies up, and its clock may differ from the bot's. */
+/**
+ * The margin before an expiry time counts as past, because Vault's clock may differ from the bot's. The bot checks
+ * the time itself, because Vault keeps reporting an expired secret ID until it tidies up.
+ */
 const clockSkewMs = 30_000;
 
 function isPast(clock: Clock, time: string): boolean {

@@ -18,8 +18,8 @@ export const AccessState = z.strictObject({
   /** The people who can approve the request. Empty if there are too many to name. */
   approvers: z.array(StoredActor).max(3),
   /**
-   * The AppRole secret ID that the approver registers for this request. It is not secret, because nobody else can log
-   * in with it.
+   * The AppRole secret ID that the approver registers for this request. Despite its name it may be shown and stored:
+   * logging in also needs the role ID, which only the requester can read.
    */
   ticket: z.string().max(64),
   askedUntil: z.string().max(64),

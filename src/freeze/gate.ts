@@ -18,8 +18,9 @@ export interface GateOptions {
 const retryPauseMs = 500;
 
 /**
- * While the freezes can't be read, nothing may be changed. Like the journal, a gate retries for as long as the call
- * lasts, and then throws the last error.
+ * Creates gates. A gate is the freeze check that an operation must pass before each step and each change. Nothing may
+ * be changed while the freezes can't be read, so a gate retries for as long as the call lasts, and then throws the
+ * last error.
  */
 export function createGates({ freezes, permissions, clock }: GateOptions): CreateGate {
   return (touches, assertHeld) => {

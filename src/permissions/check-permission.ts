@@ -49,7 +49,7 @@ export function permissionsFrom(grants: readonly Grant[], ports: ReaderPorts): P
 interface Rule {
   readonly grant: Grant;
   readonly namespaces: readonly RegExp[];
-  /** If absent, the grant can only write to paths that its namespaces alone read. */
+  /** If absent, the grant only allows writing to paths that no namespace outside the grant reads. */
   readonly paths: readonly RegExp[] | undefined;
 }
 
@@ -92,8 +92,9 @@ function whyNotCovered(
 }
 
 /**
- * A role matches only patterns that spell out its directory. Threat: `database/**` is meant for a directory in the KV
- * engine, and must not grant every password in the database engine.
+ * Whether the grant's path patterns cover a KV path or a database role. A role matches only patterns that start with
+ * the literal directory of its credentials (`MOUNT/static-creds/`). Threat: a pattern such as `database/**` is meant
+ * for a directory in the KV engine, and must not grant every password in the database engine.
  */
 function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): boolean {
   if (role === undefined || reachesEveryPath(grant)) return inScope(paths, path);

@@ -17,8 +17,8 @@ export interface Grant {
   readonly may: ReadonlySet<Permission>;
   readonly namespaces: readonly string[];
   /**
-   * Path patterns. If absent, a grant for the namespaces `*` covers all paths. Any other grant can then only write to
-   * paths that its namespaces alone read.
+   * Path patterns. If absent, a grant for all namespaces (`*`) covers all paths, and any other grant only allows
+   * writing to paths that no namespace outside the grant reads.
    */
   readonly paths?: readonly string[] | undefined;
 }

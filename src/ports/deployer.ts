@@ -23,8 +23,8 @@ export interface Deployer {
   reviewedSources(objects: readonly NamespacedObject[]): readonly Namespace[];
   /**
    * Asks the deployer to fetch and apply a commit. Waits until it has, or until the call times out (state 'late').
-   * `mark` identifies the request. Safe to repeat with the same mark, even after a crash: a commit that is already
-   * applied is not requested again. Throws policy-not-enforced, kubernetes-denied.
+   * `mark` is a string that identifies this request. Safe to repeat with the same `mark`, even after a crash: a
+   * commit that is already applied is not requested again. Throws policy-not-enforced, kubernetes-denied.
    */
   apply(request: CommitToApply, mark: string, call: Call): Promise<ApplyOutcome>;
 }
@@ -40,13 +40,13 @@ export interface Deployments {
   /** Returns the branch that the deployer follows in a repository, with the URL that the deployer uses for it. */
   followedBranch(url: string): GitBranch | undefined;
   /**
-   * Finds the unit that has applied an object and still manages it. The result has `covering` only if that unit builds
-   * the given branch.
+   * Finds the unit that has applied an object and still manages it. The result includes the unit's settings
+   * (`covering`) only if the unit builds the given branch.
    */
   applierOf(object: AppliedObject, branch?: GitBranch): Applier | undefined;
   /**
    * Names the deployer's objects that stop working without a Secret. With 'working', names only those that have
-   * succeeded before, which shows that the Secret exists.
+   * succeeded before. They couldn't have succeeded without the Secret, so any result shows that the Secret exists.
    */
   usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
 }
@@ -74,8 +74,8 @@ export interface DeployUnit {
   /** The known values for `${…}` variables in its files. Absent if it substitutes no variables. */
   readonly substitute?: Readonly<Record<string, string>>;
   /**
-   * The units that are blocked while any object of this one isn't Ready, such as an ExternalSecret whose value is
-   * missing.
+   * The other units that are blocked while any object of this unit isn't Ready. An ExternalSecret whose value is
+   * missing in Vault is such an object.
    */
   readonly holdsUp?: readonly string[];
   /** Whether it decrypts SOPS files. If it doesn't, a single encrypted file stops it from applying anything. */

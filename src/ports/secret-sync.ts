@@ -38,7 +38,8 @@ export interface SecretSync {
   failures(call: Call): Promise<readonly SyncFailure[]>;
 
   /**
-   * Annotates an ExternalSecret with `force-sync: <mark>`. Safe to repeat with the same mark.
+   * Makes an ExternalSecret sync now, by setting its `force-sync` annotation to `mark`, a string that identifies this
+   * request. Safe to repeat with the same `mark`.
    * Throws would-regenerate if the sync would lose a generated value that isn't named in `regenerates`. Also throws
    * policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
@@ -47,9 +48,9 @@ export interface SecretSync {
   awaitSync(ticket: SyncTicket, call: Call): Promise<SyncOutcome>;
 
   /**
-   * Annotates a store so that External Secrets validates it again now; otherwise it retries a failed store only every
-   * five minutes. Safe to repeat: with the same mark it does nothing. Throws policy-not-enforced, kubernetes-missing,
-   * kubernetes-denied.
+   * Annotates a store so that External Secrets validates it again now. Without this, a failed store is only retried
+   * every five minutes. `mark` is the annotation's value, so repeating the call with the same `mark` does nothing.
+   * Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   revalidateStore(store: StoreName, mark: string, call: Call): Promise<void>;
 }
@@ -89,8 +90,8 @@ export interface SyncedSecret extends ObjectName {
   readonly refreshTime?: string;
   readonly syncedResourceVersion?: string;
   /**
-   * The ClusterExternalSecret that owns this ExternalSecret. It overwrites annotations, so annotate the owner
-   * instead.
+   * The ClusterExternalSecret that owns this ExternalSecret. The owner overwrites the ExternalSecret's annotations,
+   * so an annotation has to be set on the owner instead.
    */
   readonly owner?: ResourceName;
   /** Why a sync can't be forced (CreatedOnce, Periodic with interval 0, or an owner); absent if it can. */
@@ -178,7 +179,11 @@ export interface SecretRead {
   readonly selector?: string;
 }
 
-/** The names under which an extract may deliver a Vault key: its own, or that of the object that contains it. */
+/**
+ * Returns the names under which `dataFrom.extract` may deliver a Vault key. For a nested key such as `smtp.password`,
+ * these are the key itself and the object that contains it (`smtp`). Both are relative to the extract's `property`,
+ * if it has one.
+ */
 export function extractedAs({ selector }: SecretRead, key: string): readonly string[] {
   const name =
     selector !== undefined && key.startsWith(`${selector}.`) ? key.slice(selector.length + 1) : key;

@@ -44,7 +44,10 @@ export class VerifiedProposals {
     return this.#beingApplied.has(id);
   }
 
-  /** A value counts no matter who wrote it to Vault, or how. An expired proposal is applied without its values. */
+  /**
+   * Starts the 'apply' operation once Vault has the values that people must enter. It doesn't matter who wrote them,
+   * or how. If the proposal expires first, it is applied without them.
+   */
   async check(stored: StoredProposal, commit: CommitId, call: Call): Promise<void> {
     const { gitops, vault, deployer } = this.#options;
     const messages = this.#messages;
@@ -100,8 +103,9 @@ export class VerifiedProposals {
   }
 
   /**
-   * Returns whether to stop waiting for the deployer's inventory. An object appears there a moment after it is applied,
-   * and permission to enter a value can depend on that. If it never appears, people are asked anyway.
+   * Returns whether to stop waiting for the ExternalSecret to appear in the deployer's inventory (its list of applied
+   * objects). An object appears there a moment after it is applied, and a person's permission to enter a value can
+   * depend on that entry. If it never appears, people are asked for the value anyway.
    */
   #trackInventory({ id, object }: ProposalRecord): boolean {
     const { secretSync, deployer, clock } = this.#options;

@@ -83,7 +83,10 @@ export interface CommandRunner {
   close(): Promise<void>;
 }
 
-/** Creates everything that a command needs, with one surface for its cards. */
+/**
+ * Creates everything that a command needs. `surface` is where operations show their progress, such as Slack or a
+ * terminal.
+ */
 export async function assemble(
   options: StartOptions,
   { surface, signer, answer, connectionCount }: AssembleOptions,

@@ -22,9 +22,10 @@ interface PasswordUsage {
 /**
  * Returns the ExternalSecrets that are trusted to pass a new value to a database.
  *
- * Threat: someone with write access to one namespace declares a database there for a path that other namespaces read,
- * and the next rotation locks their apps out. So if several namespaces read the path, only ExternalSecrets that Flux
- * applied from Git are trusted.
+ * Threat: someone with write access to one namespace declares a database there for a path that other namespaces read.
+ * The bot then assumes that this database gets each new password, and the next rotation locks the other apps out of
+ * the real one. So if several namespaces read the path, only ExternalSecrets that Flux applied from Git are trusted,
+ * because people have reviewed those.
  */
 export function readersForDatabases(
   { secretSync, deployer }: Pick<Ports, 'secretSync' | 'deployer'>,
@@ -38,8 +39,9 @@ export function readersForDatabases(
 }
 
 /**
- * Finds the databases that use the changed keys. Any ExternalSecret can cause a refusal, but only trusted ones count
- * as setting the password.
+ * Finds the databases that use the changed keys as a login. The result covers all ExternalSecrets, and is used to
+ * refuse unsafe changes. Its `trusted` part covers only those from `readersForDatabases`, and decides whether the bot
+ * can rely on a database getting the new password.
  */
 export async function findDatabaseUsage(
   { secretSync, deployer, databases }: Pick<Ports, 'secretSync' | 'deployer' | 'databases'>,
@@ -73,7 +75,10 @@ export function isSetInDatabase(
   );
 }
 
-/** Whether a generated value for this key would lock apps out, regardless of the key's declared location. */
+/**
+ * Whether a generated value for this key would lock apps out of their database, whatever the user has declared about
+ * where the key is used (its location).
+ */
 export function locksOut(name: PropertyName, { users, atStart }: DatabaseUsage): boolean {
   return (
     [...atStart.byHand, ...atStart.ofSuperuser, ...atStart.takenOnce].includes(name) ||

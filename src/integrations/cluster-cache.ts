@@ -78,7 +78,10 @@ export class ClusterCache {
     ] as unknown as readonly SupervisedInformer<never>[];
   }
 
-  /** Views are built on demand. Building them all now spares the first request that delay. */
+  /**
+   * Resolves every ExternalSecret against its stores once the caches are filled. This otherwise happens on demand,
+   * which would delay the first request.
+   */
   #buildViews(): void {
     if (this.#viewsBuilt || !this.health().ready) return;
     this.#viewsBuilt = true;

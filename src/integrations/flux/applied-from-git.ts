@@ -63,10 +63,15 @@ export class AppliedFromGit {
   }
 
   /**
-   * Starts with the Kustomizations that are in the same namespace as their GitRepository. Then follows the
-   * Kustomizations that those apply, if their source is in that namespace too. Threat: a tenant creates a
-   * Kustomization in their own namespace and forges its status. Or the tenant's own Kustomization, with their own
-   * source, applies another one that names the shared source.
+   * Finds the objects that Flux applies from the reviewed repository, using each Kustomization's inventory (the list
+   * of applied objects in its status).
+   *
+   * Threat: a tenant creates a Kustomization in their own namespace and forges its inventory. So the search starts
+   * only with Kustomizations that are in the same namespace as their GitRepository, and then follows the
+   * Kustomizations that those apply.
+   *
+   * Threat: a tenant's Kustomization, with the tenant's own source, applies another Kustomization that names the
+   * shared source. So a child is followed only if its source is in the same namespace as its parent's source.
    */
   #findApplied(): ReadonlyMap<string, ReadonlySet<Namespace>> {
     const applied = new Map<string, Set<Namespace>>();
@@ -105,8 +110,11 @@ export class AppliedFromGit {
 
 /**
  * Parses a Kustomization for the cache. Its inventory is reduced to ExternalSecrets, their stores and generators, and
- * Kustomizations. Threat: a tenant adds patches to a Kustomization in their own namespace. In that case, nothing that
- * it applies counts as reviewed.
+ * Kustomizations.
+ *
+ * Threat: a tenant adds patches to a Kustomization in their own namespace, so that Flux applies something that nobody
+ * reviewed. A Kustomization outside its source's namespace therefore gets an empty inventory unless only Flux has set
+ * its spec (apart from `suspend`).
  */
 export function readCachedKustomization(object: unknown): Kustomization | undefined {
   const read = readKustomization(object);

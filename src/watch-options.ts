@@ -21,6 +21,7 @@ import type { ProposalServices } from './proposals/services.ts';
 import { secretsAwaitingValues } from './proposals/stored-proposals.ts';
 import type { OverdueRotation } from './rotation/inventory.ts';
 import { MetadataInventory } from './rotation/inventory.ts';
+import type { ScheduledOutcome } from './rotation/scheduled-rotation.ts';
 import { startDueRotations } from './rotation/scheduled-rotation.ts';
 import { findMissingProperties } from './secrets/select-keys.ts';
 import type { Watch, WatchOptions } from './watch.ts';
@@ -104,8 +105,10 @@ function alertOptions(
     nightly: {
       hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },
       rotate: async (due, by, night, call) => {
-        const refusal = await rotateDue(options, { ...parts, checkMember }, { due, by, night, place });
-        if (refusal !== undefined) await surface.show(place, refusal, call).catch(() => undefined);
+        const result = await rotateDue(options, { ...parts, checkMember }, { due, by, night, place });
+        if (typeof result === 'string') return result;
+        await surface.show(place, result, call).catch(() => undefined);
+        return 'continue';
       },
     },
     inventory: new MetadataInventory({ vault: parts.vault.vault, clock, records: parts.records }),
@@ -135,13 +138,12 @@ async function rotateDue(
   { loaded, clock, log }: StartOptions,
   { operations, checkMember }: Pick<WatchParts, 'operations'> & Pick<Surfaces, 'checkMember'>,
   { due, by, night, place }: DueRotations,
-): Promise<Card | undefined> {
+): Promise<Card | ScheduledOutcome> {
   const requestId = requestIdOf(`${night} ${by}`);
   try {
     const actor = await checkMember(by);
     const settings = loaded.configuration.limits;
-    await startDueRotations({ operations, actor, requestId, replyTo: place, clock, settings }, due);
-    return undefined;
+    return await startDueRotations({ operations, actor, requestId, replyTo: place, clock, settings }, due);
   } catch (error) {
     if (!isKnownError(error)) throw error;
     log.warn({ requestId, actor: by, code: error.code, reason: error.wrong }, 'nothing was rotated at night');

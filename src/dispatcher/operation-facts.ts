@@ -3,7 +3,7 @@
 import { renew } from '../certificates/renew.ts';
 import type { ResultFacts } from '../core/result.ts';
 import type { OperationStatus, OperationType } from '../engine/operation.ts';
-import { rotateBatch } from '../rotation/batch.ts';
+import { batchType } from '../rotation/batch.ts';
 import { rotationOperations } from '../rotation/kinds.ts';
 import { setByHand } from '../secrets/set-by-hand.ts';
 import { setType } from '../secrets/set-state.ts';
@@ -29,7 +29,7 @@ export function operationFacts({ kind, state, fault }: OperationSnapshot): Resul
 
 const operationsWithFacts: readonly OperationType[] = [
   ...rotationOperations,
-  rotateBatch,
+  batchType,
   setType,
   setByHand,
   sync,

@@ -2,11 +2,13 @@
 
 import type { Action, Card, Step, StepState, Text } from '../core/card.ts';
 import { capitalise, formatWords, storedMentions } from '../core/card.ts';
+import type { Actor } from '../core/names.ts';
 import { quoteWord } from '../core/sanitize.ts';
 import { count, plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import { finalItems, findStoppedItem } from './batch-progress.ts';
 import type { BatchPlan, ItemRotation } from './batch-state.ts';
-import { BatchState, isRoleItem, ManualStep } from './batch-state.ts';
+import { BatchState, isRoleItem, isScheduled, ManualStep } from './batch-state.ts';
 
 export function describePassword(target: string): string {
   return `the database password of ${target}`;
@@ -102,7 +104,8 @@ const stepStates: Record<ItemRotation['state'], StepState> = {
 };
 
 export function batchCard(state: BatchState, { phase, fault }: OperationStatus): Card {
-  const { scope, isLeak, rotations, current } = state;
+  const { scope, isLeak, current } = state;
+  const rotations = phase === 'working' ? state.rotations : finalItems(state);
   const next = rotations.find((each) => each.state === 'waiting');
   const steps = rotations.map((each): Step => {
     const isCurrent = phase === 'working' && current !== undefined && each === next;
@@ -117,32 +120,60 @@ export function batchCard(state: BatchState, { phase, fault }: OperationStatus):
     const title = `Rotating ${scope}: ${done.length} of ${count(rotations.length, 'secret')} done`;
     return { state: 'working', title, steps };
   }
-  const waiting = rotations.filter((each) => each.state === 'waiting').length;
   const [rotated, all] = [countValues(done), countValues(rotations) + state.left.length];
+  const unverified = countValues(rotations.filter((each) => each.state === 'unproven'));
   const isComplete = rotated === all;
+  const canContinue =
+    !isScheduled(state) && rotations.some((each) => each.state === 'waiting' || each.state === 'failed');
   return {
     state: isComplete ? 'success' : rotated === 0 ? 'failure' : 'warning',
-    title: titleOf(scope, isLeak, rotated, all),
-    lines: [
-      ...(fault === undefined
-        ? []
-        : [
-            formatWords(
-              `${capitalise(fault.wrong)}: ${count(waiting, 'secret')} not begun. ${fault.next}`,
-              storedMentions(fault.next),
-            ),
-          ]),
-      ...manualStepLines(remainingManualSteps(state)),
-    ],
+    title:
+      isLeak || unverified === 0
+        ? titleOf(scope, isLeak, rotated, all)
+        : `Rotated ${rotated + unverified} of ${count(all, 'value')} in ${scope}, but couldn’t verify ${unverified}`,
+    lines: [...stopLines(state, fault), ...manualStepLines(remainingManualSteps(state))],
     steps,
-    actions:
-      waiting === 0
-        ? []
-        : [{ label: 'Go on', command: commandFor(state, '--before', state.since, '--confirm') }],
+    actions: canContinue
+      ? [{ label: 'Go on', command: commandFor(state, '--before', state.since, '--confirm') }]
+      : [],
   };
 }
 
-export function remainingManualSteps({ rotations, left }: BatchState): readonly ManualStep[] {
-  const unfinished = rotations.filter(({ state }) => state === 'unproven' || state === 'failed');
-  return [...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })), ...left];
+/** Says why the batch ended early, and what that means for the secrets that it didn't reach. */
+function stopLines(state: BatchState, fault: OperationStatus['fault']): readonly Text[] {
+  const stopped = findStoppedItem(state);
+  const waiting = finalItems(state).filter((each) => each.state === 'waiting').length;
+  const rest = waiting === 0 ? '.' : `: ${count(waiting, 'secret')} not started.${consequenceOfStop(state)}`;
+  if (fault !== undefined)
+    return [formatWords(`${capitalise(fault.wrong)}${rest} ${fault.next}`, storedMentions(fault.next))];
+  if (stopped === undefined || waiting === 0) return [];
+  return [`Stopped at ${stopped.target}, so that the failure affects no other app${rest}`];
+}
+
+function consequenceOfStop(state: BatchState): string {
+  if (state.isLeak) return ' Leaked values stay valid until they are replaced.';
+  return isScheduled(state) ? ' The next scheduled run will try again.' : '';
+}
+
+/** Nobody watches a scheduled batch, and edits notify nobody, so a stop after a write mentions these users. */
+export function scheduleAlertCards(state: BatchState, users: readonly Actor[]): readonly Card[] {
+  const stopped = isScheduled(state) ? findStoppedItem(state) : undefined;
+  if (stopped === undefined) return [];
+  const unique = [...new Map(users.map((user) => [user.id, user])).values()];
+  const mentions = unique.flatMap((person) => [{ person }, ' ']);
+  return [
+    {
+      state: 'failure',
+      title: `Stopped rotating ${state.scope}: ${stopped.target} needs attention`,
+      lines: [[...mentions, ...formatWords(stopped.why ?? '')]],
+    },
+  ];
+}
+
+export function remainingManualSteps(batch: BatchState): readonly ManualStep[] {
+  const unfinished = finalItems(batch).filter(({ state }) => state === 'unproven' || state === 'failed');
+  return [
+    ...unfinished.map(({ target, why }) => ({ what: target, next: why ?? 'not proven' })),
+    ...batch.left,
+  ];
 }

@@ -2,30 +2,41 @@
 
 import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
+import type { PropertyName } from '../core/names.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
 import type { SecretMetadata, StaticRole } from '../ports/vault.ts';
 import { credentialsPath } from '../ports/vault.ts';
 import { isActiveLoginVerified, readActiveLogin } from '../secrets/active-login.ts';
 import { hasRead, isBehind, newestPassword } from '../secrets/newest-value.ts';
+import { isRotatedSince } from '../secrets/rotation-policy.ts';
 import { readVerifiedVersion } from '../secrets/version-metadata.ts';
 import type { PlannedRole } from './batch-selection.ts';
 import { BatchState, isRoleItem, PathRotation } from './batch-state.ts';
 import type { BatchResult, RotationRequest } from './kind-definition.ts';
 import { batchKinds, kindFor } from './kinds.ts';
 
+/** Whether the newest version was written at or after `since`. */
+export function isWrittenSince({ versions, currentVersion }: SecretMetadata, since: string): boolean {
+  const writtenAt = versions.find(({ version }) => version === currentVersion)?.createdTime ?? '';
+  return Date.parse(writtenAt) >= Date.parse(since);
+}
+
 /**
- * Whether the newest version was written at or after `since` and is verified everywhere. After a leak, older versions
- * must also be unreadable.
+ * Whether each of these keys was replaced at or after `since`, and the newest version is verified everywhere. A new
+ * version alone is not enough, because it may have changed another key. After a leak, older versions must also be
+ * unreadable.
  */
 export function isReplaced(
-  { custom, versions, currentVersion }: SecretMetadata,
+  metadata: SecretMetadata,
+  keys: readonly PropertyName[],
   { since, isLeak }: { readonly since: string; readonly isLeak: boolean },
 ): boolean {
-  const writtenAt = versions.find(({ version }) => version === currentVersion)?.createdTime ?? '';
+  const { custom, versions, currentVersion } = metadata;
   const isOldLive = versions.some(({ version, state }) => version !== currentVersion && state === 'live');
   return (
     readVerifiedVersion(custom) === currentVersion &&
-    Date.parse(writtenAt) >= Date.parse(since) &&
+    isWrittenSince(metadata, since) &&
+    keys.every((key) => isRotatedSince(custom, key, since)) &&
     !(isLeak && isOldLive)
   );
 }
@@ -87,7 +98,7 @@ export async function findEarlierResult(
   if (isRoleItem(item))
     return (await isPasswordReplaced(context, item.role, since)) ? { state: 'rotated' } : undefined;
   const metadata = await context.vault.metadata(item.path, context.call);
-  if (!isReplaced(metadata, { since, isLeak })) return undefined;
+  if (!isReplaced(metadata, item.properties, { since, isLeak })) return undefined;
   return {
     state: 'rotated',
     version: metadata.currentVersion,

@@ -14,7 +14,7 @@ import { readLocations } from '../secrets/locations.ts';
 import { changeInVault, findLeaves } from '../secrets/nested-keys.ts';
 import { describePassword } from './batch-cards.ts';
 import type { BatchItem, BatchOptions } from './batch-item.ts';
-import { isPasswordReplaced, isReplaced, planItem } from './batch-item.ts';
+import { isPasswordReplaced, isReplaced, isWrittenSince, planItem } from './batch-item.ts';
 import {
   adviceForLocation,
   explainFailure,
@@ -67,7 +67,10 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
     isLeak,
     reason,
     location,
-    rotations: plans.flatMap(({ rotation }) => rotation ?? []),
+    // Retries go last. Otherwise the app that stopped the batch would stop every attempt to continue it.
+    rotations: plans
+      .toSorted((a, b) => Number(a.isRetry === true) - Number(b.isRetry === true))
+      .flatMap(({ rotation }) => rotation ?? []),
     left: [
       ...plans.flatMap(({ left }) => left.map(({ what, next }) => ({ what, next }))),
       ...stepsForDynamicRoles(selected),
@@ -82,6 +85,8 @@ export async function planBatch(context: RequestContext, request: BatchRequest):
 
 interface ItemPlan {
   readonly rotation?: ItemRotation;
+  /** Whether the item was already written after `before`, but is not finished. */
+  readonly isRetry?: boolean;
   readonly left: readonly PlannedManualStep[];
 }
 
@@ -94,7 +99,10 @@ async function planRole(
     if (since !== undefined && (await isPasswordReplaced(context, role, since))) return { left: [] };
     // Throws if the rotation would be refused.
     await planItem(context, { role, target }, options);
-    return { left: [], rotation: { target, role, state: 'waiting' } };
+    const isRetry =
+      since !== undefined &&
+      Date.parse((await context.vault.staticRole(role, context.call)).lastRotation) >= Date.parse(since);
+    return { left: [], isRetry, rotation: { target, role, state: 'waiting' } };
   } catch (error) {
     return { left: [{ what: describePassword(target), next: explainFailure(context, target, error) }] };
   }
@@ -147,11 +155,15 @@ async function planPath(
       left.push({ what: `${count(unnamed, 'unnamed key')} of ${target}`, next });
     }
     if (isLeak) left.push(...stepsForDroppedKeys(context, { path, target }, { metadata, tree }));
-    if (properties.length === 0 || (since !== undefined && isReplaced(metadata, { since, isLeak })))
+    if (
+      properties.length === 0 ||
+      (since !== undefined && isReplaced(metadata, properties, { since, isLeak }))
+    )
       return { left };
     const refusal = await findRefusal(context, { path, target, properties }, request);
     if (refusal !== undefined) return { left: [{ what: target, next: refusal }, ...left] };
-    return { left, rotation: { target, path, properties, state: 'waiting' } };
+    const isRetry = since !== undefined && isWrittenSince(metadata, since);
+    return { left, isRetry, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
     if (isKnownError(error, 'vault-missing')) return { left: [] };
     return { left: [{ what: target, next: explainFailure(context, target, error) }] };

@@ -66,6 +66,13 @@ export const BatchState = z.strictObject({
 
 export type BatchState = z.infer<typeof BatchState>;
 
+/** The scope of a scheduled batch. No user can enter it, because scopes have no spaces. */
+export const scheduledScope = 'what is due';
+
+export function isScheduled({ scope }: Pick<BatchState, 'scope'>): boolean {
+  return scope === scheduledScope;
+}
+
 export interface BatchPlan {
   readonly state: BatchState;
   /** Whether a key was left out only because its location has not been declared. */

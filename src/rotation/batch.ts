@@ -1,60 +1,101 @@
 /** The operation that runs a batch of rotations, one after the other. */
 
-import { namespaceOf } from '../core/names.ts';
-import type { StepContext } from '../engine/operation.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { Actor } from '../core/names.ts';
+import type { DailyHours } from '../core/time.ts';
+import { isWithin } from '../core/time.ts';
+import type { Operation, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
-import { batchCard } from './batch-cards.ts';
+import { batchCard, scheduleAlertCards } from './batch-cards.ts';
 import { batchFacts } from './batch-facts.ts';
 import { findEarlierResult, planItem } from './batch-item.ts';
 import { explainFailure } from './batch-manual-steps.ts';
+import { hasFailedDelivery, hasWritten, writtenVersion } from './batch-progress.ts';
 import type { ItemRotation } from './batch-state.ts';
-import { BatchState, vaultPathOfItem } from './batch-state.ts';
+import { BatchState, isScheduled } from './batch-state.ts';
 import type { BatchResult } from './kind-definition.ts';
 import { kindOfBatchState, rotationLocks } from './kinds.ts';
 import { leakReportCards } from './leak-report.ts';
 
+/** The settings for scheduled batches. They come from the configuration, so a pod that takes over has them too. */
+export interface Schedule {
+  readonly hours: DailyHours;
+  /** The users to alert if a scheduled batch stops after a write. */
+  readonly mention: readonly Actor[];
+}
+
+export const batchType = { kind: 'rotate-many', state: BatchState, facts: batchFacts } as const;
+
 /**
- * Rotates many secrets in sequence, each in the same way as a single rotation. Each is verified before the next
- * starts, so that a failure affects only one app. If this bot pod dies, another resumes the batch.
+ * Rotates many secrets in sequence, each in the same way as a single rotation. The batch stops at the first failed
+ * delivery, so that a failure affects only one app. If this bot pod dies, another resumes the batch.
  */
-export const rotateBatch = defineOperation({
-  kind: 'rotate-many',
-  state: BatchState,
-  card: batchCard,
-  facts: batchFacts,
-  check(context) {
-    const { permissions, actor, state } = context;
-    permissions.require(actor, 'rotate', {});
-    if (state.current !== undefined)
-      kindOfBatchState(state.current).operation.check(contextOfCurrent(context, 0));
-  },
-  touches({ current, rotations }) {
-    if (current !== undefined) {
+export function batchOperation(schedule?: Schedule): Operation<typeof BatchState> {
+  return defineOperation({
+    ...batchType,
+    card: batchCard,
+    check(context) {
+      const { permissions, actor, state } = context;
+      permissions.require(actor, 'rotate', {});
+      if (state.current !== undefined)
+        kindOfBatchState(state.current).operation.check(contextOfCurrent(context, 0));
+    },
+    // Every change happens while `current` is set, so a scoped freeze blocks only the items that it covers.
+    touches({ current }) {
+      if (current === undefined) return [];
       const { touches } = kindOfBatchState(current).operation;
       return touches === 'no secret' ? [] : touches(current);
-    }
-    const next = rotations.find(({ state }) => state === 'waiting');
-    return next === undefined ? [] : [next.target, namespaceOf(next.target), vaultPathOfItem(next)];
-  },
-  isPending: ({ current, rotations }) =>
-    current === undefined && rotations.every(({ state }) => state === 'waiting'),
-  repliesAtEnd: (state, end) => (state.isLeak ? leakReportCards(state, end) : []),
-  steps: [{ name: 'rotate', run: rotateAll }],
-});
+    },
+    isPending: ({ current, rotations }) =>
+      current === undefined && rotations.every(({ state }) => state === 'waiting'),
+    repliesAtEnd: (state, end) =>
+      state.isLeak
+        ? leakReportCards(state, end)
+        : scheduleAlertCards(state, [end.actor, ...(schedule?.mention ?? [])]),
+    steps: [{ name: 'rotate', run: (context) => rotateAll(context, schedule) }],
+  });
+}
 
-async function rotateAll(context: StepContext<BatchState>): Promise<void> {
+export const rotateBatch = batchOperation();
+
+async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
   for (;;) {
     const { rotations } = context.state;
     const index = rotations.findIndex(({ state }) => state === 'waiting');
     const rotation = rotations[index];
     if (rotation === undefined) return;
-    const result = await rotateItem(context, rotation, index).catch((error: unknown) => {
-      return { state: 'failed' as const, why: explainFailure(context, rotation.target, error) };
-    });
-    await context.save({ current: undefined, rotations: rotations.with(index, { ...rotation, ...result }) });
+    if (isScheduled(context.state) && !hasWritten(context.state))
+      assertWindowOpen(schedule, context.clock.now());
+    const result = await rotateItem(context, rotation, index).catch((error: unknown) =>
+      skipOrRethrow(context, rotation, error),
+    );
+    // `current` stays in the journal, so that the final card can describe it and a takeover stops here too.
+    if (hasFailedDelivery(context.state)) return;
+    const finished = { ...rotation, version: writtenVersion(context.state), ...result };
+    await context.save({ current: undefined, rotations: rotations.with(index, finished) });
   }
+}
+
+function assertWindowOpen(schedule: Schedule | undefined, now: number): void {
+  if (schedule === undefined || isWithin(now, schedule.hours)) return;
+  throw new ChatelaineError({
+    code: 'deadline-passed',
+    doing: 'running scheduled rotations',
+    wrong: 'the rotation window has closed',
+    state: 'The remaining secrets are unchanged.',
+    next: 'If this happens often, extend `alerts.autoRotation`.',
+  });
+}
+
+/** Skips an item that was refused or frozen before it changed anything. Any other error stops the batch. */
+function skipOrRethrow(context: StepContext<BatchState>, item: ItemRotation, error: unknown): BatchResult {
+  if (hasWritten(context.state)) throw error;
+  const why = isKnownError(error, 'frozen')
+    ? `Skipped, because ${error.wrong}. ${error.next}`
+    : explainFailure(context, item.target, error);
+  return { state: 'failed', why };
 }
 
 /** Plans the item's rotation, unless the journal already has one, and runs all of its steps. */

@@ -3,6 +3,7 @@
 import type { Card } from '../core/card.ts';
 import type { OperationEnd } from '../engine/operation.ts';
 import { describeItem, remainingManualSteps } from './batch-cards.ts';
+import { finalItems } from './batch-progress.ts';
 import { BatchState, isRoleItem } from './batch-state.ts';
 
 /** The longest text that every surface can show in one card without truncating it. */
@@ -13,11 +14,12 @@ const maxReportLength = 8_000;
  * never a value. It is posted as messages, because a file upload would require another Slack scope.
  */
 export function leakReportCards(state: BatchState, { actor, requestId }: OperationEnd): readonly Card[] {
-  const { scope, rotations, since, reason } = state;
+  const { scope, since, reason } = state;
+  const rotations = finalItems(state);
   const waiting = rotations.filter((each) => each.state === 'waiting');
   const open = [
     ...remainingManualSteps(state),
-    ...waiting.map((each) => ({ what: describeItem(each), next: 'not begun' })),
+    ...waiting.map((each) => ({ what: describeItem(each), next: 'not started' })),
   ];
   const lines = [
     `Begun ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${reason}`}`,

@@ -7,18 +7,22 @@ import type { DailyHours } from '../core/time.ts';
 import { isWithin, localTime } from '../core/time.ts';
 import type { Loop } from '../engine/loops.ts';
 import { everyWhileLeading } from '../engine/loops.ts';
-import type { RequestContext } from '../engine/operation.ts';
+import type { RequestContext, StartRequest } from '../engine/operation.ts';
 import type { RecordKind } from '../engine/records.ts';
 import type { StartContext } from '../engine/start.ts';
 import { start } from '../engine/start.ts';
-import { rotateBatch } from './batch.ts';
+import { batchType } from './batch.ts';
+import { hasWritten } from './batch-progress.ts';
 import type { PlannedPath, PlannedRole } from './batch-selection.ts';
 import type { ItemRotation } from './batch-state.ts';
-import { BatchState, isRoleItem, maxPaths } from './batch-state.ts';
+import { BatchState, isRoleItem, maxPaths, scheduledScope } from './batch-state.ts';
 import type { OverdueRotation } from './inventory.ts';
 import { preferredReader } from './inventory.ts';
 import type { ReminderOptions } from './reminder.ts';
 import { defaultCheckIntervalMs } from './reminder.ts';
+
+/** 'stopped' means that a batch ended after a write that it couldn't deliver, so an app may be broken. */
+export type ScheduledOutcome = 'continue' | 'stopped';
 
 export interface ScheduledRotationOptions
   extends Pick<
@@ -26,8 +30,16 @@ export interface ScheduledRotationOptions
     'inventory' | 'cluster' | 'secretSync' | 'records' | 'role' | 'clock' | 'log'
   > {
   readonly hours: DailyHours;
-  /** Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. */
-  readonly rotate: (due: readonly OverdueRotation[], by: string, night: string, call: Call) => Promise<void>;
+  /**
+   * Rotates the due values on behalf of the user `by`, and reports the result like any other rotation. After
+   * 'stopped', nothing else is rotated that night.
+   */
+  readonly rotate: (
+    due: readonly OverdueRotation[],
+    by: string,
+    night: string,
+    call: Call,
+  ) => Promise<ScheduledOutcome>;
   readonly checkIntervalMs?: number;
 }
 
@@ -60,7 +72,7 @@ export function runScheduledRotations(options: ScheduledRotationOptions): Loop {
       const due = Map.groupBy(await claimDueRotations(options, tonight, call), ({ autoBy }) => autoBy ?? '');
       for (const [by, rotations] of due) {
         if (night() === undefined || !isLeader()) return;
-        await options.rotate(rotations, by, tonight, call);
+        if ((await options.rotate(rotations, by, tonight, call)) === 'stopped') return;
       }
     },
   });
@@ -107,7 +119,7 @@ export function scheduledBatchState(
     ...roles.map(({ role, target }) => ({ role, target, state: 'waiting' as const })),
   ];
   return {
-    scope: 'what is due',
+    scope: scheduledScope,
     isLeak: false,
     reason: 'due by its policy',
     rotations: rotations.slice(0, maxPaths),
@@ -121,7 +133,7 @@ export function scheduledBatchState(
 export async function startDueRotations(
   context: StartContext & Pick<RequestContext, 'clock' | 'settings'>,
   due: readonly OverdueRotation[],
-): Promise<void> {
+): Promise<ScheduledOutcome> {
   const all = due.map(({ role, ...each }) =>
     role === undefined
       ? {
@@ -132,5 +144,15 @@ export async function startDueRotations(
       : { role, target: preferredReader(each) },
   );
   const since = new Date(context.clock.now()).toISOString();
-  await start(context, rotateBatch, scheduledBatchState(all, { since, settings: context.settings }));
+  // If the batch doesn't end in this pod, another pod is still running it and its result is unknown.
+  let outcome: ScheduledOutcome = 'stopped';
+  const onFinalState: StartRequest['onFinalState'] = ({ state }) => {
+    outcome = hasWritten(BatchState.parse(state)) ? 'stopped' : 'continue';
+  };
+  const operations = {
+    start: (request: StartRequest) => context.operations.start({ ...request, onFinalState }),
+  };
+  const state = scheduledBatchState(all, { since, settings: context.settings });
+  await start({ ...context, operations }, batchType, state);
+  return outcome;
 }

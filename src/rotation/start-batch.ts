@@ -3,7 +3,7 @@
 import type { Answer } from '../core/card.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
-import { rotateBatch } from './batch.ts';
+import { batchType } from './batch.ts';
 import { previewCard } from './batch-cards.ts';
 import type { BatchRequest } from './batch-plan.ts';
 import { planBatch } from './batch-plan.ts';
@@ -20,8 +20,8 @@ export async function previewOrStartBatch(
     const isRefused = confirm && state.left.length > 0;
     return {
       card: isRefused ? { ...card, state: 'warning' } : card,
-      planned: { kind: rotateBatch.kind, state },
+      planned: { kind: batchType.kind, state },
     };
   }
-  return { operationCard: await start(context, rotateBatch, state) };
+  return { operationCard: await start(context, batchType, state) };
 }

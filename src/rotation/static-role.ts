@@ -157,7 +157,7 @@ async function requestRotation(context: StepContext<StaticRoleState>): Promise<v
   try {
     await vault.rotateRole(state.role, call);
   } catch (error) {
-    const isRefused = isKnownError(error, 'vault-denied', 'vault-missing');
+    const isRefused = isKnownError(error, 'vault-denied', 'vault-missing', 'frozen');
     if (isRefused && isFirst) await context.save({ rotation: { state: 'waiting' } });
     if (isRefused || !isRecoverable(error, call)) throw error;
   }

@@ -83,7 +83,9 @@ export async function planVersion(context: VersionContext, request: VersionReque
   const created = properties.filter((name) => !existing.includes(name));
   if (created.length > 0) await context.assertApproved(path, created, context.call);
   assertNotManagedElsewhere({ target, where, custom: metadata.custom, words });
-  assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
+  // The limits stop the bot from pushing the last good version out of Vault. A restore is written by the user, with
+  // their own Vault login, and makes an earlier version the newest.
+  if (!request.isRestore) assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
   const affected = readers.filter((reader) => isAffected(reader, path, properties));
   assertSomeReaderUpdates(
     { target, words },

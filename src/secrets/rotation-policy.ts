@@ -140,6 +140,14 @@ function lastRotationOf({ versions, custom }: SecretMetadata, property: string):
   return { last: others !== undefined && Date.parse(others) > Date.parse(start) ? others : start };
 }
 
+/** Whether a rotation of the key is on record at or after `since`. An estimated date doesn't count. */
+export function isRotatedSince(custom: CustomMetadata, property: string, since: string): boolean {
+  const recorded = recordedRotation(custom, property);
+  // Rotations are recorded in whole seconds.
+  const start = Math.floor(Date.parse(since) / 1000) * 1000;
+  return recorded?.by !== undefined && Date.parse(recorded.last) >= start;
+}
+
 function recordedRotation(custom: CustomMetadata, property: string): LastRotation | undefined {
   const [at, actor] = readEntries(custom, rotatedKey).get(property)?.split('|') ?? [];
   return at === undefined || Number.isNaN(Date.parse(at)) ? undefined : { last: at, ...rotatedBy(actor) };

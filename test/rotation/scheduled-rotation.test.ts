@@ -45,6 +45,7 @@ test('what is due is rotated once, at night, one after the other', async () => {
         rotated.push(
           ...due.map((each) => `${night} ${each.property} of ${preferredReader(each)} for ${by}`).toSorted(),
         );
+        return 'continue';
       },
       role: () => {
         checks += 1;

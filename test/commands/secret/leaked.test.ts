@@ -132,7 +132,7 @@ describe('secret leaked', () => {
     house.vault.fails.set('patch', fault('vault-sealed'));
     const stopped = await house.ask('secret leaked media/jellyfin media/sonarr --confirm');
     expect(stopped.state).toBe('failure');
-    expect(shownText(stopped)).toContain('2 secrets not begun');
+    expect(shownText(stopped)).toContain('2 secrets not started');
     house.vault.fails.delete('patch');
     await house.ask('secret rotate media/sonarr');
     const [again] = stopped.actions ?? [];

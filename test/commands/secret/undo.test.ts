@@ -25,6 +25,17 @@ describe('secret undo', () => {
     expect((await asked).state).toBe('success');
   });
 
+  test('is not blocked by the daily limit or the pause', async () => {
+    const house = openHouse({ settings: { rotationsPerDay: 1, pauseSeconds: 600 } });
+    await house.ask('secret rotate media/jellyfin');
+    expect((await house.ask('secret rotate media/jellyfin')).state).not.toBe('success');
+    const asked = house.ask('secret undo media/jellyfin');
+    const shown = (): string => shownText(house.messages.at(-1)?.at(-1) ?? { state: 'info', title: '' });
+    await expect.poll(shown).toContain('bao kv rollback');
+    house.vault.overwrite('media/jellyfin', { 'api-key': 'the value of v6' });
+    expect((await asked).state).toBe('success');
+  });
+
   test.each([
     [
       'secret undo media/jellyfin --version 12',

@@ -1,0 +1,87 @@
+/** Works out how far the unfinished rotation of a batch got. */
+
+import { z } from 'zod';
+import { commandExample } from '../core/message.ts';
+import { nameOrCount } from '../core/text.ts';
+import { findProblem } from '../delivery/problem-cards.ts';
+import type { DeliveryState } from '../delivery/state.ts';
+import { deliveryFields, formatWorkload } from '../delivery/state.ts';
+import type { BatchState, ItemRotation } from './batch-state.ts';
+import { isRoleItem } from './batch-state.ts';
+import { kindOfBatchState } from './kinds.ts';
+import { KvRotationState } from './kv.ts';
+import { StaticRoleState } from './static-role.ts';
+
+type Current = NonNullable<BatchState['current']>;
+
+const Delivery = z.object(deliveryFields);
+
+/** Whether the running rotation has changed something, or may have. */
+export function hasWritten({ current }: Pick<BatchState, 'current'>): boolean {
+  return current !== undefined && kindOfBatchState(current).operation.isPending?.(current) !== true;
+}
+
+/** Whether a sync, a database update or a rollout of the running rotation failed or timed out. */
+export function hasFailedDelivery({ current }: Pick<BatchState, 'current'>): boolean {
+  if (!hasWritten({ current })) return false;
+  const { readers, databaseUsers, consumers } = Delivery.parse(current);
+  return [...readers, ...databaseUsers, ...consumers].some(
+    ({ state }) => state === 'failed' || state === 'late',
+  );
+}
+
+/** The KV version that the running rotation wrote, if it is known. */
+export function writtenVersion({ current }: Pick<BatchState, 'current'>): number | undefined {
+  const write = KvRotationState.safeParse(current).data?.write;
+  return write?.state === 'written' ? write.version : undefined;
+}
+
+/** For a batch that has ended: the item at which it stopped after a write, with an explanation in `why`. */
+export function findStoppedItem(state: BatchState): ItemRotation | undefined {
+  const { current, rotations, isLeak } = state;
+  const item = rotations.find((each) => each.state === 'waiting');
+  if (item === undefined || current === undefined || !hasWritten(state)) return undefined;
+  const delivery = Delivery.parse(current);
+  const problem = findProblem(delivery, isRoleItem(item) ? 'password' : 'value');
+  const sentences = [
+    describeWrite(current),
+    problem && `${problem.title}. ${problem.why}`.trim(),
+    describeLockOut(current, delivery),
+    problem && `Once the cause is fixed, run ${commandExample(`/secret sync ${item.target}`)}.`,
+    isLeak && !isRoleItem(item) && 'The old versions may still be readable.',
+  ];
+  const why = sentences.filter(Boolean).join(' ');
+  return { ...item, state: 'unproven', why, version: writtenVersion(state) };
+}
+
+/** The items of a batch that has ended. Only those that changed nothing are still `waiting`. */
+export function finalItems(state: BatchState): readonly ItemRotation[] {
+  const stopped = findStoppedItem(state);
+  const index = state.rotations.findIndex((each) => each.state === 'waiting');
+  return stopped === undefined ? state.rotations : state.rotations.with(index, stopped);
+}
+
+function describeWrite(current: Current): string {
+  const kv = KvRotationState.safeParse(current).data;
+  if (kv !== undefined) {
+    const where = `${kv.mount}/${kv.path}`;
+    return kv.write.state === 'written'
+      ? `Wrote v${kv.write.version} of ${where}.`
+      : `A new version of ${where} may have been written.`;
+  }
+  const role = StaticRoleState.safeParse(current).data;
+  if (role === undefined) return 'Started switching to the other database user.';
+  return `Vault ${role.rotation.state === 'done' ? 'set' : 'may have set'} a new password for ${role.user}.`;
+}
+
+/** A database rejects the old password as soon as it has the new one. A dual login keeps both users valid. */
+function describeLockOut(current: Current, { databaseUsers, consumers }: DeliveryState): string | undefined {
+  const changesDatabase = databaseUsers.length > 0 || StaticRoleState.safeParse(current).success;
+  const atRisk = consumers.filter((each) =>
+    each.by === 'nobody' ? each.outdated === true : each.state !== 'ready',
+  );
+  if (!changesDatabase || atRisk.length === 0) return undefined;
+  // The database's own problem already says who can log in.
+  if (databaseUsers.some(({ state }) => state === 'failed' || state === 'late')) return undefined;
+  return `${nameOrCount(atRisk.map(formatWorkload), 'workload')} may be locked out of the database now.`;
+}

@@ -131,8 +131,8 @@ interface DueRotations {
 }
 
 /**
- * Starts the due rotations with that user's current permissions, if they are still a member. Returns a card if the
- * start is refused.
+ * Starts the due rotations with the current permissions of the user who scheduled them (`by`), if that user is still
+ * a workspace member. Returns a card if the start is refused.
  */
 async function rotateDue(
   { loaded, clock, log }: StartOptions,
@@ -174,7 +174,7 @@ function snapshotOptions(
 /** How long a reported conflict must last before it counts. Gitea needs a few seconds to recheck after a push. */
 const conflictMs = 10_000;
 
-/** How soon a webhook is followed up. This polls Kubernetes, not the Git host. */
+/** How often the leader looks for proposals that a webhook has asked it to check. This doesn't contact the Git host. */
 const requestPollMs = 1_000;
 
 function proposalOptions(

@@ -1,4 +1,4 @@
-/** Derives the facts of a command's result from the state of its operation. */
+/** Derives the machine-readable fields of a command's result (its "facts") from the state of its operation. */
 
 import { renew } from '../certificates/renew.ts';
 import type { ResultFacts } from '../core/result.ts';
@@ -20,7 +20,8 @@ export function operationFacts({ kind, state, fault }: OperationSnapshot): Resul
   const operation = operationsWithFacts.find((each) => each.kind === kind);
   const facts = operation?.facts?.(operation.state.parse(state)) ?? {};
   if (fault === undefined) return { operation: kind, ...facts };
-  // These operations change nothing before their write. Any other may have had an effect before it stopped.
+  // An operation that writes paths or roles changes nothing before that write, so if none was written, nothing
+  // changed. Any other operation may have had an effect before it stopped.
   const writes = [...(facts.paths ?? []), ...(facts.roles ?? [])];
   const isUnchanged =
     fault.code !== 'lease-lost' && writes.length > 0 && writes.every(({ write }) => write === 'not-written');

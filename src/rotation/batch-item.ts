@@ -55,7 +55,8 @@ export async function planItem(
   const request = await requestFor(context, item, options);
   const { target } = item;
   const { properties } = request;
-  // A batch only replaces values. A key that would get its first value has been removed since it was selected.
+  // Planning calls this only for keys that don't exist in Vault. A batch selects existing keys, so such a key must
+  // have been removed since. Refuse it, because a batch only replaces values and never creates them.
   const assertApproved = async (): Promise<void> => {
     throw new ChatelaineError({
       code: 'no-such-property',

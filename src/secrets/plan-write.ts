@@ -25,7 +25,7 @@ import { readVerifiedVersion } from './version-metadata.ts';
 import type { VersionState } from './version-state.ts';
 
 export interface VersionContext extends PlanContext {
-  /** Throws if the first values of these keys are still waiting for someone else's approval. */
+  /** Throws if these keys don't exist in Vault yet, and creating them is still waiting for someone else's approval. */
   assertApproved(path: VaultPath, names: readonly PropertyName[], call: Call): Promise<void>;
 }
 
@@ -99,7 +99,8 @@ export async function planVersion(context: VersionContext, request: VersionReque
     assertAcceptable(plan) {
       if (!properties.some((name) => isSetInDatabase(name, databases))) return;
       assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
-      // Only a rotation is refused for failing workloads: a first or entered value may be the fix.
+      // An ExternalSecret or database operator that is already failing blocks only the rotation of existing keys. A
+      // new key or a value that a person entered may be what fixes the failure.
       if (words.verb === 'rotate' && created.length === 0)
         assertNothingFailing(target, affected, databases.trusted.users);
     },

@@ -97,7 +97,8 @@ function rotationEntries(metadata: SecretMetadata, withPolicy: Iterable<string>)
 export function readRotationPolicies(metadata: SecretMetadata): readonly RotationPolicy[] {
   return [...readEntries(metadata.custom, policyKey)].flatMap(([name, text]): readonly RotationPolicy[] => {
     const [every = '', ...rest] = text.split('|');
-    // An unknown field may restrict automatic rotation, so it stays in `by` and invalidates it.
+    // An entry is `interval|actor`. Any further field is unknown to this release and may restrict automatic rotation.
+    // Leaving it in `by` makes the actor ID invalid below, which turns automatic rotation off.
     const by = rest.join('|');
     const days = parseDays(every);
     const last = name === wholeSecret ? lastRotationOfSecret(metadata) : lastRotationOf(metadata, name);
@@ -125,10 +126,12 @@ function lastRotationOfSecret({
 }
 
 /**
- * Returns a key's recorded rotation, if its author is known. Otherwise, estimates the date. The estimate is the
- * newest version that the bot didn't write, since that version may have changed the key. It is never earlier than the
- * date recorded with the policy or, without that date, the oldest version in Vault. A reminder may therefore come
- * early, or late if others wrote versions.
+ * Returns when a key was last rotated. A recorded rotation with a known author is used as it is.
+ *
+ * Otherwise the date is estimated as the later of two dates. One is the date recorded with the policy or, failing
+ * that, the date of the oldest version in Vault. The other is the date of the newest version that the bot didn't
+ * write, since that version may have changed the key. A reminder may therefore come early, or late if others wrote
+ * versions.
  */
 function lastRotationOf({ versions, custom }: SecretMetadata, property: string): LastRotation | undefined {
   const recorded = recordedRotation(custom, property);

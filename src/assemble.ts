@@ -6,7 +6,7 @@ import { commands } from '../commands/index.ts';
 import { access } from './access/access.ts';
 import { renew } from './certificates/renew.ts';
 import type { VaultAdapter } from './clients/vault/connect.ts';
-import { maxSnapshotAge, shareHolderIds } from './config/load.ts';
+import { maxSnapshotAge, mentionedUsers, shareHolderIds } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import { createProposalServices, openGit, openKubernetes, openVault } from './connect.ts';
 import type { Clock } from './core/clock.ts';
@@ -35,7 +35,8 @@ import type { ProposalServices } from './proposals/services.ts';
 import { Confirmations } from './recovery/confirmations.ts';
 import type { Recovery } from './recovery/readiness.ts';
 import { takeSnapshot } from './recovery/snapshot.ts';
-import { rotateBatch } from './rotation/batch.ts';
+import type { Schedule } from './rotation/batch.ts';
+import { batchOperation } from './rotation/batch.ts';
 import { rotationOperations } from './rotation/kinds.ts';
 import { PendingValues } from './secrets/pending-values.ts';
 import { handleSetValues, setOperation } from './secrets/set.ts';
@@ -124,7 +125,7 @@ export async function assemble(
   };
   const holder = `${hostname()}-${randomUUID().slice(0, 8)}`;
   const pendingValues = new PendingValues();
-  const kinds = operationKinds({ pendingValues, random: randomBytes, gitops });
+  const kinds = operationKinds({ pendingValues, random: randomBytes, gitops, schedule: scheduleOf(options) });
   const metrics = configuration.web?.metrics && createMetrics({ commands, kinds });
   const operations = createOperations({
     ...shared,
@@ -196,12 +197,12 @@ export async function assemble(
 
 /** Lists every kind of operation, so that any bot pod can resume any of them. */
 export function operationKinds(
-  options: ApplyOptions & { readonly pendingValues: PendingValues },
+  options: ApplyOptions & { readonly pendingValues: PendingValues; readonly schedule?: Schedule | undefined },
 ): readonly Operation[] {
   const { pendingValues, gitops } = options;
   return [
     ...rotationOperations,
-    rotateBatch,
+    batchOperation(options.schedule),
     renew,
     sync,
     setOperation(pendingValues),
@@ -211,6 +212,15 @@ export function operationKinds(
     proposeOperation(gitops),
     applyOperation(options),
   ];
+}
+
+function scheduleOf({ loaded: { configuration } }: StartOptions): Schedule | undefined {
+  const { alerts } = configuration;
+  if (alerts === undefined) return undefined;
+  return {
+    hours: { ...alerts.autoRotation, zone: alerts.reminders.zone },
+    mention: mentionedUsers(configuration).map((id) => ({ id, name: id, surface: 'slack' })),
+  };
 }
 
 interface RecordParts {

@@ -58,8 +58,6 @@ export function batchOperation(schedule?: Schedule): Operation<typeof BatchState
   });
 }
 
-export const rotateBatch = batchOperation();
-
 async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | undefined): Promise<void> {
   for (;;) {
     const { rotations } = context.state;

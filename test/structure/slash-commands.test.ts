@@ -1,9 +1,14 @@
+/** Checks that slash commands in messages use the names configured in `slack.commands`. */
+
 import { expect, test } from 'vitest';
 import { renameCommands } from '../../src/core/command-names.ts';
 import { readSources, type Source, sourceOf } from './read-source.ts';
 import { textsIn } from './shown-commands.ts';
 
-/** These folders write only to a terminal or into the documentation, where commands keep their default names. */
+/**
+ * The excluded directories write only to a terminal or into the documentation, where commands keep their default
+ * names.
+ */
 const sources = readSources('src', 'commands').filter(
   ({ path }) => !/^src\/(?:config|init|terminal)\//.test(path),
 );
@@ -20,7 +25,7 @@ function notRenamed(source: Source): readonly string[] {
   );
 }
 
-/** Commands whose author has not chosen between `suggest` and `commandExample`. */
+/** Commands written between backticks by hand, instead of with `suggest` or `commandExample`. */
 function betweenBackticks(source: Source): readonly string[] {
   if (source.path === 'src/core/message.ts') return [];
   return textsOf(source).filter((text) => /`\/(?:secret|vault|x)\b/.test(text));

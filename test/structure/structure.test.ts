@@ -1,3 +1,5 @@
+/** Checks the source against the architecture rules in rules.ts. */
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { commandCases } from '../real/command-cases.ts';

@@ -1,3 +1,5 @@
+/** An in-memory fake of the cluster ports. */
+
 import { once } from 'node:events';
 import type { Call } from '../../src/core/call.ts';
 import type { ObjectName } from '../../src/core/names.ts';
@@ -35,13 +37,15 @@ import type {
   Workloads,
 } from '../../src/ports/workloads.ts';
 
-/** `media/jellyfin` as an object's name. */
+/** Parses `media/jellyfin` into a namespace and a name. */
 export function objectName(text: string): ObjectName {
   const [namespace, name] = text.split('/');
   return { namespace: Namespace.parse(namespace), name: ResourceName.parse(name) };
 }
 
-/** What an ExternalSecret reads: `media/jellyfin#api-key`, a whole secret `media/jellyfin`, or by search `find:media`. */
+/**
+ * Parses a read of one key (`media/jellyfin#api-key`), a whole secret (`media/jellyfin`) or a search (`find:media`).
+ */
 export function reads(text: string): SecretRead {
   const find = text.startsWith('find:');
   const [path = '', property] = text.replace('find:', '').split('#');
@@ -55,7 +59,7 @@ export function reads(text: string): SecretRead {
   };
 }
 
-/** An ExternalSecret that is Ready, with what a test wants otherwise. */
+/** A Ready ExternalSecret. `more` overrides its fields. */
 export function externalSecret(
   name: string,
   what: readonly string[],
@@ -76,7 +80,7 @@ export function externalSecret(
   };
 }
 
-/** A Deployment that has its Secret in its environment, with what a test wants otherwise. */
+/** A Deployment that reads its Secret into environment variables. `more` overrides its fields. */
 export function workload(name: string, more: Partial<Workload> = {}): Workload {
   return {
     ...objectName(name),
@@ -89,7 +93,7 @@ export function workload(name: string, more: Partial<Workload> = {}): Workload {
   };
 }
 
-/** An object of Flux that fills values of a Secret into what it applies, as the bot sees it. */
+/** A Flux object that substitutes a Secret's values into the manifests it applies, represented as a workload. */
 export function fluxUser(
   kind: ReconciledKind,
   name: string,
@@ -99,7 +103,7 @@ export function fluxUser(
   return workload(name, { kind, uses, restartedBy, replicas: 0, ready: 0 });
 }
 
-/** ExternalSecrets and workloads in memory. A workload uses the Secret that is named as it is, or those in `uses`. */
+/** Holds ExternalSecrets and workloads. A workload uses the Secret with its own name, unless `run` is given another. */
 export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   readonly external = new Map<string, SyncedSecret>();
   readonly workloads: { readonly workload: Workload; readonly secret: string }[] = [];
@@ -107,7 +111,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   readonly restarted: string[] = [];
   /** The generated values that syncs were allowed to replace. */
   readonly regenerated: string[] = [];
-  /** By the workload, as its pod template has it. */
+  /** The restart annotation in each workload's pod template. */
   readonly restartMarks = new Map<string, string>();
   readonly looked: string[] = [];
   failed: SyncFailure[] = [];
@@ -118,15 +122,15 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
   /** Workloads whose new pods never get ready. */
   readonly hanging = new Set<string>();
   problems: string[] = [];
-  /** Of workloads, by name: Reloader makes another when a Secret changes. */
+  /** Each workload's generation, by name. Reloader increments it when a Secret changes. */
   readonly generations = new Map<string, number>();
   isReloaderAway = false;
   existing: string[] | undefined = ['media', 'home', 'network', 'security', 'flux-system'];
-  /** ExternalSecrets that read other stores than the bot's. */
+  /** ExternalSecrets that read stores other than the bot's. */
   readonly otherOwners: SecretOwner[] = [];
   readonly otherReaders: ObjectName[] = [];
   pointing: Store[] = [];
-  /** ExternalSecrets that aren't as Flux applied them, as `media/jellyfin`. */
+  /** Names of ExternalSecrets (`media/jellyfin`) that were changed after Flux applied them. */
   readonly changedByHand = new Set<string>();
 
   add(...secrets: readonly SyncedSecret[]): void {
@@ -248,7 +252,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return { workload: name, uid: 'u', generation: this.#generationOf(name) + 1 };
   }
 
-  /** Begins a rollout, whoever wants it. */
+  /** Starts a rollout, as the bot, Reloader or a person would. */
   rollOut(name: ObjectName): void {
     this.generations.set(formatObjectName(name), this.#generationOf(name) + 1);
   }
@@ -264,9 +268,9 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return { state: 'late', ready: 0, wanted: 1, message: 'no new pod is ready' };
   }
 
-  /** In databases whose operators set passwords. */
+  /** Users of databases whose operators set passwords. */
   readonly databases: DatabaseUser[] = [];
-  /** What declares users. */
+  /** The database objects that declare users. */
   readonly declaring: Database[] = [];
   password: PasswordOutcome = { state: 'set' };
 
@@ -279,7 +283,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return this.databases.filter(({ reader }) => names.includes(formatObjectName(reader)));
   }
 
-  /** What servers took as their password when they were new. */
+  /** Keys that database servers read as their password only when they were first created. */
   readonly takenOnce: PropertyName[] = [];
 
   async passwordsSetAtStart() {

@@ -1,3 +1,5 @@
+/** Runs the real commands against an in-memory homelab, called a house. */
+
 import { randomBytes } from 'node:crypto';
 import { commands } from '../../commands/index.ts';
 import { operationKinds } from '../../src/assemble.ts';
@@ -38,14 +40,14 @@ import { FakeVault } from './fake-vault.ts';
 import { hastyClock } from './hasty-clock.ts';
 import { recordsIn } from './records.ts';
 
-/** Values that were there before; a test looks for them where they must never be. */
+/** The value of every seeded secret. Tests search output for it to detect leaks. */
 export const canary = 'CANARY-6f1c0d';
 
-/** May do everything. */
+/** Has every permission. */
 export const admin: Actor = { id: 'U0ADMIN', name: 'robin', surface: 'slack' };
-/** May read and rotate in the namespace `media`, and paths below `media/`. */
+/** Can read and rotate in the namespace `media`, for paths under `media/`. */
 export const mediaPerson: Actor = { id: 'U0MEDIA', name: 'kim', surface: 'slack' };
-/** May read and sync in the namespace `media`. */
+/** Can read and sync in the namespace `media`. */
 export const syncPerson: Actor = { id: 'U0SYNC', name: 'noor', surface: 'slack' };
 /** Has no grant. */
 export const stranger: Actor = { id: 'U0NOBODY', name: 'sam', surface: 'slack' };
@@ -75,7 +77,7 @@ const grants = [
   grant(2, syncPerson.id, ['read', 'sync'], ['media'], ['media/**']),
 ];
 
-/** So many seconds go by in each: nobody wants to see the pauses between two tries. */
+/** How many times as fast as real time the clock runs, to shorten the pauses between retries. */
 const haste = 20;
 
 const clock = hastyClock(haste);
@@ -87,10 +89,10 @@ export interface LogLine extends LogFields {
   readonly message: string;
 }
 
-/** A port, as one replica reaches it. */
+/** Wraps a port for one bot instance, so that a test can intercept its calls. */
 export type Through = <T extends object>(port: string, target: T) => T;
 
-/** A homelab in memory with the real dispatcher, commands and operations over it. */
+/** An in-memory homelab with the real dispatcher, commands and operations. */
 export interface House {
   readonly vault: FakeVault;
   readonly cluster: FakeCluster;
@@ -101,15 +103,15 @@ export interface House {
   readonly certificates: FakeCertificates;
   readonly dispatcher: Dispatcher;
   readonly log: readonly LogLine[];
-  /** What the one-time page works with. */
+  /** The request store of the one-time page. */
   readonly store: RequestStore;
   readonly take: ValueHandler;
-  /** Cards that operations showed, by message, each as it was changed. */
+  /** For each message that an operation posted, every version of its card. */
   readonly messages: Card[][];
-  /** What was added to threads, by its name. */
+  /** Thread replies, by name. */
   readonly replies: Map<string, Card>;
   read(line: string, actor?: Actor): ParseResult;
-  /** Reads and runs a line; what can't be read answers with its card. */
+  /** Parses and runs a command line. Returns the error card if the line can't be parsed. */
   ask(line: string, actor?: Actor): Promise<Card>;
   run(parsed: ParseResult & { readonly kind: 'ready' }, actor?: Actor, deliveryId?: string): Promise<Answer>;
 }
@@ -124,14 +126,17 @@ export function openHouse(
     readonly grants?: readonly Grant[];
     readonly gitHost?: GitHost;
     readonly gitops?: (records: RecordStore) => ProposalServices;
-    /** Another replica of this house: the servers and messages are the same, and work that was left is gone on with. */
+    /**
+     * Makes this a second bot instance of the given house. It shares the servers and messages, and resumes unfinished
+     * work.
+     */
     readonly over?: House;
-    /** What the operations reach the servers by. */
+    /** Wraps the ports that operations use. */
     readonly through?: Through;
-    /** What proposed values are made of. */
+    /** The random source for generated values. */
     readonly random?: Random;
     readonly snapshots?: Snapshots;
-    /** A replica that is silent for this long, by the machine's clock, is taken for gone. */
+    /** A bot instance counts as dead after this many seconds of real time without renewing its Lease. */
     readonly leaseSeconds?: number;
   } = {},
 ): House {
@@ -273,7 +278,7 @@ export function openHouse(
   return house;
 }
 
-/** A card as a terminal without colours shows it; what differs from run to run is made the same. */
+/** Renders a card as uncoloured terminal text, with placeholders for the parts that differ between runs. */
 export function shownText(card: Card): string {
   return renderCard(card, { colours: false, width: 100 })
     .replace(/ *\d+(?:\.\d+)? (?:ms|s)(?=   asked by|\.?$)/gm, ' TOOK')

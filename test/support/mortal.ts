@@ -1,11 +1,13 @@
+/** Injects a crash or a lost response at a chosen port call. */
+
 import type { RunOptions } from '../../src/engine/run.ts';
 import type { GitHost } from '../../src/ports/git-host.ts';
 import type { Leases } from '../../src/ports/leases.ts';
 
-/** What a dead replica's calls do: nothing, for ever. */
+/** Calls from a dead bot instance never settle. */
 const never = new Promise<never>(() => undefined);
 
-/** The ports that a replica has. */
+/** The ports of one bot instance. */
 type Ports = Pick<
   RunOptions,
   'vault' | 'cluster' | 'secretSync' | 'workloads' | 'databases' | 'deployer' | 'certificates' | 'surface'
@@ -14,7 +16,7 @@ type Ports = Pick<
   readonly forge: GitHost;
 };
 
-/** The methods of a port that promise nothing: they are answered from memory at once. */
+/** The synchronous methods of a port, which return data from memory. */
 type AtOnce<Port> = {
   [Key in keyof Port]-?: Port[Key] extends (...given: never[]) => infer Answer
     ? Answer extends Promise<unknown>
@@ -23,7 +25,7 @@ type AtOnce<Port> = {
     : never;
 }[keyof Port];
 
-/** All of them: nothing can come between. */
+/** Every synchronous method. These are not intercepted, because nothing can interrupt them. */
 const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports], true> = {
   health: true,
   externalSecrets: true,
@@ -39,7 +41,7 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   session: true,
 };
 
-/** A port whose calls go through `call`, which does their work when it likes, or not at all. */
+/** Routes a port's asynchronous calls through `call`, which decides when and whether to run them. */
 export function intercept<Port extends object>(
   port: Port,
   call: (method: string, given: readonly unknown[], work: () => unknown) => unknown,
@@ -57,28 +59,28 @@ export function intercept<Port extends object>(
 }
 
 export interface CallPoint {
-  /** `forge openProposal`; a Lease's with its name's first word: `leases replace op`. */
+  /** Such as `forge openProposal`. Lease calls add the first word of the Lease's name: `leases replace op`. */
   readonly name: string;
-  /** Which of this name, from 1. */
+  /** Which call with this name is meant, counting from 1. */
   readonly time: number;
 }
 
-/** What becomes of a call at one of its points: `die` ends the replica, `lose` does the work and loses the answer. */
+/** The fault to inject. In both cases the call takes effect; then the bot instance dies, or the response is lost. */
 export type Blow = 'die after' | 'lose answer';
 
-/** One replica's connection to all ports. Counts its calls by name; at one of them something happens to it. */
+/** One bot instance's connection to all ports. It counts calls by name, and injects the fault at the chosen call. */
 export class Mortal {
   readonly calls: CallPoint[] = [];
   readonly #times = new Map<string, number>();
   readonly #at: CallPoint | undefined;
   readonly #blow: Blow | undefined;
   readonly #lost: (port: string) => unknown;
-  /** Called after a call was done, whatever becomes of its answer. */
+  /** Called after a call has taken effect, even if its response is then lost. */
   onDone: (point: CallPoint) => void = () => undefined;
-  /** Called in the moment of its death. */
+  /** Called when the bot instance dies. */
   onDeath: () => void = () => undefined;
   isDead = false;
-  /** Whether what was to happen happened. */
+  /** Whether the chosen call was reached. */
   wasStruck = false;
 
   constructor(at?: CallPoint, blow?: Blow, lost: (port: string) => unknown = () => undefined) {
@@ -87,7 +89,7 @@ export class Mortal {
     this.#lost = lost;
   }
 
-  /** The port, as this replica reaches it. */
+  /** Wraps a port for this bot instance. */
   through = <T extends object>(port: string, target: T): T =>
     intercept(target, (method, given, work) => this.#call(nameOf(port, method, given), work));
 

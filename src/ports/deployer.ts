@@ -16,9 +16,14 @@ export interface Deployer {
    */
   deployments(call: Call): Promise<Deployments>;
   /**
-   * Proof that people have reviewed these objects: the namespaces of the sources through which the deployer applies
-   * every one of them from the configured repository. Empty if it doesn't, or if no object is given. Answered from a
-   * cache, which tracks the kinds that `SecretSync.definingObjects` returns. Throws cache-not-ready.
+   * Tells whether these objects come from the configured repository, where people review changes. Returns the
+   * namespaces of the sources (such as Flux GitRepository objects) through which the deployer applies every one of
+   * them. The list is empty if any object is not applied from that repository, or if no object is given.
+   *
+   * The permission check needs the namespaces: it ignores a source in the grant's own namespaces, which the grant's
+   * users may be able to change.
+   *
+   * Answered from a cache, which tracks the kinds that `SecretSync.definingObjects` returns. Throws cache-not-ready.
    */
   reviewedSources(objects: readonly NamespacedObject[]): readonly Namespace[];
   /**

@@ -4,9 +4,10 @@ import { describe, expect, test } from 'vitest';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
 import { RoleName, VaultMount } from '../../src/core/names.ts';
+import { MetadataInventory } from '../../src/rotation/inventory.ts';
 import { runScheduledRotations, startDueRotations } from '../../src/rotation/scheduled-rotation.ts';
 import { externalSecret, workload } from '../support/fake-cluster.ts';
-import { admin, canary, openHouse, shownText } from '../support/house.ts';
+import { admin, canary, mediaPerson, openHouse, shownText } from '../support/house.ts';
 import { wordsOf } from '../support/read-card.ts';
 import { recordsIn } from '../support/records.ts';
 import { until } from '../support/until.ts';
@@ -86,7 +87,7 @@ describe('scheduled rotation', () => {
   }
 
   test('stops at a broken app, says what it rotated, and alerts', async () => {
-    const house = withApps();
+    const house = withApps({ schedule: { hours: allDay, mention: [mediaPerson] } });
     house.cluster.rollout = late;
     expect(await run(house)).toBe('stopped');
     expect(versionCounts(house)).toEqual([2, 1, 1]);
@@ -94,19 +95,36 @@ describe('scheduled rotation', () => {
       title: 'Rotated 1 of 3 values in what is due, but couldn’t verify 1',
       actions: [],
     });
-    expect(repliesOf(house)).toContain(`@${admin.name} Wrote v2 of kv/apps/a`);
+    expect(repliesOf(house)).toContain(`@${admin.name} @${mediaPerson.name} Wrote v2 of kv/apps/a`);
+  });
+
+  test('finishes the running rotation when the window closes, and starts no other', async () => {
+    const schedule = { hours: allDay, mention: [mediaPerson] };
+    const house = withApps({ schedule });
+    const hour = new Date().getUTCHours();
+    after(house.vault, 'patch', () => {
+      schedule.hours = { from: (hour + 6) % 24, to: (hour + 7) % 24, zone: 'UTC' };
+    });
+    expect(await run(house)).toBe('continue');
+    expect(house.cluster.restarted).toEqual(['apps/a']);
+    expect(versionCounts(house)).toEqual([2, 1, 1]);
+    expect(shownText(house.messages.at(-1)!.at(-1)!)).toContain('window has closed: 2 secrets not started');
+    expect(repliesOf(house)).toBe('');
   });
 
   test('starts no batch for another user after one has stopped', async () => {
     const house = withApps();
+    const records = recordsIn(house.leases);
+    const inventory = new MetadataInventory({ vault: house.vault, clock: systemClock, records });
+    inventory.overdue = async () => ({ overdue: due, checked: 3, unreadable: 0 });
     const stop = new AbortController();
     const started = [];
     let checks = 0;
     const loop = runScheduledRotations({
-      inventory: { overdue: async () => ({ overdue: due, checked: 3, unreadable: 0 }) },
+      inventory,
       cluster: house.cluster,
       secretSync: house.cluster,
-      records: recordsIn(house.leases),
+      records,
       hours: allDay,
       rotate: async (_due, by) => (started.push(by) === 1 ? 'continue' : 'stopped'),
       role: () => {

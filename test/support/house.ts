@@ -26,6 +26,7 @@ import { bootstrapValueHandler } from '../../src/proposals/bootstrap-values.ts';
 import { approvedValues, createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { ProposalServices } from '../../src/proposals/services.ts';
 import { Confirmations } from '../../src/recovery/confirmations.ts';
+import type { Schedule } from '../../src/rotation/batch.ts';
 import { PendingValues } from '../../src/secrets/pending-values.ts';
 import { handleSetValues } from '../../src/secrets/set.ts';
 import type { ValueHandler } from '../../src/secrets/value-request.ts';
@@ -136,6 +137,7 @@ export function openHouse(
     /** The random source for generated values. */
     readonly random?: Random;
     readonly snapshots?: Snapshots;
+    readonly schedule?: Schedule;
     /** A bot instance counts as dead after this many seconds of real time without renewing its Lease. */
     readonly leaseSeconds?: number;
   } = {},
@@ -173,7 +175,12 @@ export function openHouse(
     surface: through('surface', keepingSurface({ messages, replies })),
     clock,
     log,
-    kinds: operationKinds({ pendingValues: hand, random: options.random ?? randomBytes, gitops }),
+    kinds: operationKinds({
+      pendingValues: hand,
+      random: options.random ?? randomBytes,
+      gitops,
+      schedule: options.schedule,
+    }),
     holder: over === undefined ? 'test' : 'other',
     leaseSeconds: (options.leaseSeconds ?? 15) * haste,
     takesOver: over !== undefined,

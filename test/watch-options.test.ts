@@ -37,7 +37,7 @@ async function runNight(checkMember) {
   };
   const surface = keepingSurface(house);
   const watch = startConfiguredWatch(
-    { loaded: { configuration }, clock, log: silentLog },
+    { loaded: { configuration }, clock, log: silentLog } as never,
     {
       operations: house.operations,
       records: recordsIn(house.leases, { clock }),

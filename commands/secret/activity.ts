@@ -30,7 +30,7 @@ export const activity = defineCommand({
   }),
   positional: [],
   async handler(context, { since, by }) {
-    const { secrets, rotations, gitops, freezes, permissions, actor, clock, call } = context;
+    const { secrets, rotations, gitops, freezes, clock, call } = context;
     const hasKey = context.noSigningKey === undefined;
     const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
     const from = clock.now() - durationOf(since);
@@ -46,7 +46,7 @@ export const activity = defineCommand({
       proposals: proposals.readable.map(({ record }) => record),
       frozen,
     };
-    const shown = listActivity(evidence, permissions, actor)
+    const shown = listActivity(evidence, context)
       .filter(({ at }) => Date.parse(at) >= from)
       .filter((each) => person === undefined || each.by === person);
     const rejected = proposals.rejected.length + (frozen.unreadable === true ? 1 : 0);

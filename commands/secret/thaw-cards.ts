@@ -9,6 +9,7 @@ import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts'
 import type { Freeze, FreezeStatus, Thawed } from '../../src/freeze/state.ts';
 import { freezeLine } from '../../src/freeze/status-lines.ts';
 import { unsignedFreezeLines } from '../../src/freeze/unsigned-freezes.ts';
+import { visibleFreezes } from '../../src/freeze/visible-freezes.ts';
 import {
   describeWrites,
   describeWritesFirst,
@@ -52,11 +53,13 @@ export function unreadableCard(rejected: RejectedRecord): Card {
   };
 }
 
-export function noFreezeCard({ clock }: CommandContext, scope: FreezeScope, others: readonly Freeze[]): Card {
+export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: readonly Freeze[]): Card {
+  const { visible: others, hiddenLines } = visibleFreezes(all, context);
+  const lines = [...others.map((each) => freezeLine(each, context.clock.now())), ...hiddenLines];
   return {
     state: 'failure',
     title: `Nothing was thawed: there is no freeze of ${nameOf(scope)}`,
-    lines: others.length === 0 ? ['Nothing is frozen.'] : others.map((each) => freezeLine(each, clock.now())),
+    lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
     actions: others.map((each) => ({
       label: `Thaw ${nameOf(each.scope)}`,
       command: thawCommand(each.scope),
@@ -64,8 +67,9 @@ export function noFreezeCard({ clock }: CommandContext, scope: FreezeScope, othe
   };
 }
 
-export function thawedCard({ clock }: CommandContext, { freeze, at }: Thawed, frozen: FreezeStatus): Card {
-  const others = frozen.unreadable === true ? [] : frozen.freezes;
+export function thawedCard(context: CommandContext, { freeze, at }: Thawed, frozen: FreezeStatus): Card {
+  const all = frozen.unreadable === true ? [] : frozen.freezes;
+  const { visible: others, hiddenLines } = visibleFreezes(all, context);
   const lasted = describeDuration(Date.parse(at) - Date.parse(freeze.since));
   const overlapping = others.find(({ scope }) => overlaps(scope, freeze.scope));
   return {
@@ -75,7 +79,8 @@ export function thawedCard({ clock }: CommandContext, { freeze, at }: Thawed, fr
         ? `${describeWritesFirst(freeze.scope)} are allowed again`
         : `The freeze of ${nameOf(freeze.scope)} has ended, but ${describeWrites(overlapping.scope)} are still frozen`,
     lines: [
-      ...others.map((each) => freezeLine(each, clock.now())),
+      ...others.map((each) => freezeLine(each, context.clock.now())),
+      ...hiddenLines,
       'If the freeze stopped a command of yours, run that again.',
     ],
     ...(overlapping === undefined

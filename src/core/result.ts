@@ -206,7 +206,7 @@ export const CommandResult = z.strictObject({
     lastRotatedAt: text('When it was last rotated'),
     dueAt: text('When it was due'),
   }).optional(),
-  freezes: listOf('Active freezes. Absent if they could not be checked', {
+  freezes: listOf('Active freezes that you can see. Absent if they could not be checked', {
     scope: text('What is frozen'),
     since: text('When the freeze started'),
     actor: text('Slack user ID, `terminal` or `agent`'),

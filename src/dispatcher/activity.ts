@@ -2,11 +2,11 @@
 
 import type { Text } from '../core/card.ts';
 import { mentionActor } from '../core/card.ts';
-import type { Actor } from '../core/names.ts';
 import { count } from '../core/text.ts';
 import type { FreezeStatus } from '../freeze/state.ts';
+import type { FreezeViewer } from '../freeze/visible-freezes.ts';
+import { maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';
-import type { Permissions } from '../permissions/permissions.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import { proposalSubject } from '../proposals/proposal.ts';
 import type { DatedVersion } from '../rotation/inventory.ts';
@@ -43,9 +43,10 @@ export interface ActivitySources {
  */
 export function listActivity(
   { versions, proposals, frozen }: ActivitySources,
-  permissions: Permissions,
-  actor: Actor,
+  viewer: FreezeViewer,
 ): readonly ActivityEntry[] {
+  const { permissions, actor } = viewer;
+  const maySee = maySeeFreeze(viewer);
   const { freezes, thawed } = frozen.unreadable === true ? { freezes: [], thawed: [] } : frozen;
   const all: readonly ActivityEntry[] = [
     ...versions.map((each) => ({
@@ -60,16 +61,18 @@ export function listActivity(
         by: record.actor.id,
         what: `proposed ${proposalSubject(record.progress)}`,
       })),
-    ...[...freezes, ...thawed.map(({ freeze }) => freeze)].map((freeze) => ({
+    ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
       by: freeze.by.id,
       what: `froze ${describeWrites(freeze.scope)}: “${freeze.reason}”`,
     })),
-    ...thawed.map(({ at, by, freeze }) => ({
-      at,
-      by: by.id,
-      what: `thawed ${describeWrites(freeze.scope)}`,
-    })),
+    ...thawed
+      .filter(({ freeze }) => maySee(freeze))
+      .map(({ at, by, freeze }) => ({
+        at,
+        by: by.id,
+        what: `thawed ${describeWrites(freeze.scope)}`,
+      })),
   ];
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }

@@ -12,6 +12,8 @@ import { count, plural } from '../core/text.ts';
 import type { Ports } from '../engine/operation.ts';
 import type { RecordListing, RecordStore } from '../engine/records.ts';
 import type { Freezes } from '../freeze/store.ts';
+import type { FreezeViewer } from '../freeze/visible-freezes.ts';
+import { maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { describeImpact, describeOutage, describeProblem } from '../incidents/seal-wording.ts';
 import { describeWritesFirst } from '../permissions/freeze-scope.ts';
 import type { Permission, Permissions } from '../permissions/permissions.ts';
@@ -74,7 +76,7 @@ export class HomePages implements Homes {
         this.#vaultCards(),
         this.#waitingCards(actor, call),
         this.#failingCards(actor),
-        this.#frozenCards(),
+        this.#frozenCards(actor),
       ].map((part) => part.catch(unavailableCards)),
     );
     // Bad news comes first. If Vault is healthy, its card comes after the other status cards.
@@ -236,7 +238,7 @@ export class HomePages implements Homes {
 
   /** Shows the most recent changes by any user. */
   async #latestCards(actor: Actor, call: Call): Promise<readonly Card[]> {
-    const { permissions, rotations, secretsFor, freezes } = this.#options;
+    const { rotations, secretsFor, freezes } = this.#options;
     const visible = secretsFor(actor).all();
     const isReadable =
       visible.length <= maxSecretsToRead && describeOutage(await this.#replicas()) === undefined;
@@ -252,7 +254,7 @@ export class HomePages implements Homes {
       proposals: proposals.readable.map(({ record }) => record),
       frozen,
     };
-    const all = listActivity(evidence, permissions, actor);
+    const all = listActivity(evidence, this.#viewer(actor));
     const isComplete = isReadable && written.unreadable === 0;
     if (all.length === 0 && isComplete) return [];
     return [
@@ -268,7 +270,12 @@ export class HomePages implements Homes {
     ];
   }
 
-  async #frozenCards(): Promise<readonly Card[]> {
+  #viewer(actor: Actor): FreezeViewer {
+    const { permissions, secretsFor } = this.#options;
+    return { actor, permissions, secrets: secretsFor(actor) };
+  }
+
+  async #frozenCards(actor: Actor): Promise<readonly Card[]> {
     const frozen = await this.#options.freezes.readRecent();
     if (frozen.unreadable === true)
       return [
@@ -279,7 +286,7 @@ export class HomePages implements Homes {
         },
       ];
     // Show the start time instead of a duration, which would change the page constantly.
-    return frozen.freezes.map(({ scope, since, by, reason }) => ({
+    return frozen.freezes.filter(maySeeFreeze(this.#viewer(actor))).map(({ scope, since, by, reason }) => ({
       state: 'warning',
       title: `${describeWritesFirst(scope)} are frozen`,
       lines: [['Since ', { time: since }, ' by ', { person: by }, `: “${reason}”`]],

@@ -6,6 +6,8 @@
 import type { Text } from '../core/card.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { freezeLines } from '../freeze/status-lines.ts';
+import type { FreezeViewer } from '../freeze/visible-freezes.ts';
+import { maySeeFreeze } from '../freeze/visible-freezes.ts';
 import type { CommandContext } from './command.ts';
 
 const recordNames = {
@@ -29,14 +31,14 @@ export interface FreezeReport {
   readonly freezes: ResultFacts['freezes'];
 }
 
-export async function reportFreezes({
-  freezes,
-  clock,
-  noSigningKey,
-}: Pick<CommandContext, 'freezes' | 'clock' | 'noSigningKey'>): Promise<FreezeReport> {
+export async function reportFreezes(
+  context: FreezeViewer & Pick<CommandContext, 'freezes' | 'clock' | 'noSigningKey'>,
+): Promise<FreezeReport> {
+  const { freezes, clock, noSigningKey } = context;
   if (noSigningKey !== undefined) return { lines: uncheckedLines(['freezes']), freezes: undefined };
-  const lines = await freezeLines(freezes, clock.now());
+  const lines = await freezeLines(freezes, context, clock.now());
   const { known } = freezes;
   if (known === undefined || known.unreadable === true) return { lines, freezes: undefined };
-  return { lines, freezes: known.freezes.map(({ scope, since, by }) => ({ scope, since, actor: by.id })) };
+  const visible = known.freezes.filter(maySeeFreeze(context));
+  return { lines, freezes: visible.map(({ scope, since, by }) => ({ scope, since, actor: by.id })) };
 }

@@ -8,16 +8,23 @@ import { describeWrites } from '../permissions/freeze-scope.ts';
 import { describeUnreadable, unreadableRemedy } from './frozen-error.ts';
 import { Freeze } from './state.ts';
 import { Freezes } from './store.ts';
+import type { FreezeViewer } from './visible-freezes.ts';
+import { visibleFreezes } from './visible-freezes.ts';
 
-/** One line for each freeze, for status cards. If the freezes can't be read, a line says so. */
-export async function freezeLines(freezes: Freezes, now: number): Promise<readonly Text[]> {
+/** One line for each freeze that the viewer may see. If the freezes can't be read, a line says so. */
+export async function freezeLines(
+  freezes: Freezes,
+  viewer: FreezeViewer,
+  now: number,
+): Promise<readonly Text[]> {
   try {
     const frozen = await freezes.read();
     if (frozen.unreadable === true)
       return [
         formatWords(`Frozen: ${describeUnreadable(frozen.rejected)}. ${unreadableRemedy(frozen.rejected)}`),
       ];
-    return frozen.freezes.map((freeze) => freezeLine(freeze, now));
+    const { visible, hiddenLines } = visibleFreezes(frozen.freezes, viewer);
+    return [...visible.map((freeze) => freezeLine(freeze, now)), ...hiddenLines];
   } catch (error) {
     if (!isKnownError(error)) throw error;
     return [`Whether writes are frozen is not known: ${error.wrong}. Until it is, nothing is written.`];

@@ -84,8 +84,8 @@ describe('a person’s own page', () => {
     expect((await latestOf(admin))[0]).toMatch(/ somebody wrote v8 of home\/sonarr$/);
     expect((await latestOf(mediaPerson))[0]).toContain(`${mediaPerson.id} wrote v8 of media/jellyfin`);
     expect((await latestOf(mediaPerson)).join('\n')).not.toContain('home/sonarr');
-    await house.ask('secret freeze security --reason audit');
-    expect((await latestOf(mediaPerson))[0]).toMatch(/ froze secret changes in security: “audit”$/);
+    await house.ask('secret freeze media --reason audit');
+    expect((await latestOf(mediaPerson))[0]).toMatch(/ froze secret changes in media: “audit”$/);
   });
 
   test('says which changes it can’t know while Vault is sealed', async () => {

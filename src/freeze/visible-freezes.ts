@@ -1,0 +1,73 @@
+/** Selects the freezes that a user may see. A freeze's scope names secrets, and its reason may describe a leak. */
+
+import { isKnownError } from '../core/errors.ts';
+import type { Actor, Namespace, VaultPath } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
+import { count, plural } from '../core/text.ts';
+import type { FreezeScope } from '../permissions/freeze-scope.ts';
+import { blocks, everything } from '../permissions/freeze-scope.ts';
+import type { Permissions } from '../permissions/permissions.ts';
+import type { Secrets } from '../permissions/visible-secrets.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import { credentialsPath, newUserPath } from '../ports/vault.ts';
+import type { Freeze } from './state.ts';
+
+export interface FreezeViewer {
+  readonly actor: Actor;
+  readonly permissions: Permissions;
+  readonly secrets: Pick<Secrets, 'all'>;
+}
+
+/**
+ * Returns a test for whether the viewer may see a freeze. They may if it freezes everything, if one of their grants
+ * includes its scope, or if it covers a secret that they can read.
+ */
+export function maySeeFreeze(viewer: FreezeViewer): (freeze: Freeze) => boolean {
+  let names: readonly string[] | undefined;
+  return ({ scope }) => {
+    if (scope === everything || isGranted(viewer, scope)) return true;
+    names ??= readableNames(viewer);
+    // Matching a pattern is slow, and there can be ten thousand secrets.
+    const [prefix = ''] = scope.split('*');
+    const candidates = names.filter((name) => name.startsWith(prefix));
+    return blocks(scope, candidates);
+  };
+}
+
+/** Splits off the hidden freezes. `hiddenLines` counts them, because they can still block a write to a shared path. */
+export function visibleFreezes(
+  freezes: readonly Freeze[],
+  viewer: FreezeViewer,
+): { readonly visible: readonly Freeze[]; readonly hiddenLines: readonly string[] } {
+  const visible = freezes.filter(maySeeFreeze(viewer));
+  const hidden = freezes.length - visible.length;
+  const line = `${count(hidden, 'freeze')} ${plural(hidden, 'applies', 'apply')} to secrets that you can’t see.`;
+  return { visible, hiddenLines: hidden === 0 ? [] : [line] };
+}
+
+/** A wildcard in the scope is compared as plain text, so it only matches a wildcard in the grant. */
+function isGranted({ actor, permissions }: FreezeViewer, scope: FreezeScope): boolean {
+  const [first = '', ...rest] = scope.split('/');
+  const path = rest.length === 0 ? undefined : (scope as string as VaultPath);
+  return (['read', 'freeze', 'thaw'] as const).some((permission) =>
+    permissions.allows(actor, permission, { namespace: first as Namespace, path }),
+  );
+}
+
+/** Empty if the cluster can't be read, so that nothing is revealed by mistake. */
+function readableNames({ secrets }: FreezeViewer): readonly string[] {
+  try {
+    return secrets
+      .all()
+      .flatMap((each) => [
+        each.namespace,
+        formatObjectName(each),
+        ...pathsOf(each),
+        ...(each.staticRoles ?? []).map(credentialsPath),
+        ...(each.dynamicRoles ?? []).map(newUserPath),
+      ]);
+  } catch (error) {
+    if (!isKnownError(error)) throw error;
+    return [];
+  }
+}

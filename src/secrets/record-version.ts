@@ -52,27 +52,33 @@ export async function recordAuthor(
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn({ operation: context.id, path, reason: describeUnknown(error) }, 'version not recorded');
-    return isKnownError(error) ? error.wrong : 'a fault of Chatelaine itself';
+    return reasonOf(error);
   }
 }
 
-/** Records that a version was verified everywhere in this cluster. A failure is only logged. */
+/** Records that a version was verified everywhere in this cluster. On failure, it returns the reason. */
 export async function recordVerifiedVersion(
   context: Pick<StepContext<never>, 'vault' | 'within' | 'id' | 'clock' | 'call' | 'log'>,
   path: VaultPath,
   version: number,
   before?: number,
-): Promise<void> {
+): Promise<string | undefined> {
   const call = context.within(recordTimeoutMs);
   try {
     await retryWhileUnavailable(context.clock, call, () =>
       context.vault.annotate(path, verifiedVersionPatch(version, before), call),
     );
+    return undefined;
   } catch (error) {
     if (isInterruption(error, context.call)) throw error;
     context.log.warn(
       { operation: context.id, path, reason: describeUnknown(error) },
       'proven version not recorded',
     );
+    return reasonOf(error);
   }
+}
+
+function reasonOf(error: unknown): string {
+  return isKnownError(error) ? error.wrong : 'an internal error occurred';
 }

@@ -53,7 +53,7 @@ export function versionCard(state: VersionState, status: OperationStatus, words:
     failure: fault && stoppedCard(state, fault, words),
     incomplete: {
       explain: (reason) => `${versionName(state)} is in Vault. ${reason}`,
-      lines: [...unknownWriterLines(state, words), ...lines],
+      lines: [...unknownWriterLines(state, words), ...unsavedMetadataLines(state), ...lines],
     },
     complete: deliveredCard(state, words),
   });
@@ -64,7 +64,7 @@ function detailsOf(
   { takenOver }: OperationStatus,
   words: VersionWords,
 ): readonly Text[] {
-  const { before, lastProvenVersion, unrecorded } = state;
+  const { before, lastProvenVersion } = state;
   return [
     `Value: ${words.value}`,
     ...reasonLines(state),
@@ -72,9 +72,6 @@ function detailsOf(
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []
       : [`The last one that ran everywhere was v${lastProvenVersion}.`]),
-    ...(unrecorded === undefined
-      ? []
-      : [`Who asked for this version could not be recorded in Vault: ${unrecorded}.`]),
     ...(takenOver === 0 ? [] : ['Another replica finished it after the first one stopped.']),
   ];
 }
@@ -127,6 +124,7 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
       lines: [
         `${versionName(state)} is in Vault, then the work stopped. ${sentence(fault.wrong)}`,
         ...unknownWriterLines(state, words),
+        ...unsavedMetadataLines(state),
         ...adviceLines(state, state.target, isFrozen),
       ],
       actions: [...(canSync(state) ? [syncAction(state.target, isFrozen)] : []), status],
@@ -175,7 +173,7 @@ function deliveredCard(state: VersionState, words: VersionWords): Conclusion {
       unknown.length === 0
         ? `${subject} ${isAre(state)} ${words.done}`
         : `${subject} has a new value, perhaps somebody else’s`,
-    lines: [delivered, ...unknown, ...(words.lines ?? [])],
+    lines: [delivered, ...unknown, ...unsavedMetadataLines(state), ...(words.lines ?? [])],
   };
 }
 
@@ -188,6 +186,14 @@ function databaseWords({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>):
     'user',
   );
   return `${first.server} accepts it for ${users}. `;
+}
+
+function unsavedMetadataLines(state: VersionState): readonly Text[] {
+  if (state.unrecorded === undefined) return [];
+  const missing = state.recorded === true ? 'that it was verified' : 'its author or rotation date';
+  return [
+    `Couldn’t save the metadata for ${versionName(state)}: ${state.unrecorded}. Vault may not show ${missing}.`,
+  ];
 }
 
 function unknownWriterLines(state: VersionState, words: VersionWords): readonly Text[] {

@@ -41,7 +41,7 @@ export const versionFields = {
   lastProvenVersion: z.int().optional(),
   /** Whether the author of this version is recorded in custom_metadata. */
   recorded: z.boolean().optional(),
-  /** The reason why the author could not be recorded, for the card. */
+  /** The reason why the version's metadata could not be saved, for the card. */
   unrecorded: z.string().optional(),
 };
 

@@ -50,6 +50,7 @@ async function recordVersion(
 
 async function recordVerified(context: StepContext<VersionState>): Promise<void> {
   const { write, path, lastProvenVersion } = context.state;
-  if (write.version !== undefined)
-    await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
+  if (write.version === undefined) return;
+  const unrecorded = await recordVerifiedVersion(context, path, write.version, lastProvenVersion);
+  if (unrecorded !== undefined && context.state.unrecorded === undefined) context.show({ unrecorded });
 }

@@ -125,7 +125,19 @@ export async function annotate(
     call,
   );
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
+  if (isRefusedWith(response, 'custom_metadata validation failed')) throw invalidMetadataError(info);
   if (response.status !== 204 && response.status !== 200) throw responseError(info, response);
+}
+
+function invalidMetadataError({ doing }: RequestInfo): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-unexpected',
+    doing,
+    wrong: 'the custom metadata exceeds Vault’s limits (64 keys, 512 bytes of printable text each)',
+    state: 'The metadata was not changed.',
+    next: 'Change fewer keys at once, or split the secret into several paths.',
+    status: 400,
+  });
 }
 
 /**
@@ -164,11 +176,11 @@ export async function rotateStaticRole(send: RequestAsBot, role: StaticRole, cal
   };
   const response = await send(info, { method: 'POST', path: apiPath(path), json: {} }, call);
   if (response.status === 204 || response.status === 200) return;
-  if (isMissing(response)) throw missingError(info, path);
+  if (isRefusedWith(response, 'no static role found')) throw missingError(info, path);
   throw responseError(info, response);
 }
 
-function isMissing({ status, body }: HttpResponse): boolean {
+function isRefusedWith({ status, body }: HttpResponse, text: string): boolean {
   const errors = ErrorBody.safeParse(body).data?.errors ?? [];
-  return status === 400 && errors.some((each) => each.includes('no static role found'));
+  return status === 400 && errors.some((each) => each.includes(text));
 }

@@ -136,6 +136,13 @@ describe('writing', () => {
     expect((await world.adapter.vault.metadata(jellyfin, call())).versions.at(-1)?.state).toBe('destroyed');
   });
 
+  test('names the limit if Vault refuses too many metadata keys', async () => {
+    const entries = Object.fromEntries(Array.from({ length: 65 }, (_, index) => [`key-${index}`, 'x']));
+    await expect(world.adapter.vault.annotate(jellyfin, entries, call())).rejects.toMatchObject({
+      wrong: expect.stringContaining('64 keys'),
+    });
+  });
+
   test('changes custom_metadata key by key', async () => {
     const { vault } = world.adapter;
     await vault.annotate(jellyfin, { 'chatelaine-proven': 'v7', owner: null }, call());

@@ -45,7 +45,7 @@ async function runNight(checkMember) {
       vault: { vault: house.vault },
       kubernetes: { cluster: house.cluster, secretSync: house.cluster },
       holder: 'test',
-    },
+    } as never,
     { checkMember, threads: surface, cards: surface, refreshHomes: async () => {} },
   );
   onTestFinished(() => watch.close());

@@ -10,6 +10,14 @@ import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
+import { issuedCertificates, removedSecrets } from './activity-sources.ts';
+
+const notListed =
+  'alerts, syncs, restarts, dynamic credentials, dual login undos, finished pull requests, or removals after their grace period';
+
+const coverageNote = `Shows only the latest rotation of each database password and certificate. Doesn’t show ${notListed}.`;
+
+const coverageNoteForPerson = `Doesn’t show database password and certificate rotations, which have no recorded author. Also doesn’t show ${notListed}.`;
 
 export const activity = defineCommand({
   name: 'secret activity',
@@ -35,8 +43,11 @@ export const activity = defineCommand({
     const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
     const from = clock.now() - durationOf(since);
     const visible = secrets.all();
-    const [written, proposals, frozen] = await Promise.all([
+    const [written, roles, issued, removed, proposals, frozen] = await Promise.all([
       rotations.written(visible, from, call),
+      rotations.lastRoleRotations(visible, call),
+      issuedCertificates(context, from),
+      removedSecrets(context),
       scanProposals(hasKey ? gitops : undefined, call),
       hasKey ? freezes.read() : nothingFrozen,
     ]);
@@ -45,29 +56,37 @@ export const activity = defineCommand({
       versions: written.versions,
       proposals: proposals.readable.map(({ record }) => record),
       frozen,
+      roles: roles.found,
+      others: [...issued.entries, ...removed.entries],
     };
     const shown = listActivity(evidence, context)
       .filter(({ at }) => Date.parse(at) >= from)
       .filter((each) => person === undefined || each.by === person);
-    const rejected = proposals.rejected.length + (frozen.unreadable === true ? 1 : 0);
+    const unreadable = written.unreadable + roles.unreadable;
+    const rejected = proposals.rejected.length + removed.rejected + (frozen.unreadable === true ? 1 : 0);
     return {
       card: {
-        state: written.unreadable + rejected + unchecked.length > 0 ? 'warning' : 'info',
-        title: titleOf(shown.length, since, hasKey),
+        state: unreadable + rejected + unchecked.length > 0 || !issued.isComplete ? 'warning' : 'info',
+        title: `${shown.length === 0 ? 'No changes found' : count(shown.length, 'change')} in the last ${since}`,
         lines: [
           ...shown.map(activityLine),
           ...uncheckedLines(unchecked),
-          ...(written.unreadable === 0
+          ...(unreadable === 0
             ? []
-            : [`${count(written.unreadable, 'path')} could not be read, and may have more: ${written.why}.`]),
+            : [
+                `${count(unreadable, 'path')} could not be read, and may have more: ${written.why ?? roles.why}.`,
+              ]),
+          ...(issued.note === undefined ? [] : [issued.note]),
           ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),
+          person === undefined ? coverageNote : coverageNoteForPerson,
         ],
       },
       facts: () => ({
         unchecked: uncheckedSources(context.cluster, {
-          vault: written.unreadable > 0,
+          ...(issued.isComplete ? {} : { cluster: true }),
+          vault: unreadable > 0,
           freezes: !hasKey || frozen.unreadable === true,
-          proposals: !hasKey || proposals.rejected.length > 0,
+          proposals: !hasKey || proposals.rejected.length + removed.rejected > 0,
         }),
       }),
     };
@@ -77,11 +96,6 @@ export const activity = defineCommand({
 /** Extracts the user ID from a mention. Any other text is returned unchanged. */
 function parseUserId(text: string | undefined): string | undefined {
   return text === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(text)?.[0] ?? text);
-}
-
-function titleOf(changes: number, since: string, isComplete: boolean): string {
-  if (changes > 0) return `${count(changes, 'change')} in the last ${since}`;
-  return `${isComplete ? 'Nothing changed' : 'No new versions'} in the last ${since}`;
 }
 
 /** Parses `12h`, `30m`, `7d` or `2w` into milliseconds. Returns NaN for anything else. */

@@ -9,7 +9,7 @@ import { maySeeFreeze } from '../freeze/visible-freezes.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';
 import type { ProposalRecord } from '../proposals/proposal.ts';
 import { proposalSubject } from '../proposals/proposal.ts';
-import type { DatedVersion } from '../rotation/inventory.ts';
+import type { DatedRoleRotation, DatedVersion } from '../rotation/inventory.ts';
 import { preferredReader } from '../rotation/inventory.ts';
 
 /** Returns the note for a list that leaves out unsigned or unreadable records. */
@@ -26,6 +26,8 @@ export interface ActivityEntry {
   readonly at: string;
   /** The actor's ID, or undefined if it wasn't recorded. */
   readonly by: string | undefined;
+  /** The system that made the change. Set if it doesn't record who requested the change. */
+  readonly system?: string;
   /** The action, such as `wrote v8 of media/jellyfin`. */
   readonly what: string;
 }
@@ -35,6 +37,10 @@ export interface ActivitySources {
   readonly versions: readonly DatedVersion[];
   readonly proposals: readonly ProposalRecord[];
   readonly frozen: FreezeStatus;
+  /** The static roles that the actor may see. */
+  readonly roles?: readonly DatedRoleRotation[];
+  /** Entries from other sources, already limited to those that the actor may see. */
+  readonly others?: readonly ActivityEntry[];
 }
 
 /**
@@ -42,7 +48,7 @@ export interface ActivitySources {
  * outside the bot.
  */
 export function listActivity(
-  { versions, proposals, frozen }: ActivitySources,
+  { versions, proposals, frozen, roles = [], others = [] }: ActivitySources,
   viewer: FreezeViewer,
 ): readonly ActivityEntry[] {
   const { permissions, actor } = viewer;
@@ -54,12 +60,21 @@ export function listActivity(
       by: each.by === '?' ? undefined : each.by,
       what: `wrote v${each.version} of ${preferredReader(each)}`,
     })),
+    ...roles
+      .filter(({ at }) => !Number.isNaN(Date.parse(at)))
+      .map((each) => ({
+        at: new Date(each.at).toISOString(),
+        by: undefined,
+        system: 'Vault',
+        what: `set a new password for the database user ${each.user} of ${preferredReader(each)}`,
+      })),
+    ...others,
     ...proposals
       .filter(({ object, path }) => permissions.allows(actor, 'read', { namespace: object.namespace, path }))
       .map((record) => ({
         at: record.openedAt,
         by: record.actor.id,
-        what: `proposed ${proposalSubject(record.progress)}`,
+        what: `proposed ${record.progress.change === 'remove' ? 'removing ' : ''}${proposalSubject(record.progress)}`,
       })),
     ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
@@ -77,7 +92,7 @@ export function listActivity(
   return all.toSorted((a, b) => Date.parse(b.at) - Date.parse(a.at));
 }
 
-export function activityLine({ at, by, what }: ActivityEntry): Text {
-  const who = by === undefined ? ['somebody'] : mentionActor(by);
+export function activityLine({ at, by, system, what }: ActivityEntry): Text {
+  const who = by === undefined ? [system ?? 'somebody'] : mentionActor(by);
   return [{ time: at }, ' ', ...who, ` ${what}`];
 }

@@ -32,6 +32,13 @@ export interface RotationReport extends ReadSummary {
   readonly overdue: readonly OverdueRotation[];
 }
 
+export interface DatedRoleRotation extends PathReaders {
+  /** The database user. */
+  readonly user: string;
+  /** ISO 8601 */
+  readonly at: string;
+}
+
 export interface DatedVersion {
   readonly path: VaultPath;
   /** The ExternalSecrets that read the path. */
@@ -223,6 +230,19 @@ export class MetadataInventory {
       },
     );
     return { ...summary, versions: newestFirst(found).slice(0, maxLatest) };
+  }
+
+  /** Lists when Vault last set each static role's password. Read errors are counted in the result. */
+  lastRoleRotations(
+    secrets: readonly SyncedSecret[],
+    call: Call,
+  ): Promise<ReadSummary & { readonly found: readonly DatedRoleRotation[] }> {
+    return this.#readEach(readersByRole(secrets), call, async (path, readers) => {
+      const role = readers[0]?.staticRoles?.find((each) => credentialsPath(each) === path);
+      if (role === undefined) return [];
+      const { user, lastRotation: at } = await this.#vault.staticRole(role, call);
+      return [{ path, names: readers.map(formatObjectName), user, at }];
+    });
   }
 
   async #readEach<T, Path extends string>(

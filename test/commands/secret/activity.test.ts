@@ -1,5 +1,11 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { deletedPathRecords } from '../../../src/proposals/deleted-paths.ts';
+import { certificate } from '../../support/fake-certificates.ts';
+import { externalSecret } from '../../support/fake-cluster.ts';
+import { fault } from '../../support/fake-vault.ts';
 import { admin, mediaPerson, openHouse, shownText } from '../../support/house.ts';
+import { openProposingHouse } from '../../support/proposing-house.ts';
+import { recordsIn } from '../../support/records.ts';
 
 const withoutTimes = (text: string): string => text.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME');
 
@@ -20,4 +26,48 @@ test('secret activity says who did what, newest first, and only what they may se
   expect((await house.ask('secret activity --since yesterday')).title).toContain(
     'is no duration such as 12h or 7d',
   );
+});
+
+test('lists database password and certificate rotations, for those who may see them', async () => {
+  const house = openHouse();
+  const staticRoles = [{ mount: 'database', name: 'linkding' }] as never;
+  house.cluster.add(externalSecret('home/linkding', [], { staticRoles }));
+  await house.ask('secret rotate home/linkding');
+  const backdated = new Date(Date.now() - 3_600_000).toISOString();
+  house.certificates.add(certificate('network/wildcard', { notBefore: backdated }));
+  house.certificates.requestedAt = new Date().toISOString();
+  const text = shownText(await house.ask('secret activity --since 10m'));
+  expect(text).toContain('Vault set a new password for the database user linkding of home/linkding');
+  expect(text).toContain('cert-manager issued the certificate network/wildcard');
+  expect(text).not.toContain('media/web');
+  expect(text).toContain('Doesn’t show alerts');
+  expect(shownText(await house.ask('secret activity', mediaPerson))).not.toMatch(/linkding|wildcard/);
+
+  house.certificates.fails = fault('kubernetes-unreachable');
+  const withoutCertificates = await house.ask('secret activity');
+  expect(withoutCertificates.state).toBe('warning');
+  expect(shownText(withoutCertificates)).toContain('Couldn’t check certificates');
+  house.certificates.fails = undefined;
+  vi.spyOn(house.vault, 'staticRole').mockRejectedValue(fault('vault-denied'));
+  expect((await house.ask('secret activity')).state).toBe('warning');
+});
+
+test('lists removed secrets, for those who may see them', async () => {
+  const house = openProposingHouse();
+  const at = new Date().toISOString();
+  const removal = {
+    id: 'ab12cd34',
+    requestId: 'ab12cd34',
+    actor: admin,
+    replyTo: { surface: 'test' },
+    target: 'home/wiki',
+    path: 'home/wiki',
+    version: 3,
+    at,
+    until: at,
+  };
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  await deletedPathRecords(recordsIn(house.leases)).save(undefined, removal, call);
+  expect(shownText(await house.ask('secret activity'))).toContain(`${admin.id} removed home/wiki`);
+  expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/wiki');
 });

@@ -1,0 +1,73 @@
+/** Reads the certificate renewals and secret removals for `secret activity`. */
+
+import pLimit from 'p-limit';
+import { isKnownError } from '../../src/core/errors.ts';
+import { isRecoverable } from '../../src/core/interruption.ts';
+import { formatObjectName, namespaceOf } from '../../src/core/names.ts';
+import type { ActivityEntry } from '../../src/dispatcher/activity.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import type { Certificate } from '../../src/ports/certificates.ts';
+
+export interface CertificateActivity {
+  readonly entries: readonly ActivityEntry[];
+  /** Says why the certificates could not be read. */
+  readonly note?: string;
+  /** False if reading failed. Denied access doesn't count, because the permission for certificates is optional. */
+  readonly isComplete: boolean;
+}
+
+/** Issuers backdate a certificate's `notBefore`. Let's Encrypt does so by an hour. */
+const maxBackdatingMs = 2 * 3_600_000;
+
+const maxConcurrentReads = 4;
+
+/** Lists the latest issuance of each readable certificate that may have been issued since `from`. */
+export async function issuedCertificates(
+  context: CommandContext,
+  from: number,
+): Promise<CertificateActivity> {
+  const { certificates, permissions, actor, call } = context;
+  try {
+    const list = await certificates.list(call);
+    const recent = (list.state === 'installed' ? list.certificates : [])
+      .filter(({ namespace }) => permissions.allows(actor, 'read', { namespace }))
+      .filter(({ notBefore = '' }) => Date.parse(notBefore) >= from - maxBackdatingMs);
+    const entries = await pLimit(maxConcurrentReads).map(recent, async (each) => ({
+      at: await issuedAt(context, each),
+      by: undefined,
+      system: 'cert-manager',
+      what: `issued the certificate ${formatObjectName(each)}`,
+    }));
+    return { entries, isComplete: true };
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    const note = `Couldn’t check certificates: ${error.wrong}.`;
+    return { entries: [], note, isComplete: isKnownError(error, 'kubernetes-denied') };
+  }
+}
+
+/** The time of the request that produced the certificate. Falls back to `notBefore` if the last request didn't. */
+async function issuedAt({ certificates, call }: CommandContext, certificate: Certificate): Promise<string> {
+  const { notBefore = '', issuing, lastFailure } = certificate;
+  if (issuing.now || lastFailure !== undefined) return notBefore;
+  const { requestedAt = notBefore } = (await certificates.lastRequest(certificate, call)) ?? {};
+  const isSameIssuance = Math.abs(Date.parse(requestedAt) - Date.parse(notBefore)) <= maxBackdatingMs;
+  return isSameIssuance ? requestedAt : notBefore;
+}
+
+/** Lists the removed secrets whose paths are still in their grace period. `rejected` counts unreadable records. */
+export async function removedSecrets({
+  gitops,
+  noSigningKey,
+  permissions,
+  actor,
+  call,
+}: CommandContext): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }> {
+  if (gitops === undefined || noSigningKey !== undefined) return { entries: [], rejected: 0 };
+  const { readable, rejected } = await gitops.deletedPaths.scan(call);
+  const entries = readable
+    .map(({ record }) => record)
+    .filter(({ target, path }) => permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }))
+    .map((each) => ({ at: each.at, by: each.actor.id, what: `removed ${each.target}` }));
+  return { entries, rejected: rejected.length };
+}

@@ -1,9 +1,10 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
-import { secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { pathArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
+import { findSecretToChange } from '../../src/secrets/choose-path.ts';
 import { locations } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
@@ -36,6 +37,7 @@ const args = z
       description: 'confirm that no stored data depends on a suspected or marked encryption key',
       isAskedLater: true,
     }),
+    path: pathArgument(),
   })
   .superRefine(({ location, every, properties, auto }, context) => {
     if (auto === true && (every === undefined || every === 'never'))
@@ -68,8 +70,13 @@ export const policy = defineCommand({
   args,
   positional: ['target', 'properties'],
   keywordFlags: ['every'],
-  async handler(context, { target, properties, location, every, auto, confirm }) {
-    const secret = context.secrets.find(target, 'policy', properties);
+  async handler(context, { target, properties, location, every, auto, confirm, path: chosen }) {
+    const secret = await findSecretToChange(context, {
+      target,
+      permission: 'policy',
+      properties,
+      path: chosen,
+    });
     const roles = selectedRoles(secret, properties);
     if (roles.length > 0)
       return { card: await saveRolePolicy(context, secret, roles, { location, every, auto }) };
@@ -99,7 +106,12 @@ export const policy = defineCommand({
         details: [`Saved in the metadata of ${context.vault.mount}/${path}.`],
         actions:
           location === 'vault-only'
-            ? [{ label: 'Rotate', command: `secret rotate ${secret.name} ${properties.join(' ')}` }]
+            ? [
+                {
+                  label: 'Rotate',
+                  command: `secret rotate ${secret.name} ${properties.join(' ')}${chosen === undefined ? '' : ` --path ${chosen}`}`,
+                },
+              ]
             : [],
       },
     };

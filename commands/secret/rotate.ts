@@ -2,7 +2,12 @@
 
 import { z } from 'zod';
 import type { Answer } from '../../src/core/card.ts';
-import { reasonArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import {
+  pathArgument,
+  reasonArgument,
+  secretProperties,
+  secretTarget,
+} from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
@@ -42,6 +47,7 @@ const args = z.object({
     description: 'where else the property lives, where that is not known yet; it is remembered',
     isAskedLater: true,
   }),
+  path: pathArgument(),
   before: z.iso.datetime().optional().meta({
     title: 'Before',
     description: 'of several secrets only those whose values are older',

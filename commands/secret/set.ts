@@ -6,7 +6,12 @@ import type { Answer } from '../../src/core/card.ts';
 import { plainText } from '../../src/core/card.ts';
 import { restartModeOf } from '../../src/delivery/restart-decision.ts';
 import { affectedFields } from '../../src/delivery/workload-cards.ts';
-import { reasonArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import {
+  pathArgument,
+  reasonArgument,
+  secretProperties,
+  secretTarget,
+} from '../../src/dispatcher/argument-schemas.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
@@ -55,9 +60,10 @@ export const set = defineCommand({
       description: 'allow a new value for a key that is marked as an encryption key',
       isAskedLater: true,
     }),
+    path: pathArgument(),
   }),
   positional: ['target', 'properties'],
-  async handler(context, { target, properties, restart, reason, regenerate, replaceEncryptionKey }) {
+  async handler(context, { target, properties, restart, reason, regenerate, replaceEncryptionKey, path }) {
     const mode = restartModeOf(restart);
     const options: SetOptions = {
       target,
@@ -66,6 +72,7 @@ export const set = defineCommand({
       reason,
       regenerate,
       replaceEncryptionKey: replaceEncryptionKey || undefined,
+      chosenPath: path,
     };
     const planning = {
       ...context,

@@ -4,13 +4,15 @@ import { z } from 'zod';
 import { ChatelaineError } from '../../src/core/errors.ts';
 import type { Wording } from '../../src/core/message.ts';
 import { commandExample, say, suggest } from '../../src/core/message.ts';
-import { reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
+import { pathArgument, reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
+import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../../src/ports/vault.ts';
 import { undeleteCommand } from '../../src/ports/vault.ts';
 import { startRotation } from '../../src/rotation/start-rotation.ts';
+import { findSecretToChange, pathQuestion } from '../../src/secrets/choose-path.ts';
 import { restoreCommand } from '../../src/secrets/command-by-hand.ts';
 import { planSet } from '../../src/secrets/plan-set.ts';
 import { readPreviousVerifiedVersion, readVerifiedVersion } from '../../src/secrets/version-metadata.ts';
@@ -42,13 +44,20 @@ export const undo = defineCommand({
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),
+    path: pathArgument(),
   }),
   positional: ['target'],
-  async handler(context, { target, version, overlap, reason, regenerate }) {
+  async handler(context, { target, version, overlap, reason, regenerate, path: chosen }) {
     const { secrets, vault, call } = context;
     // An undo writes no first values, so it needs no approval.
     const planning = { ...context, approved: async () => [], assertApproved: async () => undefined };
-    const secret = secrets.find(target, 'set');
+    if (chosen === undefined && overlap !== true) assertPathIsClear(secrets.identify(target, 'set'), version);
+    const secret = await findSecretToChange(context, {
+      target,
+      permission: 'set',
+      properties: [],
+      path: chosen,
+    });
     const { paths, target: reader } = secret;
     if (overlap === true || (paths.length === 0 && reader.dualLogin !== undefined)) {
       if (version !== undefined) throw loginHasNoVersionsError(secret.name);
@@ -62,7 +71,8 @@ export const undo = defineCommand({
         isUndo: true,
       });
     }
-    if (reader.dualLogin !== undefined && version === undefined) throw ambiguousUndoError(secret.name);
+    if (reader.dualLogin !== undefined && (version ?? chosen) === undefined)
+      throw ambiguousUndoError(secret.name);
     const path = singlePath(secret, vault.mount);
     const [metadata, properties] = await Promise.all([
       vault.metadata(path, call),
@@ -81,6 +91,14 @@ export const undo = defineCommand({
     return byHand(context, state, { restores, command: restoreCommand(state, restores) });
   },
 });
+
+/** An undo restores a whole path, so only the user can choose among several. */
+function assertPathIsClear(secret: Secret, version: number | undefined): void {
+  const { paths, namedPath, target, where } = secret;
+  const mayMeanLogin = target.dualLogin !== undefined && version === undefined;
+  if (paths.length < 2 || namedPath !== undefined || mayMeanLogin) return;
+  throw pathQuestion(secret, paths, `it reads several paths (${where}), and an undo restores only one`);
+}
 
 function loginHasNoVersionsError(target: string): ChatelaineError {
   return noVersionError(

@@ -1,7 +1,7 @@
 /** The schemas of arguments that several commands share. */
 
 import { z } from 'zod';
-import { PropertyName, tidyName } from '../core/names.ts';
+import { PropertyName, tidyName, VaultPath } from '../core/names.ts';
 
 /** The schema of an argument that names a secret. The name is validated when the secret is looked up. */
 export function secretTarget() {
@@ -22,6 +22,14 @@ export function secretProperties() {
     title: 'Properties',
     description: 'which of its properties',
     field: 'property',
+  });
+}
+
+export function pathArgument() {
+  return VaultPath.optional().meta({
+    title: 'Path in Vault',
+    description: 'the path to change, if the secret reads several and the keys don’t decide',
+    isAskedLater: true,
   });
 }
 

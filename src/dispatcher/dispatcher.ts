@@ -175,7 +175,8 @@ async function runCommand(
     options.permissions.require(actor, command.permission, {});
     assertCanSign(options, command);
     const args = argsOf(command, request);
-    await assertNotFrozen(options, secrets, command, args);
+    const call = { signal: deadline.signal, requestId };
+    await assertNotFrozen({ ...options, actor, secrets, call }, command, args);
     const { replyTo } = request;
     const claim = { id: requestId, kind: command.name, actor, requestId, replyTo };
     if (command.runsOnce === true && !(await options.operations.claim(claim))) return {};

@@ -78,6 +78,12 @@ function candidateButtons(
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }
+  if (error.argument === 'path') {
+    return candidates.slice(0, maxChoices).map((path) => ({
+      label: path,
+      command: typedCommand(command, { ...rawArgs, path }).slice(1),
+    }));
+  }
   const noneNamed =
     isKnownError(error, 'no-such-property') && [rawArgs['properties'] ?? []].flat().length === 0;
   if (!noneNamed || candidates.length > maxChoices) return undefined;

@@ -1,45 +1,69 @@
 /** Refuses a command that a freeze blocks. */
 
 import { isKnownError } from '../core/errors.ts';
-import { formatObjectName, PropertyName } from '../core/names.ts';
+import { formatObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { frozenError } from '../freeze/frozen-error.ts';
 import { findBlockingFreeze } from '../freeze/state.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { Touched } from '../permissions/freeze-scope.ts';
-import type { Permissions } from '../permissions/permissions.ts';
-import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
+import { everything } from '../permissions/freeze-scope.ts';
+import type { Permission } from '../permissions/permissions.ts';
+import type { Secret } from '../permissions/visible-secrets.ts';
+import type { PathContext } from '../secrets/choose-path.ts';
+import { findSecretToChange } from '../secrets/choose-path.ts';
 import type { Command } from './command.ts';
 
-export interface FreezeCheckOptions {
+export interface FreezeCheckContext extends PathContext {
   readonly freezes: Freezes;
-  readonly permissions: Permissions;
 }
 
 /** Throws `frozen` if a freeze blocks the command. Also throws if the freezes can't be read. */
 export async function assertNotFrozen(
-  { freezes, permissions }: FreezeCheckOptions,
-  secrets: Secrets,
+  context: FreezeCheckContext,
   command: Command,
   args: unknown,
 ): Promise<void> {
   if (command.allowedWhileFrozen ?? !command.writes) return;
-  const frozen = await freezes.read();
-  const freeze = findBlockingFreeze(frozen, () => touchedBy(secrets, command, args));
-  if (freeze !== undefined) throw frozenError(freeze, { permissions });
+  const frozen = await context.freezes.read();
+  // Finding the path may need Vault, so it is skipped if the result can't matter.
+  const isScoped = frozen.unreadable !== true && frozen.freezes.some(({ scope }) => scope !== everything);
+  const touched = isScoped ? await touchedBy(context, command, args) : undefined;
+  const freeze = findBlockingFreeze(frozen, () => touched);
+  if (freeze !== undefined) throw frozenError(freeze, { permissions: context.permissions });
 }
 
+/** The commands with these permissions change only the path that supplies their keys. */
+const changesOnePath: readonly Permission[] = ['rotate', 'set', 'policy'];
+
+const targetErrors = [
+  'no-such-secret',
+  'no-such-property',
+  'ambiguous-secret',
+  'not-permitted',
+  'bad-argument',
+] as const;
+
 /** Lists the namespaces, secrets and paths that the command affects, as far as its arguments show. */
-function touchedBy(secrets: Secrets, command: Command, args: unknown): Touched {
-  const { target, properties } = args as { readonly target?: unknown; readonly properties?: unknown };
+async function touchedBy(context: PathContext, { permission }: Command, args: unknown): Promise<Touched> {
+  const given = args as { readonly target?: unknown; readonly properties?: unknown; readonly path?: unknown };
+  const { target } = given;
   if (typeof target !== 'string') return undefined;
-  const named = PropertyName.array().safeParse(properties);
+  const properties = PropertyName.array().safeParse(given.properties).data ?? [];
+  const request = { target, permission, properties, path: VaultPath.safeParse(given.path).data };
+  const narrowed = changesOnePath.includes(permission)
+    ? await findSecretToChange(context, request).catch(ignoreTargetError)
+    : undefined;
   try {
-    return touchedOf(secrets.find(target, command.permission, named.data ?? []));
+    return touchedOf(narrowed ?? context.secrets.find(target, permission, properties));
   } catch (error) {
-    // The command itself reports what is wrong with its target, and changes nothing.
-    if (isKnownError(error, 'no-such-secret', 'ambiguous-secret', 'not-permitted', 'bad-argument')) return [];
-    throw error;
+    return ignoreTargetError(error) ?? [];
   }
+}
+
+/** The command itself reports what is wrong with its target, and changes nothing. */
+function ignoreTargetError(error: unknown): undefined {
+  if (!isKnownError(error, ...targetErrors)) throw error;
+  return undefined;
 }
 
 function touchedOf({ target, paths, readers }: Secret): Touched {

@@ -6,7 +6,7 @@ import { say, suggest } from '../core/message.ts';
 import type { Actor, ObjectName, PropertyName, VaultPath } from '../core/names.ts';
 import { formatObjectName, lowerCase, Namespace, ResourceName } from '../core/names.ts';
 import { quote } from '../core/sanitize.ts';
-import type { SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
+import type { SecretRead, SecretSync, SyncedSecret } from '../ports/secret-sync.ts';
 import type { DynamicRole, StaticRole } from '../ports/vault.ts';
 import { credentialsPath, newUserPath } from '../ports/vault.ts';
 import type { Workload, Workloads } from '../ports/workloads.ts';
@@ -32,9 +32,17 @@ export interface Secrets {
    * - the name of the Kubernetes Secret that it creates, as shown in pods and events
    *
    * If the ExternalSecret reads several paths, `properties` selects among them. If that is ambiguous, `paths` has all
-   * candidates. Throws no-such-secret, ambiguous-secret (with candidates), not-permitted.
+   * candidates, unless `path` names one of them. Throws no-such-secret, ambiguous-secret (with candidates),
+   * not-permitted.
    */
-  find(target: string, permission: Permission, properties?: readonly PropertyName[]): Secret;
+  find(
+    target: string,
+    permission: Permission,
+    properties?: readonly PropertyName[],
+    path?: VaultPath,
+  ): Secret;
+  /** Like `find`, but checks the permission only for the namespace. The caller must check it for the path it uses. */
+  identify(target: string, permission: Permission, properties?: readonly PropertyName[]): Secret;
   /** All secrets that the actor may read, sorted by namespace and name. */
   all(namespace?: Namespace): readonly SyncedSecret[];
   /** The workloads that use the Kubernetes Secrets of these ExternalSecrets. */
@@ -48,6 +56,8 @@ export interface Secret {
   readonly target: SyncedSecret;
   /** The Vault paths that the ExternalSecret reads; usually one. */
   readonly paths: readonly VaultPath[];
+  /** The path that the user typed instead of a name, if the ExternalSecret reads several. */
+  readonly namedPath?: VaultPath | undefined;
   /** The Vault static roles whose database passwords it reads. */
   readonly staticRoles: readonly StaticRole[];
   /** The Vault dynamic roles that create a new database user each time it syncs. */
@@ -67,19 +77,29 @@ export interface Consumer {
 export function secretsVisibleTo(options: SecretsOptions): Secrets {
   const { actor, workloads, permissions } = options;
   const visible = (): readonly SyncedSecret[] => findVisible(options);
+  const identify: Secrets['identify'] = (target, permission, properties = []) => {
+    const found = findByName(options, target, permission, visible());
+    permissions.require(actor, permission, { namespace: found.namespace });
+    const secret = secretOf(options, found, choosePaths(found, properties, options.mount));
+    const all = pathsOf(found);
+    if (all.length < 2 || target === secret.name) return secret;
+    return { ...secret, namedPath: all.find((path) => `${options.mount}/${lowerCase(path)}` === target) };
+  };
   return {
     all: (namespace) =>
       namespace === undefined ? visible() : visible().filter((each) => each.namespace === namespace),
-    find(target, permission, properties = []) {
-      const found = findByName(options, target, permission, visible());
-      permissions.require(actor, permission, { namespace: found.namespace });
-      const paths = choosePaths(found, properties, options.mount);
+    identify,
+    find(target, permission, properties, only) {
+      const secret = identify(target, permission, properties);
+      const found = secret.target;
+      const isNarrowed = only !== undefined && secret.paths.includes(only);
+      const paths = isNarrowed ? [only] : secret.paths;
       for (const path of paths) permissions.require(actor, permission, { namespace: found.namespace, path });
       // To change a secret that has both paths and roles, permission for its paths is enough here. Each is checked
       // again before it is changed.
       const roles = permission === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
       for (const role of roles) permissions.require(actor, permission, { namespace: found.namespace, role });
-      return secretOf(options, found, paths);
+      return isNarrowed ? secretOf(options, found, paths) : secret;
     },
     consumersOf: (readers) => readers.flatMap((reader) => consumersOf(workloads, reader)),
   };
@@ -274,19 +294,16 @@ function choosePaths(
     });
   }
   if (properties.length === 0 || paths.length === 1) return paths;
-  const holding = paths.filter((path) => properties.every((property) => mayHold(secret, path, property)));
+  const holding = paths.filter((path) =>
+    properties.every((key) => secret.reads.some((read) => read.path === path && maySupply(read, key))),
+  );
   return holding.length === 0 ? paths : holding;
 }
 
-function mayHold(secret: SyncedSecret, path: VaultPath, property: PropertyName): boolean {
-  return secret.reads.some(
-    (read) =>
-      read.path === path &&
-      (read.property === property ||
-        (read.property !== undefined && property.startsWith(`${read.property}.`)) ||
-        (read.how === 'data' && read.property === undefined) ||
-        read.how === 'extract'),
-  );
+/** Whether a read takes this key from its path, if the path has it. */
+export function maySupply(read: SecretRead, key: PropertyName): boolean {
+  if (read.property === undefined) return read.how !== 'find';
+  return read.property === key || key.startsWith(`${read.property}.`);
 }
 
 function secretOf(

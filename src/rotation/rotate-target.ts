@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { renewCertificate } from '../certificates/renew.ts';
 import type { Answer, Card } from '../core/card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import type { VaultPath } from '../core/names.ts';
 import { PropertyName } from '../core/names.ts';
 import { errorFacts } from '../core/result.ts';
 import { restartModeOf } from '../delivery/restart-decision.ts';
@@ -12,6 +13,7 @@ import { FreezeScope } from '../permissions/freeze-scope.ts';
 import { findSecretOrCertificate } from '../permissions/visible-certificates.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
+import { findSecretToChange } from '../secrets/choose-path.ts';
 import { findSuspectedEncryptionKeys } from '../secrets/encryption-keys.ts';
 import { encryptionKeyQuestion, locationQuestion, policyCommand } from '../secrets/location-cards.ts';
 import type { RotationLocation } from '../secrets/locations.ts';
@@ -28,6 +30,7 @@ export interface RotateArguments extends RecipeOptions {
   readonly reason?: string;
   readonly regenerate?: boolean;
   readonly location?: RotationLocation;
+  readonly path?: VaultPath;
   /** `before` and `confirm` apply only to batches. */
   readonly before?: string;
   readonly confirm?: boolean;
@@ -65,17 +68,17 @@ async function rotateOne(
   context: RotateContext,
   args: Omit<RotateArguments, 'confirm' | 'before'>,
 ): Promise<Answer> {
-  const { target, properties, restart, reason, location, overlap, regenerate, ...format } = args;
+  const { target, properties, restart, reason, location, overlap, regenerate, path, ...format } = args;
   const recipeOptions = withoutUndefined(format);
-  const find = (): Secret => context.secrets.find(target, 'rotate', properties);
+  const find = (): Secret => context.secrets.identify(target, 'rotate', properties);
   const found = await findSecretOrCertificate(context, target, 'rotate', find);
   // A certificate is not a kind of rotation: cert-manager issues it, without Vault or a delivery.
   if ('certificate' in found) {
-    const flags = withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate });
+    const flags = withoutUndefined({ ...recipeOptions, restart, location, overlap, regenerate, path });
     const notApplicable = [...properties, ...Object.keys(flags)];
     return renewCertificate(context, found.certificate, { reason, notApplicable });
   }
-  const { secret } = found;
+  const secret = await findSecretToChange(context, { target, permission: 'rotate', properties, path });
   const mode = restartModeOf(restart);
   try {
     return await startRotation(context, {
@@ -90,7 +93,14 @@ async function rotateOne(
     });
   } catch (error) {
     if (!isKnownError(error, 'location-unknown')) throw error;
-    const flags = { ...recipeOptions, properties, restart, reason, regenerate };
+    const flags = {
+      ...recipeOptions,
+      properties,
+      restart,
+      reason,
+      regenerate,
+      path: path ?? secret.paths.find((each) => each === found.secret.namedPath),
+    };
     return { card: askLocation(context, secret, error, flags), facts: () => errorFacts(error) };
   }
 }

@@ -5,12 +5,12 @@ import { ChatelaineError } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import { namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
 import { assertNoQuotes } from '../delivery/database-refusals.ts';
-import type { PlanContext } from '../delivery/plan-context.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata, SecretValues } from '../ports/vault.ts';
+import { findSecretToChange } from './choose-path.ts';
 import { assertValueArrives, decodingsOf, decodingWarnings } from './decoding.ts';
 import { findSuspectedEncryptionKeys } from './encryption-keys.ts';
 import { isConfirmedRotatable, readLocations } from './locations.ts';
@@ -29,6 +29,8 @@ export interface SetOptions {
   readonly regenerate?: boolean | undefined;
   /** The path that the person was shown: no other path may be written. */
   readonly path?: VaultPath;
+  /** The path that the person chose, if several may have the keys. */
+  readonly chosenPath?: VaultPath | undefined;
   /** The values that the person entered. */
   readonly values?: SecretValues;
   /** Whether the person has asked to replace a key that is marked as an encryption key. */
@@ -59,10 +61,9 @@ const planWords = { verb: 'set', doing: 'setting', done: 'changed', newFlags: ' 
  * version may have changed in between.
  */
 export async function planSet(context: SetContext, options: SetOptions): Promise<SetState> {
-  const { target, properties: named } = options;
-  const secret = context.secrets.find(target, 'set', named);
-  const approved = (await context.approved(context.call)).filter((each) => each.target === secret.name);
-  const path = resolvePath(context, { secret, approved, properties: named });
+  const { name: target } = context.secrets.identify(options.target, 'set');
+  const approved = (await context.approved(context.call)).filter((each) => each.target === target);
+  const { secret, path } = await resolvePath(context, options, approved);
   if (options.path !== undefined && options.path !== path) throw pathChanged(secret.name, options.path, path);
   const { state, properties, existing, custom, databases, tree } = await planVersion(context, {
     ...options,
@@ -136,22 +137,24 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
  * Chooses the path to write. Keys of a merged proposal use the proposal's path, because the cluster may not read that
  * path yet.
  */
-function resolvePath(
-  { vault, actor, permissions }: PlanContext,
-  {
-    secret,
-    approved,
-    properties,
-  }: {
-    readonly secret: Secret;
-    readonly approved: readonly ApprovedProperties[];
-    readonly properties: readonly PropertyName[];
-  },
-): VaultPath {
+async function resolvePath(
+  context: SetContext,
+  { target, properties, chosenPath, path: shown, isRestore }: SetOptions,
+  approved: readonly ApprovedProperties[],
+): Promise<{ readonly secret: Secret; readonly path: VaultPath }> {
+  const { vault, actor, permissions, secrets } = context;
   const match = approved.find(({ names }) => properties.some((each) => names.includes(each)));
-  if (match === undefined) return singlePath(secret, vault.mount);
-  permissions.require(actor, 'set', { namespace: secret.target.namespace, path: match.path });
-  return match.path;
+  if (match !== undefined && (chosenPath ?? match.path) === match.path) {
+    const secret = secrets.find(target, 'set', properties, match.path);
+    permissions.require(actor, 'set', { namespace: secret.target.namespace, path: match.path });
+    return { secret, path: match.path };
+  }
+  // A restore replaces a whole path, wherever else its keys are.
+  const keys = isRestore ? [] : properties;
+  const { paths } = secrets.identify(target, 'set', keys);
+  const path = chosenPath ?? paths.find((each) => each === shown);
+  const secret = await findSecretToChange(context, { target, permission: 'set', properties: keys, path });
+  return { secret, path: singlePath(secret, vault.mount) };
 }
 
 function locationWarnings(

@@ -1,0 +1,179 @@
+/** Chooses the path that a command changes when an ExternalSecret reads several. */
+
+import type { Call } from '../core/call.ts';
+import { ChatelaineError, isKnownError } from '../core/errors.ts';
+import { say, suggest } from '../core/message.ts';
+import type { Actor, PropertyName, VaultPath } from '../core/names.ts';
+import type { Permission, Permissions } from '../permissions/permissions.ts';
+import type { Secret, Secrets } from '../permissions/visible-secrets.ts';
+import { pathsOf } from '../permissions/visible-secrets.ts';
+import type { KeyTree, Vault } from '../ports/vault.ts';
+import type { KeysByPath } from './key-sources.ts';
+import { sourcesOf } from './key-sources.ts';
+import { readKeyTree } from './nested-keys.ts';
+
+export interface PathContext {
+  readonly actor: Actor;
+  readonly secrets: Secrets;
+  readonly permissions: Permissions;
+  readonly vault: Pick<Vault, 'mount' | 'versionKeys'>;
+  readonly call: Call;
+}
+
+interface PathRequest {
+  readonly target: string;
+  readonly permission: Permission;
+  readonly properties: readonly PropertyName[];
+  /** The user's choice. It settles an open question, but can't select a value that the ExternalSecret overrides. */
+  readonly path?: VaultPath | undefined;
+}
+
+/**
+ * Finds a secret, narrows it to the path that supplies the keys, and checks the permission for that path. Without keys
+ * or a chosen path, the secret keeps all its paths. Throws ambiguous-secret, no-such-property, bad-argument.
+ */
+export async function findSecretToChange(context: PathContext, request: PathRequest): Promise<Secret> {
+  const { secrets, permissions, actor, vault } = context;
+  const { target, permission, properties } = request;
+  const secret = secrets.identify(target, permission, properties);
+  const isOpen = secret.paths.length > 1;
+  const chosen = request.path ?? (isOpen ? secret.namedPath : undefined);
+  if (chosen !== undefined) {
+    permissions.require(actor, permission, { namespace: secret.target.namespace, path: chosen });
+    if (!secret.paths.includes(chosen)) throw wrongPath(secret, chosen, secret.paths, vault.mount);
+  }
+  const path =
+    isOpen && properties.length > 0 ? await locate(context, secret, { ...request, path: chosen }) : chosen;
+  return secrets.find(target, permission, properties, path);
+}
+
+/** Returns undefined if the names aren't keys, but may be the secret's database roles. */
+async function locate(
+  context: PathContext,
+  secret: Secret,
+  request: PathRequest,
+): Promise<VaultPath | undefined> {
+  const { properties, path: chosen } = request;
+  const { mount } = context.vault;
+  const keys = await readKeys(context, pathsOf(secret.target));
+  const sources = properties.map((name) => sourcesOf(secret.target, name, keys));
+  const missing = properties.filter((_, index) => sources[index]?.length === 0);
+  const hasRoles = secret.staticRoles.length + secret.dynamicRoles.length > 0;
+  if (hasRoles && chosen === undefined && missing.length > 0) return undefined;
+  // A key that no path has yet doesn't restrict the choice.
+  const choices = secret.paths.filter((path) =>
+    sources.every((each) => each.length === 0 || each.includes(path)),
+  );
+  if (chosen !== undefined && missing.length === 0 && choices.includes(chosen)) return chosen;
+  assertRevealsNothing(context, secret, request, missing.length > 0 ? secret.paths : sources.flat());
+  if (choices.length === 0) throw differentPaths(secret, properties, sources, mount);
+  if (chosen !== undefined) {
+    if (choices.includes(chosen)) return chosen;
+    throw wrongPath(secret, chosen, choices, mount);
+  }
+  if (choices.length === 1) return choices[0];
+  const unknown = missing.filter((name) => secret.target.template?.takes.includes(name) !== true);
+  if (unknown.length > 0) throw noSuchKey(secret, unknown);
+  const unreadable = choices.filter((path) => !keys.has(path));
+  const note =
+    unreadable.length === 0 ? '' : `, and Chatelaine can’t list the keys of ${listPaths(unreadable, mount)}`;
+  throw pathQuestion(
+    secret,
+    choices,
+    `${properties.join(', ')} could come from ${listPaths(choices, mount)}${note}`,
+  );
+}
+
+async function readKeys({ vault, call }: PathContext, paths: readonly VaultPath[]): Promise<KeysByPath> {
+  const keys = new Map<VaultPath, KeyTree>();
+  for (const path of paths) {
+    try {
+      keys.set(path, await readKeyTree(vault, path, call));
+    } catch (error) {
+      if (isKnownError(error, 'vault-missing')) keys.set(path, new Map());
+      else if (!isKnownError(error, 'vault-denied', 'vault-deleted')) throw error;
+    }
+  }
+  return keys;
+}
+
+/**
+ * Throws not-permitted if the answer depends on a path that the actor may not see. The error is the same whether that
+ * path has the key or no path has it. Threat: someone guesses the key names of another team's path.
+ */
+function assertRevealsNothing(
+  { permissions, actor }: PathContext,
+  { target }: Secret,
+  { permission }: PathRequest,
+  involved: readonly VaultPath[],
+): void {
+  const { namespace } = target;
+  const hidden = pathsOf(target).filter(
+    (path) =>
+      !permissions.allows(actor, 'read', { namespace, path }) &&
+      !permissions.allows(actor, permission, { namespace, path }),
+  );
+  if (!involved.some((path) => hidden.includes(path))) return;
+  for (const path of hidden) permissions.require(actor, permission, { namespace, path });
+}
+
+function listPaths(paths: readonly VaultPath[], mount: string): string {
+  return paths.map((path) => `${mount}/${path}`).join(' or ');
+}
+
+/** Asks the user to choose a path. */
+export function pathQuestion(secret: Secret, paths: readonly VaultPath[], wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `looking for ${secret.name}`,
+    wrong,
+    state: 'Nothing changed.',
+    next: `Choose one with ${paths.map((path) => `\`--path ${path}\``).join(' or ')}.`,
+    candidates: paths,
+    argument: 'path',
+  });
+}
+
+function wrongPath(
+  secret: Secret,
+  chosen: VaultPath,
+  paths: readonly VaultPath[],
+  mount: string,
+): ChatelaineError {
+  return new ChatelaineError({
+    code: 'bad-argument',
+    doing: `looking for ${secret.name}`,
+    wrong: `${secret.name} gets this value from ${listPaths(paths, mount) || secret.where}, not from ${mount}/${chosen}`,
+    state: 'Nothing changed.',
+    next: say`Check which paths it reads: ${suggest(`/secret get ${secret.name}`)}`,
+  });
+}
+
+function differentPaths(
+  secret: Secret,
+  names: readonly PropertyName[],
+  sources: readonly (readonly VaultPath[])[],
+  mount: string,
+): ChatelaineError {
+  const described = names.map(
+    (name, index) => `${name} (${listPaths(sources[index] ?? [], mount) || 'not found'})`,
+  );
+  return new ChatelaineError({
+    code: 'ambiguous-secret',
+    doing: `looking for ${secret.name}`,
+    wrong: `these keys are in different paths: ${described.join(', ')}`,
+    state: 'Nothing changed.',
+    next: 'Run the command once for each path.',
+  });
+}
+
+function noSuchKey(secret: Secret, names: readonly PropertyName[]): ChatelaineError {
+  return new ChatelaineError({
+    code: 'no-such-property',
+    doing: `looking for ${secret.name}`,
+    wrong: `it doesn’t read ${names.join(', ')} from any of its paths (${secret.where})`,
+    state: 'Nothing changed.',
+    next: say`List its keys: ${suggest(`/secret get ${secret.name}`)}`,
+    argument: 'properties',
+  });
+}

@@ -21,7 +21,7 @@ export function findDualLogin(
   const { name, choice } = summary;
   const layout = choice && layoutOf(choice.by.store, name.namespace);
   const path = layout && parsePath(rawPath(choice.by, layout, mount) ?? '');
-  if (path === undefined) return undefined;
+  if (path === undefined || layout?.isOpenBao) return undefined;
   const fields = loginFields(summary, layoutOf);
   const passwords = fields.filter(({ property }) => property === 'password');
   if (passwords.length !== 2) return undefined;

@@ -17,11 +17,14 @@ export interface EngineLogin {
 }
 
 /** A store with version v1 reads any path verbatim, so it can read database engine credentials too. */
-export function readLogin(reference: Reference, { path, version }: VaultLayout): EngineLogin | undefined {
+export function readLogin(
+  reference: Reference,
+  { path, version, isOpenBao }: VaultLayout,
+): EngineLogin | undefined {
   if (reference.how === 'find' || version !== 'v1') return undefined;
   const key = trimSlashes(reference.key);
   const mount = path === undefined ? undefined : trimSlashes(path);
-  const full = mount === undefined || key.startsWith(`${mount}/`) ? key : `${mount}/${key}`;
+  const full = mount === undefined || (!isOpenBao && key.startsWith(`${mount}/`)) ? key : `${mount}/${key}`;
   return parseLogin(full);
 }
 

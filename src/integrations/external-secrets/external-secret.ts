@@ -34,6 +34,8 @@ export interface SecretSummary {
   readonly mark?: string;
   readonly store: StoreRef;
   readonly references: readonly Reference[];
+  /** Also has the entries with `metadataPolicy: Fetch`. Absent if there are none. */
+  readonly referencesWithMetadata?: readonly Reference[];
   /** The VaultDynamicSecrets in its namespace that it takes values from. Absent if there are none. */
   readonly generators?: readonly string[];
   /** The values that every sync replaces. Absent if there are none. */
@@ -75,7 +77,7 @@ export interface StoreRef {
   readonly name: string;
 }
 
-/** An entry of data or dataFrom that reads values from a store. */
+/** An entry of data or dataFrom that reads from a store. */
 export type Reference =
   | {
       readonly how: 'data' | 'extract';
@@ -160,7 +162,8 @@ type Manifest = z.infer<typeof Manifest>;
 /** Throws a ZodError for anything but an ExternalSecret. */
 export function readExternalSecret(object: unknown): SecretSummary {
   const { metadata, spec, status } = Manifest.parse(object);
-  const references = referencesOf(spec);
+  const all = referencesOf(spec);
+  const references = all.filter((each) => each.how === 'find' || each.isMetadata !== true);
   const mark = metadata.annotations?.['force-sync'];
   const owner = metadata.ownerReferences?.find((each) => each.kind === 'ClusterExternalSecret');
   const ownerName = ResourceName.safeParse(owner?.name);
@@ -171,6 +174,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     mark: mark && truncateText(mark),
     store: defaultStore(spec, references),
     references,
+    ...(all.length === references.length ? {} : { referencesWithMetadata: all }),
     ...generatorsOf(spec),
     ...valueTransformsOf(spec),
     ...choiceOf(spec),
@@ -219,7 +223,7 @@ function valueTransformsOf(
  * `find` of everything in each store. Threat: a few objects with tens of thousands of entries, cached in every bot
  * pod.
  */
-export function referencesOf(spec: ReadingSpec): readonly Reference[] {
+function referencesOf(spec: ReadingSpec): readonly Reference[] {
   const all = allReferences(spec);
   const stores = new Set(all.slice(maxReferences).map(({ store }) => store));
   const rest = [...stores].slice(0, maxStores).map((store) => ({ how: 'find' as const, store }));
@@ -231,7 +235,7 @@ function allReferences(spec: ReadingSpec): readonly Reference[] {
   const all: Reference[] = [];
   for (const { secretKey, remoteRef, sourceRef } of spec.data) {
     const store = sourceRef?.storeRef ?? defaultRef;
-    if (store !== undefined && readsValues(remoteRef)) {
+    if (store !== undefined) {
       all.push({
         how: 'data',
         store: toStoreRef(store),
@@ -289,9 +293,10 @@ function decodingOf(strategy = ''): { readonly decoding?: Decoding } {
   return { decoding: decodings.find((each) => each === strategy) ?? 'unknown' };
 }
 
-function remoteFields({ key, property, version, decodingStrategy }: z.infer<typeof Remote>) {
+function remoteFields({ key, property, version, decodingStrategy, metadataPolicy }: z.infer<typeof Remote>) {
   return {
     key,
+    ...(readsValues({ key, metadataPolicy }) ? {} : { isMetadata: true as const }),
     ...decodingOf(decodingStrategy),
     ...(property === undefined || property === '' ? {} : { property: intern(property) }),
     ...(version === undefined || version === '' ? {} : { version }),
@@ -318,7 +323,7 @@ function dataFromReferences(
       },
     ];
   }
-  if (extract === undefined || !readsValues(extract)) return [];
+  if (extract === undefined) return [];
   return [{ how: 'extract', store, ...remoteFields(extract) }];
 }
 

@@ -3,6 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import type { Reference } from './external-secret.ts';
+import type { VaultLayout } from './key-paths.ts';
 
 /** A `dataFrom.find` that searches the bot's mount. */
 export interface FindSearch {
@@ -14,9 +15,16 @@ export interface FindSearch {
   readonly prefix: string;
   /** An RE2 pattern that is matched against the whole relative name. Absent for a search by tags or for everything. */
   readonly regexp?: string;
+  /** Set if subfolders aren't searched. */
+  readonly isFlat?: true;
 }
 
-export function toFindSearch(reference: Reference & { readonly how: 'find' }, folder: string): FindSearch {
+export function toFindSearch(
+  reference: Reference & { readonly how: 'find' },
+  folder: string,
+  layout: VaultLayout,
+): FindSearch {
+  if (layout.isOpenBao) return { folder, prefix: '', regexp: reference.regexp, isFlat: true };
   return {
     folder,
     prefix: reference.path === undefined ? '' : `${reference.path}/`,
@@ -31,6 +39,7 @@ export function toFindSearch(reference: Reference & { readonly how: 'find' }, fo
 export function findMayMatch(find: FindSearch, path: string): boolean {
   const root = find.folder === '' ? '' : `${find.folder}/`;
   if (!path.startsWith(root)) return false;
+  if (find.isFlat && path.includes('/', root.length)) return false;
   if (find.regexp === undefined) return true;
   const pattern = cachedPattern(find.regexp);
   return pattern !== 'invalid' && pattern.matcher(find.prefix + path.slice(root.length)).find();

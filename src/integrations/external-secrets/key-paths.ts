@@ -11,11 +11,15 @@ export interface VaultLayout {
   /** The store's mount, as written. Absent if the keys start with the mount instead. */
   readonly path?: string;
   readonly version: 'v1' | 'v2';
+  /** Set for the `openBao` provider, which uses each key as written and ignores `metadataPolicy`. */
+  readonly isOpenBao?: true;
 }
 
 export function rawPath(reference: Reference, layout: VaultLayout, mount: string): string | undefined {
-  if (reference.how === 'find') return normaliseFolder(layout, reference.path, mount);
-  return reference.isMetadata === true
+  // The `openBao` provider lists `find.path`, but then reads each name from the root of the mount.
+  if (reference.how === 'find')
+    return normaliseFolder(layout, layout.isOpenBao ? undefined : reference.path, mount);
+  return reference.isMetadata === true && layout.isOpenBao !== true
     ? normaliseFolder(layout, reference.key, mount)
     : normaliseKey(layout, reference.key, mount);
 }
@@ -66,7 +70,8 @@ export function buildPath(layout: VaultLayout, key: string): string {
     const [first = '', ...rest] = key.split('/');
     return [first, 'data', ...rest].join('/');
   }
-  return [layout.path, ...data, stripMount(layout.path, layout.version, key)].join('/');
+  const relative = layout.isOpenBao ? key : stripMount(layout.path, layout.version, key);
+  return [layout.path, ...data, relative].join('/');
 }
 
 function stripMount(mount: string, version: 'v1' | 'v2', key: string): string {

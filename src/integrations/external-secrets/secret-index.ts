@@ -12,7 +12,7 @@ import type { SecretSummary, StoreRef } from './external-secret.ts';
 import { findMayMatch } from './find.ts';
 import type { LayoutLookup } from './key-paths.ts';
 import type { SecretView } from './secret-view.ts';
-import { mayReferTo, viewSecret } from './secret-view.ts';
+import { mayReferTo, valueReferences, viewSecret } from './secret-view.ts';
 import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
 import { layoutInOwnVault, pointsAtMount } from './stores.ts';
 
@@ -217,14 +217,18 @@ export class SecretIndex {
   /** The ExternalSecrets that might refer to a path, whichever store they name. */
   possibleReadersOf(path: VaultPath, through?: 'other-stores'): readonly ObjectName[] {
     return [...this.#summaries.values()]
-      .filter(({ name, references, choice }) =>
+      .filter((summary) => {
+        const { name, choice } = summary;
+        const storeOf = (store: StoreRef): StoreSummary | undefined =>
+          this.#stores.get(storeKey(store, name.namespace));
+        const references = valueReferences(summary, (store) => storeOf(store)?.vault);
         // The reference to the active login counts too. Threat: someone switches a login that other namespaces use.
-        [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
-          const store = this.#stores.get(storeKey(reference.store, name.namespace));
+        return [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
+          const store = storeOf(reference.store);
           if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
           return mayReferTo(reference, store, { mount: this.#identity.mount, path });
-        }),
-      )
+        });
+      })
       .map(({ name }) => name)
       .toSorted(byName);
   }
@@ -290,8 +294,9 @@ export class SecretIndex {
   }
 }
 
-function storesOf({ name, references, choice, generators = [] }: SecretSummary): ReadonlySet<string> {
-  const stores = references.map(({ store }) => store);
+function storesOf(summary: SecretSummary): ReadonlySet<string> {
+  const { name, references, referencesWithMetadata = references, choice, generators = [] } = summary;
+  const stores = referencesWithMetadata.map(({ store }) => store);
   if (choice !== undefined) stores.push(choice.by.store);
   return new Set([
     ...stores.map((store) => storeKey(store, name.namespace)),

@@ -7,7 +7,7 @@ import { credentialsPath } from '../../ports/vault.ts';
 import { findDualLogin } from './dual-login.ts';
 import type { EngineLogin } from './engine-logins.ts';
 import { readLogin } from './engine-logins.ts';
-import type { Reference, SecretSummary } from './external-secret.ts';
+import type { Reference, SecretSummary, StoreRef } from './external-secret.ts';
 import type { FindSearch } from './find.ts';
 import { findMayMatch, toFindSearch } from './find.ts';
 import type { LayoutLookup, VaultLayout } from './key-paths.ts';
@@ -36,14 +36,14 @@ export function viewSecret(
   const finds: FindSearch[] = [];
   const logins = [...generated];
   let unsupportedPaths = 0;
-  for (const reference of summary.references) {
+  for (const reference of valueReferences(summary, (store) => layoutOf(store, summary.name.namespace))) {
     const layout = layoutOf(reference.store, summary.name.namespace);
     logins.push(...staticLogin(reference, layout));
     const raw = layout === undefined ? undefined : rawPath(reference, layout, mount);
-    if (raw === undefined) continue;
+    if (layout === undefined || raw === undefined) continue;
     const path = parsePath(raw);
     if (path !== undefined) reads.push(toSecretRead(reference, path));
-    if (reference.how === 'find') finds.push(toFindSearch(reference, raw));
+    if (reference.how === 'find') finds.push(toFindSearch(reference, raw, layout));
     else if (path === undefined) unsupportedPaths += 1;
   }
   if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
@@ -58,6 +58,18 @@ export function viewSecret(
     finds,
     unsupportedPaths,
   };
+}
+
+/** The references that read values. With the `openBao` provider, that includes those that ask for metadata. */
+export function valueReferences(
+  { references, referencesWithMetadata }: SecretSummary,
+  layoutOf: (store: StoreRef) => VaultLayout | undefined,
+): readonly Reference[] {
+  return (
+    referencesWithMetadata?.filter(
+      (each) => each.how === 'find' || each.isMetadata !== true || layoutOf(each.store)?.isOpenBao === true,
+    ) ?? references
+  );
 }
 
 function passwordDecoding(
@@ -114,7 +126,7 @@ export function mayReferTo(
     if (raw === undefined) return false;
     // Another provider's `find` doesn't search Vault, and would match almost every path.
     return reference.how === 'find'
-      ? store?.isOtherProvider !== true && findMayMatch(toFindSearch(reference, raw), path)
+      ? store?.isOtherProvider !== true && findMayMatch(toFindSearch(reference, raw, layout), path)
       : raw === path;
   });
 }

@@ -22,20 +22,20 @@ export interface StoreSummary extends StoreRef {
   readonly vault?: VaultLayout & { readonly server: string; readonly namespace: string };
 }
 
+const Provider = z.object({
+  server: boundedText(),
+  path: boundedText().optional(),
+  version: z.enum(['v1', 'v2']).catch('v2'),
+  namespace: boundedText().default(''),
+});
+
 const Manifest = z.object({
   metadata: Ownership.extend({ name: z.string(), namespace: Namespace.optional() }),
   spec: z.object({
     provider: z
       .object({
-        vault: z
-          .object({
-            server: boundedText(),
-            path: boundedText().optional(),
-            version: z.enum(['v1', 'v2']).catch('v2'),
-            namespace: boundedText().optional(),
-          })
-          .optional(),
-        openbao: z.unknown().optional(),
+        vault: Provider.optional(),
+        openBao: Provider.optional(),
       })
       .optional(),
   }),
@@ -45,24 +45,17 @@ const Manifest = z.object({
 /** Throws a ZodError for anything but a store. */
 export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary {
   const { metadata, spec, status } = Manifest.parse(object);
-  const { vault, openbao } = spec.provider ?? {};
+  const { openBao } = spec.provider ?? {};
+  const vault =
+    spec.provider?.vault ?? (openBao && { ...openBao, path: openBao.path ?? 'kv', isOpenBao: true as const });
   return {
-    isOtherProvider: vault === undefined && openbao === undefined,
+    isOtherProvider: vault === undefined,
     isAsApplied: isAsApplied(metadata, (field) => field === 'f:provider'),
     kind,
     name: metadata.name,
     namespace: metadata.namespace,
     ready: readyCondition(status?.conditions ?? []),
-    ...(vault === undefined
-      ? {}
-      : {
-          vault: {
-            server: vault.server,
-            version: vault.version,
-            namespace: vault.namespace ?? '',
-            path: vault.path,
-          },
-        }),
+    ...(vault && { vault }),
   };
 }
 

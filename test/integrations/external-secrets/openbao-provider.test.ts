@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import { VaultPath } from '../../../src/core/names.ts';
+import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
+import { readStore } from '../../../src/integrations/external-secrets/stores.ts';
+import { data, identity, secretSummary } from '../manifests.ts';
+
+const paths = ['app', 'media/app', 'kv/app', 'kv/data/app'].map((each) => VaultPath.parse(each));
+
+function indexWith(spec: object, store: object = {}): SecretIndex {
+  const index = new SecretIndex(identity);
+  index.put(secretSummary('media/app', { spec }));
+  const openBao = { server: identity.addresses[0], ...store };
+  index.putStore(
+    readStore('ClusterSecretStore', { metadata: { name: 'vault' }, spec: { provider: { openBao } } }),
+  );
+  return index;
+}
+
+test.each<[string, object, readonly string[], object?]>([
+  ['defaults to the mount kv', data('media/app#key'), ['media/app']],
+  ['keeps a leading mount in the key', data('kv/app'), ['kv/app'], { path: 'kv' }],
+  ['keeps a leading mount and data/', data('kv/data/app'), ['kv/data/app']],
+  ['reads nothing of ours from another mount', data('app'), [], { path: 'other' }],
+  ['ignores metadataPolicy', { dataFrom: [{ extract: { key: 'app', metadataPolicy: 'Fetch' } }] }, ['app']],
+  [
+    'finds names only in the root',
+    { dataFrom: [{ find: { path: 'media', name: { regexp: 'app' } } }] },
+    ['app'],
+  ],
+])('an openBao store %s', (_title, spec, expected, store) => {
+  const index = indexWith(spec, store);
+  expect(paths.filter((path) => index.readersOf(path).length > 0)).toEqual(expected);
+  expect(paths.filter((path) => index.possibleReadersOf(path).length > 0)).toEqual(expected);
+});
+
+test('an openBao store at an unknown URL protects the path that it may read', () => {
+  const index = indexWith(data('kv/app'), { server: 'https://bao.example.com' });
+  const path = VaultPath.parse('kv/app');
+  expect(index.readersOf(path)).toEqual([]);
+  expect(index.possibleReadersOf(path, 'other-stores')).toEqual([{ namespace: 'media', name: 'app' }]);
+});

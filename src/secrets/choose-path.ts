@@ -58,26 +58,47 @@ async function locate(
   const keys = await readKeys(context, pathsOf(secret.target));
   const sources = properties.map((name) => sourcesOf(secret.target, name, keys));
   const missing = properties.filter((_, index) => sources[index]?.length === 0);
-  const hasRoles = secret.staticRoles.length + secret.dynamicRoles.length > 0;
-  if (hasRoles && chosen === undefined && missing.length > 0) return undefined;
+  const isComplete = missing.length === 0;
+  if (chosen === undefined && !isComplete && hasRoles(secret)) return undefined;
   // A key that no path has yet doesn't restrict the choice.
   const choices = secret.paths.filter((path) =>
     sources.every((each) => each.length === 0 || each.includes(path)),
   );
-  if (chosen !== undefined && missing.length === 0 && choices.includes(chosen)) return chosen;
-  assertRevealsNothing(context, secret, request, missing.length > 0 ? secret.paths : sources.flat());
+  if (isComplete && choices.some((path) => path === chosen)) return chosen;
+  assertRevealsNothing(context, secret, request, isComplete ? sources.flat() : secret.paths);
   if (choices.length === 0) throw differentPaths(secret, properties, sources, mount);
-  if (chosen !== undefined) {
-    if (choices.includes(chosen)) return chosen;
-    throw wrongPath(secret, chosen, choices, mount);
-  }
-  if (choices.length === 1) return choices[0];
+  const path = chosen ?? (choices.length === 1 ? choices[0] : undefined);
+  if (path === undefined) throw undecided(secret, { properties, missing, choices, keys }, mount);
+  if (!choices.includes(path)) throw wrongPath(secret, path, choices, mount);
+  return path;
+}
+
+function hasRoles({ staticRoles, dynamicRoles }: Secret): boolean {
+  return staticRoles.length + dynamicRoles.length > 0;
+}
+
+interface OpenChoice {
+  readonly properties: readonly PropertyName[];
+  /** The keys that no path has. */
+  readonly missing: readonly PropertyName[];
+  readonly choices: readonly VaultPath[];
+  readonly keys: KeysByPath;
+}
+
+function undecided(
+  secret: Secret,
+  { properties, missing, choices, keys }: OpenChoice,
+  mount: string,
+): ChatelaineError {
+  // A key that the template uses may be waiting for its first value.
   const unknown = missing.filter((name) => secret.target.template?.takes.includes(name) !== true);
-  if (unknown.length > 0) throw noSuchKey(secret, unknown);
-  const unreadable = choices.filter((path) => !keys.has(path));
-  const note =
-    unreadable.length === 0 ? '' : `, and Chatelaine can’t list the keys of ${listPaths(unreadable, mount)}`;
-  throw pathQuestion(
+  if (unknown.length > 0) return noSuchKey(secret, unknown);
+  const unreadable = listPaths(
+    choices.filter((path) => !keys.has(path)),
+    mount,
+  );
+  const note = unreadable === '' ? '' : `, and Chatelaine can’t list the keys of ${unreadable}`;
+  return pathQuestion(
     secret,
     choices,
     `${properties.join(', ')} could come from ${listPaths(choices, mount)}${note}`,

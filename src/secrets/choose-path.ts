@@ -67,8 +67,13 @@ async function locate(
   if (isComplete && choices.some((path) => path === chosen)) return chosen;
   assertRevealsNothing(context, secret, request, isComplete ? sources.flat() : secret.paths);
   if (choices.length === 0) throw differentPaths(secret, properties, sources, mount);
+  return pick(secret, chosen, { properties, missing, choices, keys }, mount);
+}
+
+function pick(secret: Secret, chosen: VaultPath | undefined, open: OpenChoice, mount: string): VaultPath {
+  const { choices } = open;
   const path = chosen ?? (choices.length === 1 ? choices[0] : undefined);
-  if (path === undefined) throw undecided(secret, { properties, missing, choices, keys }, mount);
+  if (path === undefined) throw undecided(secret, open, mount);
   if (!choices.includes(path)) throw wrongPath(secret, path, choices, mount);
   return path;
 }

@@ -1,11 +1,12 @@
 /** Recognizes an ExternalSecret whose template chooses between two database logins. */
 
+import type { VaultPath } from '../../core/names.ts';
 import type { DualLogin, DualLoginSide } from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import { readLogin } from './engine-logins.ts';
-import type { SecretSummary } from './external-secret.ts';
-import type { LayoutLookup } from './key-paths.ts';
+import type { Reference, SecretSummary } from './external-secret.ts';
+import type { LayoutLookup, VaultLayout } from './key-paths.ts';
 import { rawPath } from './key-paths.ts';
 import { parsePath } from './names.ts';
 
@@ -19,9 +20,8 @@ export function findDualLogin(
   mount: string,
 ): DualLogin | undefined {
   const { name, choice } = summary;
-  const layout = choice && layoutOf(choice.by.store, name.namespace);
-  const path = layout && parsePath(rawPath(choice.by, layout, mount) ?? '');
-  if (path === undefined || layout?.isOpenBao) return undefined;
+  const path = choice && metadataPath(choice.by, layoutOf(choice.by.store, name.namespace), mount);
+  if (path === undefined) return undefined;
   const fields = loginFields(summary, layoutOf);
   const passwords = fields.filter(({ property }) => property === 'password');
   if (passwords.length !== 2) return undefined;
@@ -30,6 +30,16 @@ export function findDualLogin(
   if (mayHaveOthers) return { path, logins: [] };
   const [one, other] = passwords.map((each) => evaluateSide(each, fields, choice));
   return { path, logins: one === undefined || other === undefined ? [] : [one, other] };
+}
+
+/** The `openBao` provider can't read metadata. */
+function metadataPath(
+  reference: Reference,
+  layout: VaultLayout | undefined,
+  mount: string,
+): VaultPath | undefined {
+  if (layout === undefined || layout.isOpenBao) return undefined;
+  return parsePath(rawPath(reference, layout, mount) ?? '');
 }
 
 /** One field that an ExternalSecret reads from a static role. */

@@ -38,9 +38,10 @@ export function viewSecret(
   let unsupportedPaths = 0;
   for (const reference of valueReferences(summary, (store) => layoutOf(store, summary.name.namespace))) {
     const layout = layoutOf(reference.store, summary.name.namespace);
+    if (layout === undefined) continue;
     logins.push(...staticLogin(reference, layout));
-    const raw = layout === undefined ? undefined : rawPath(reference, layout, mount);
-    if (layout === undefined || raw === undefined) continue;
+    const raw = rawPath(reference, layout, mount);
+    if (raw === undefined) continue;
     const path = parsePath(raw);
     if (path !== undefined) reads.push(toSecretRead(reference, path));
     if (reference.how === 'find') finds.push(toFindSearch(reference, raw, layout));

@@ -224,7 +224,9 @@ function lookUpTarget(
   const target = field === undefined ? undefined : rawArgs[field.key];
   if (field === undefined || typeof target !== 'string') return { kind: 'ready', command, rawArgs };
   try {
-    const { name } = options.secretsFor(actor).find(target, 'read');
+    const { name, namedPath } = options.secretsFor(actor).find(target, 'read');
+    // The secret's name wouldn't say which of its paths the user meant.
+    if (namedPath !== undefined) return { kind: 'ready', command, rawArgs };
     return { kind: 'ready', command, rawArgs: { ...rawArgs, [field.key]: name } };
   } catch (error) {
     if (!isKnownError(error, 'ambiguous-secret')) return { kind: 'ready', command, rawArgs };

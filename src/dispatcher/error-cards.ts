@@ -70,7 +70,7 @@ function candidateButtons(
   rawArgs: RawArguments,
   error: ChatelaineError,
 ): readonly Action[] | undefined {
-  const { candidates = [] } = error;
+  const { candidates = [], argument } = error;
   if (candidates.length === 0) return undefined;
   if (isKnownError(error, 'no-such-secret')) {
     // A spelling suggestion never runs a command that changes something.
@@ -78,7 +78,7 @@ function candidateButtons(
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }
-  if (error.argument === 'path') {
+  if (argument === 'path') {
     return candidates.slice(0, maxChoices).map((path) => ({
       label: path,
       command: typedCommand(command, { ...rawArgs, path }).slice(1),

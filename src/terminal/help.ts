@@ -23,7 +23,7 @@ export function answerWithoutConfiguration(
       next: 'Ask with a configuration.',
     });
   };
-  const secretsFor = () => ({ find, all: () => [], consumersOf: () => [] });
+  const secretsFor = () => ({ find, identify: find, all: () => [], consumersOf: () => [] });
   const parsed = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
   if (parsed.kind !== 'answer') return undefined;
   const isOverview = words.length === 1 && /^(?:--)?help$/.test(words[0] ?? '');

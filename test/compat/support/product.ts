@@ -66,7 +66,7 @@ export function parseLine(line: string): CommandSample | undefined {
   const find = (): never => {
     throw new Error('there are no secrets');
   };
-  const secretsFor = () => ({ find, all: () => [], consumersOf: () => [] });
+  const secretsFor = () => ({ find, identify: find, all: () => [], consumersOf: () => [] });
   const actor = { id: 'terminal', name: 'terminal', surface: 'terminal' } as const;
   const parsed = parseCommand({ commands, secretsFor }, line.split(' '), actor);
   if (parsed.kind !== 'ready') return undefined;

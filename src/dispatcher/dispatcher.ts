@@ -220,7 +220,10 @@ async function runCommand(
   }
 }
 
-/** Adds the facts of the command's operation to its own, and hides what the caller can't see. */
+/**
+ * Builds the machine-readable part of the result (`facts`) from both the command and its operation, without the
+ * entries that the caller may not see.
+ */
 function withFacts(answer: Answer, ended: OperationSnapshot | undefined, secrets: Secrets): Answer {
   const operation = ended ?? answer.planned;
   if (answer.facts === undefined && operation === undefined) return answer;

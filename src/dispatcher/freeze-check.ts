@@ -60,7 +60,10 @@ async function touchedBy(context: PathContext, { permission }: Command, args: un
   }
 }
 
-/** The command itself reports what is wrong with its target, and changes nothing. */
+/**
+ * If the target can't be resolved, there is nothing to check: the command will report the same error, and change
+ * nothing.
+ */
 function ignoreTargetError(error: unknown): undefined {
   if (!isKnownError(error, ...targetErrors)) throw error;
   return undefined;

@@ -25,7 +25,8 @@ export function findDualLogin(
   const fields = loginFields(summary, layoutOf);
   const passwords = fields.filter(({ property }) => property === 'password');
   if (passwords.length !== 2) return undefined;
-  // Threat: another key of the Secret always holds the same login, whose password a later rotation invalidates.
+  // Report no logins unless the bot can see everything that goes into the Secret. Threat: another key of the Secret
+  // always holds the same login, whichever is active, and a later rotation invalidates that login's password.
   const mayHaveOthers = summary.templateProperties === undefined || fields.some(({ key }) => key === '');
   if (mayHaveOthers) return { path, logins: [] };
   const [one, other] = passwords.map((each) => evaluateSide(each, fields, choice));

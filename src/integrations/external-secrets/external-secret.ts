@@ -54,7 +54,10 @@ export interface SecretSummary {
   readonly isPlain: boolean;
   /** The properties that its template uses. Absent if it may use all of them. */
   readonly templateProperties?: readonly string[];
-  /** For a dual login: the reference that reads which login is active, and the templates that choose by that value. */
+  /**
+   * Set for a dual login, where apps alternate between two database users. `by` is the reference that reads which
+   * user is active, and `templates` are the templates that pick a user based on that value.
+   */
   readonly choice?: {
     readonly by: Reference & { readonly how: 'data' };
     readonly templates: readonly string[];

@@ -28,7 +28,10 @@ interface OwnSource {
   readonly isAsApplied: boolean;
 }
 
-/** After an ExternalSecret or one of its stores has changed, its view is rebuilt on the next lookup. */
+/**
+ * Indexes the cached ExternalSecrets and their stores. Each ExternalSecret has a view, which says what it reads from
+ * the bot's Vault. After the ExternalSecret or one of its stores changes, the view is rebuilt on the next lookup.
+ */
 export class SecretIndex {
   readonly #identity: VaultIdentity;
   readonly #stores = new Map<string, StoreSummary>();
@@ -222,7 +225,8 @@ export class SecretIndex {
         const storeOf = (store: StoreRef): StoreSummary | undefined =>
           this.#stores.get(storeKey(store, name.namespace));
         const references = valueReferences(summary, (store) => storeOf(store)?.vault);
-        // The reference to the active login counts too. Threat: someone switches a login that other namespaces use.
+        // Include `choice.by`, the reference that reads which user of a dual login is active. Threat: someone changes
+        // the active user at this path, although apps in other namespaces depend on it.
         return [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = storeOf(reference.store);
           if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;

@@ -179,8 +179,8 @@ function toSyncedSecret(summary: SecretSummary, reads: readonly SecretRead[], mo
 }
 
 /**
- * The template is reported only if External Secrets fully controls the Secret. A shared Secret may keep earlier
- * values.
+ * Reports which keys the template uses, but only if External Secrets fully controls the Secret. Otherwise the Secret
+ * may still hold earlier values, so the template doesn't show everything that is in it.
  */
 function templateFields({
   templateProperties,

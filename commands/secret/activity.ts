@@ -22,8 +22,8 @@ const coverageNoteForPerson = `Doesn’t show database password and certificate 
 export const activity = defineCommand({
   name: 'secret activity',
   notDone: () => 'What was done can’t be listed',
-  summary: 'Show who did what: new versions, open proposals and freezes, newest first',
-  details: 'Vault keeps no author: what is not recorded was written by somebody else, without Chatelaine.',
+  summary: 'List recent versions, rotations, removals, open pull requests and freezes, newest first',
+  details: `A version without an author was written outside Chatelaine. ${coverageNote}`,
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
   permission: 'read',
   writes: false,

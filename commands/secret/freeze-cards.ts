@@ -32,7 +32,7 @@ export function nothingCoveredCard(scope: FreezeScope): Card {
     title: `Nothing was frozen: nothing matches ${scope}`,
     lines: [
       'A scope is a namespace, a secret as namespace/name, a path in Vault, or a pattern of them.',
-      ['To stop every write: ', { code: '/secret freeze --reason TEXT' }],
+      ['To stop every write: ', { command: '/secret freeze --reason TEXT' }],
     ],
     actions: [freezeEverything],
   };
@@ -51,7 +51,7 @@ export function frozenCard(
       `${covered === undefined ? '' : `That covers ${covered}. `}Reason: “${reason}”.`,
       may.text === ''
         ? 'Nobody may thaw this: add a grant with the right thaw to the configuration.'
-        : [...formatWords(may.text, may.mentions), ' may thaw it: ', { code: `/${thawCommand(scope)}` }],
+        : [...formatWords(may.text, may.mentions), ' may thaw it: ', { command: `/${thawCommand(scope)}` }],
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     details: [
@@ -84,7 +84,9 @@ export function tooManyFreezesCard(): Card {
   return {
     state: 'failure',
     title: `Nothing was frozen: there are ${maxFreezes} freezes already`,
-    lines: [['Thaw one of them, then freeze everything instead: ', { code: '/secret freeze --reason TEXT' }]],
+    lines: [
+      ['Thaw one of them, then freeze everything instead: ', { command: '/secret freeze --reason TEXT' }],
+    ],
     actions: [{ label: 'Show freezes', command: 'vault status' }],
   };
 }

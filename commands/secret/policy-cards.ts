@@ -14,7 +14,9 @@ export function undoLines(
   every: string | undefined,
 ): readonly Text[] {
   if (every === undefined || every === 'never') return [];
-  return [['If that was a slip: ', { code: `/secret policy ${target} ${unknown.join(' ')} --every never` }]];
+  return [
+    ['If that was a slip: ', { command: `/secret policy ${target} ${unknown.join(' ')} --every never` }],
+  ];
 }
 
 export interface Policy {

@@ -58,9 +58,9 @@ function missingLines(name: string, { where, missing }: PathStatus): readonly Te
   return [
     [
       `${name} reads ${missing.join(', ')}, which ${where} doesn’t have. Generate ${them}: `,
-      { code: `/secret rotate ${name} ${missing.join(' ')}` },
+      { command: `/secret rotate ${name} ${missing.join(' ')}` },
       `, or enter ${them}: `,
-      { code: `/secret set ${name} ${missing.join(' ')}` },
+      { command: `/secret set ${name} ${missing.join(' ')}` },
     ],
   ];
 }

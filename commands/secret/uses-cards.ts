@@ -44,7 +44,7 @@ export function usesCard(
     lines: [
       ...(readers.length > 0
         ? []
-        : [['Is the name right? These are there: ', { code: `/secret status ${secret.name}` }]]),
+        : [['Is the name right? These are there: ', { command: `/secret status ${secret.name}` }]]),
       restarted.length === 0
         ? 'A rotation would restart nothing.'
         : `A rotation would restart ${nameOrCount(restarted.map(formatWorkload), 'workload')}.`,

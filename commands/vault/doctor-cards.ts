@@ -36,7 +36,7 @@ function titleOf(errors: number, warnings: number): string {
 function uncheckedLine(amount: number): readonly Text[] {
   if (amount === 0) return [];
   const unseen = `${count(amount, 'more check')} ${plural(amount, 'needs', 'need')} your own login to the cluster or the Git host. Run them when you have time: `;
-  return [[unseen, { code: '/vault doctor --all' }]];
+  return [[unseen, { command: '/vault doctor --all' }]];
 }
 
 function linesOf({ area, state, what, evidence, fix }: Finding): readonly Text[] {
@@ -55,5 +55,5 @@ function passedLines(passed: readonly Finding[]): readonly Text[] {
     .filter(({ amount }) => amount > 0)
     .map(({ area, amount }) => `${area} ${amount}`);
   if (parts.length === 0) return [];
-  return [[`${marks.ok} Well: ${parts.join(', ')}. Each of them: `, { code: '/vault doctor --all' }]];
+  return [[`${marks.ok} Well: ${parts.join(', ')}. Each of them: `, { command: '/vault doctor --all' }]];
 }

@@ -1,7 +1,7 @@
 /** Defines cards: the messages that the bot shows, in a form that both Slack and a terminal can render. */
 
 import { ChatelaineError } from './errors.ts';
-import { quotation } from './message.ts';
+import { isCommandLine, quotation } from './message.ts';
 import type { Actor } from './names.ts';
 import type { ResultFacts } from './result.ts';
 
@@ -49,7 +49,9 @@ export type Inline =
   | string
   | { readonly person: Actor }
   | { readonly time: string }
-  | { readonly code: string };
+  | { readonly code: string }
+  /** One of the bot's commands, with its slash. It looks like code, and Slack shows it under its configured name. */
+  | { readonly command: string };
 
 export interface Field {
   readonly label: string;
@@ -115,7 +117,7 @@ const isoTime = /\b\d{4}-\d\d-\d\dT\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?Z/;
 const markup = new RegExp(`${quotation.source}|\`([^\`]+)\`|(${isoTime.source})|(${userId.source})`, 'g');
 
 /**
- * The only parser of message text (docs/decisions/0016-structured-messages.md): finds code between backticks, times,
+ * The only parser of message text (docs/decisions/0016-structured-messages.md): finds commands and code between backticks, times,
  * and the given Slack user IDs. Quotations stay text.
  */
 export function formatWords(words: string, mentions: readonly string[] = []): readonly Inline[] {
@@ -131,7 +133,7 @@ export function formatWords(words: string, mentions: readonly string[] = []): re
 }
 
 function inlineOf([, code, time, id]: RegExpExecArray, mentions: readonly string[]): Inline | undefined {
-  if (code !== undefined) return { code };
+  if (code !== undefined) return isCommandLine(code) ? { command: code } : { code };
   if (time !== undefined) return { time };
   return id !== undefined && mentions.includes(id) ? slackPerson(id) : undefined;
 }
@@ -167,6 +169,7 @@ export function replyFor(asker: Actor, { state, title, lines = [], actions, link
 function plainInline(part: Inline): string {
   if (typeof part === 'string') return part;
   if ('person' in part) return `@${part.person.name}`;
+  if ('command' in part) return part.command;
   return 'time' in part ? part.time : part.code;
 }
 

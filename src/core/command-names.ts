@@ -1,16 +1,11 @@
 /** Shows slash commands under the names that `slack.commands` gives them. */
 import type { Card, Inline, Text } from './card.ts';
-import { quotation } from './message.ts';
+import { commandName, quotation } from './message.ts';
 
 /** The slash command for each first word: `{ secret: '/keys' }`. A word that is missing keeps its default name. */
 export type CommandNames = Readonly<Record<string, string>>;
 
-/** A default name, then a subcommand or a flag. A path such as `/vault/data` doesn't match. */
-const command = /\/(secret|vault)(?= (?:[a-z]|--))/;
-
-const commandInCode = new RegExp(`^${command.source}`);
-
-const commandInText = new RegExp(`${quotation.source}|(?<![^\\s(\`])${command.source}`, 'g');
+const commandInText = new RegExp(`${quotation.source}|(?<![^\\s(\`])${commandName.source}`, 'g');
 
 /**
  * Renames the commands in a text, except inside quotations. Apply it only once, because the new name of one command
@@ -26,8 +21,11 @@ export function renameCommandsInText(text: Text, names: CommandNames): Text {
 
 function renamePart(part: Inline, names: CommandNames): Inline {
   if (typeof part === 'string') return renameCommands(part, names);
-  if (!('code' in part)) return part;
-  return { code: part.code.replace(commandInCode, (found, word: string) => names[word] ?? found) };
+  if (!('command' in part)) return part;
+  const [first = '', ...rest] = part.command.split(' ');
+  const name = names[first.slice(1)];
+  // The result is code, so that it can't be renamed a second time.
+  return { code: [name ?? first, ...rest].join(' ') };
 }
 
 /**

@@ -52,6 +52,13 @@ export function joinMessages(parts: readonly Wording[], separator: string): Mess
 /** A command under its default name, which may differ from its name in Slack. */
 export type CommandLine = `/${string}`;
 
+/** A default name, then a subcommand or a flag. A path such as `/vault/data` doesn't match. */
+export const commandName = /\/(secret|vault)(?= (?:[a-z]|--))/;
+
+export function isCommandLine(text: string): boolean {
+  return text.search(commandName) === 0;
+}
+
 /** Suggests a command that can run as written, so it may become a button. */
 export function suggest(line: CommandLine, { asCode = true } = {}): Message {
   return new Message(asCode ? `\`${line}\`` : line, { suggestions: [line.slice(1)] });

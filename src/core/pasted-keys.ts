@@ -29,7 +29,7 @@ export function ageKeyRefusal(): Card {
         'Make a new one (',
         { code: 'age-keygen' },
         ', or ',
-        { code: '/secret new NAME --kind age' },
+        { command: '/secret new NAME --kind age' },
         '), encrypt the files to it with ',
         { code: 'sops updatekeys FILE' },
         ', then change the secrets that are in them.',
@@ -142,7 +142,7 @@ export function shareRefusal(): Card {
       ],
       [
         'Shares are typed into the prompt of the command that ',
-        { code: '/vault unseal' },
+        { command: '/vault unseal' },
         ' shows, and nowhere else.',
       ],
       'If it was none: 43 characters or more that look random are refused here, whatever they are.',

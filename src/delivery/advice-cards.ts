@@ -18,14 +18,14 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
       : [
           [
             `If ${skippedUser.server} has it already, restart the apps: `,
-            { code: `/secret sync ${target} --restart` },
+            { command: `/secret sync ${target} --restart` },
           ],
         ]),
     ...(canSync(state)
       ? [
           [
             isFrozen ? 'After the thaw, ' : 'Once the cause is fixed, ',
-            { code: `/secret sync ${target}` },
+            { command: `/secret sync ${target}` },
             ' finishes it, restarts included.',
           ],
         ]

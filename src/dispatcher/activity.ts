@@ -16,7 +16,7 @@ import { preferredReader } from '../rotation/inventory.ts';
 export function rejectedRecordsNote(amount: number): Text {
   return [
     `This list may be incomplete: ${count(amount, 'stored record')} can’t be read. For details, run `,
-    { code: '/vault doctor' },
+    { command: '/vault doctor' },
     '.',
   ];
 }

@@ -14,10 +14,10 @@ export function helpFor(command: Command): Card {
   return {
     state: 'info',
     title: `/${name}: ${summary}`,
-    lines: [...examples.map((example) => [{ code: `/${example}` }]), ...(details === '' ? [] : [details])],
+    lines: [...examples.map((example) => [{ command: `/${example}` }]), ...(details === '' ? [] : [details])],
     fields: fields.map((field) => ({ label: argumentName(field), value: describeField(field, fields) })),
     details: [
-      [{ code: usageOf(command) }],
+      [{ command: usageOf(command) }],
       `Needs the right “${permission}”.`,
       ...(aliases.length === 0 ? [] : [`Also understood: ${aliases.join(', ')}.`]),
     ],
@@ -25,7 +25,7 @@ export function helpFor(command: Command): Card {
 }
 
 /** Returns the usage line: `/secret rotate SECRET [PROPERTIES…] [--length N]`. */
-export function usageOf(command: Command): string {
+export function usageOf(command: Command): CommandLine {
   const fields = fieldsOf(command);
   const positional = command.positional
     .flatMap((key) => fields.filter((field) => field.key === key))
@@ -33,7 +33,7 @@ export function usageOf(command: Command): string {
   const flags = fields
     .filter((field) => !field.isPositional)
     .map((field) => (field.required ? flagForm(field) : `[${flagForm(field)}]`));
-  return [`/${command.name}`, ...positional, ...flags].join(' ');
+  return `/${[command.name, ...positional, ...flags].join(' ')}`;
 }
 
 /** Returns the command line that runs the command with these arguments. */
@@ -92,7 +92,7 @@ export function helpOverview(commands: readonly Command[], first?: string): Card
     lines: [
       [
         'Type as much as you know: a form asks for the rest. More about one: ',
-        { code: `/${shown[0]?.name ?? 'secret'} --help` },
+        { command: `/${shown[0]?.name ?? 'secret'} --help` },
       ],
     ],
   };

@@ -191,7 +191,7 @@ export class HomePages implements Homes {
         return scopes.some((scope) => permissions.allows(actor, 'rotate', { namespace, ...scope }));
       });
     if (own.length > maxSecretsToRead)
-      return { tasks: [], note: ['Overdue rotations: ', { code: '/secret list --overdue' }] };
+      return { tasks: [], note: ['Overdue rotations: ', { command: '/secret list --overdue' }] };
     const unknown = { tasks: [], note: 'Whether rotations are overdue isn’t known.' };
     // A sealed Vault still reports its status, but its secrets can't be read.
     if (describeOutage(await this.#replicas()) !== undefined)

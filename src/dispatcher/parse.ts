@@ -158,8 +158,8 @@ function usageCard(command: Command, errors: readonly string[]): Card {
     isQuiet: true,
     title: `/${command.name} was not run: ${errors.slice(0, 3).join('; ')}`,
     lines: [
-      [{ code: usageOf(command) }],
-      ['Nothing changed.', ...(example === undefined ? [] : [' For example: ', { code: `/${example}` }])],
+      [{ command: usageOf(command) }],
+      ['Nothing changed.', ...(example === undefined ? [] : [' For example: ', { command: `/${example}` }])],
     ],
   };
 }

@@ -115,7 +115,7 @@ export function instructions(
     const where = others.length === 0 ? `for ${first.name}` : `first for ${first.name}, then for the others`;
     return [
       [...names, `${describeHoldersNeeded(first, people.length)} ${where}:`],
-      [{ code: address === undefined ? '/vault unseal' : unsealCommand(address) }],
+      [address === undefined ? { command: '/vault unseal' } : { code: unsealCommand(address) }],
     ];
   }
   const key = autoUnsealLine(replicas);
@@ -276,7 +276,7 @@ function repairLines(healing: Resync): readonly Text[] {
     ...stillFailingLines(healing).slice(0, 1),
     first === undefined
       ? 'Once that is fixed, External Secrets looks again by itself, within minutes.'
-      : ['Then: ', { code: `/secret sync ${first.name}` }],
+      : ['Then: ', { command: `/secret sync ${first.name}` }],
   ];
 }
 

@@ -69,7 +69,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
       : [
           [
             plural(missing.length, 'Enter its value: ', 'Enter their values: '),
-            { code: `/secret set ${progress.target} ${missing.join(' ')}` },
+            { command: `/secret set ${progress.target} ${missing.join(' ')}` },
           ],
         ]),
   ];
@@ -119,7 +119,7 @@ function unconfirmedWriteLines({ written, where, target }: ProposalProgress): re
   return [
     [
       `An answer of Vault was lost. If nobody else writes to ${where}, the value is ours. Otherwise rotate it: `,
-      { code: `/secret rotate ${target}` },
+      { command: `/secret rotate ${target}` },
     ],
   ];
 }

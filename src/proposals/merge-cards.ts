@@ -2,6 +2,7 @@
 
 import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
+import type { CommandLine } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { describeProposed, destroyCommand, namePeople, proposalCard, pullRequestLinks } from './cards.ts';
@@ -110,7 +111,7 @@ export function awaitingValuesCard(
       lines: [
         [
           `Enter ${plural(missing.length, 'it', 'them')} with `,
-          { code: setValuesCommand(progress, missing) },
+          { command: setValuesCommand(progress, missing) },
           ' by ',
           { time: until },
           '. Until then, what apps have stays as it was.',
@@ -122,7 +123,7 @@ export function awaitingValuesCard(
 }
 
 /** `/secret set media/jellyfin smtp-password` */
-function setValuesCommand(progress: ProposalProgress, missing: readonly string[]): string {
+function setValuesCommand(progress: ProposalProgress, missing: readonly string[]): CommandLine {
   return `/${setValuesAction(progress, missing).command}`;
 }
 
@@ -142,7 +143,7 @@ export function valuesNeededCard(progress: ProposalProgress, missing: readonly P
     lines: [
       [
         `The pull request was merged. Never type ${plural(missing.length, 'the value', 'a value')} in Slack: `,
-        { code: setValuesCommand(progress, missing) },
+        { command: setValuesCommand(progress, missing) },
         ' shows where to enter it.',
       ],
     ],

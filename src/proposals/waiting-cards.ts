@@ -81,7 +81,7 @@ function freezeLines(freeze: BlockingFreeze): readonly Text[] {
     { person: freeze.by },
     `: “${freeze.reason}”.`,
   ];
-  return [why, ['It goes on by itself after ', { code: `/${thawCommand(scope)}` }, '.']];
+  return [why, ['It goes on by itself after ', { command: `/${thawCommand(scope)}` }, '.']];
 }
 
 /** The final card of a closed proposal. `expired` is the expiry time (ISO 8601), if nobody merged it in time. */

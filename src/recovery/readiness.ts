@@ -103,7 +103,7 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
     return {
       text: [
         `${title}: nobody has confirmed that ${confirmationTexts[item].claim}. `,
-        { code: `/vault confirm ${item}` },
+        { command: `/vault confirm ${item}` },
       ],
       state: 'failed',
     };
@@ -142,7 +142,7 @@ function shareHoldersStep(confirmations: readonly Confirmation[], facts: Readine
       ...names,
       ...(missing.length === 0
         ? []
-        : ['. Each checks that they still have theirs, then: ', { code: '/vault confirm shares' }]),
+        : ['. Each checks that they still have theirs, then: ', { command: '/vault confirm shares' }]),
     ],
     state: missing.length === 0 ? 'done' : confirmed.length === 0 ? 'failed' : 'unsure',
   };

@@ -42,11 +42,11 @@ export function reminderCard({ overdue, unreadable }: RotationReport, now: numbe
       { label: 'Show all', command: 'secret list --overdue' },
     ],
     details: [
-      ...(more > 0 ? [['And ', `${more} more: `, { code: '/secret list --overdue' }]] : []),
+      ...(more > 0 ? [['And ', `${more} more: `, { command: '/secret list --overdue' }]] : []),
       'This list comes once a week.',
       [
         'To change a policy: ',
-        { code: '/secret policy NAME --every 90d' },
+        { command: '/secret policy NAME --every 90d' },
         ', or ',
         { code: '--every never' },
         '.',

@@ -45,7 +45,7 @@ function lateCard(request: LateRequest, sentAt: string): Card {
         { time: sentAt },
         '. If it hasn’t been answered and you still need it, use the button:',
       ],
-      [{ code: `/${action.command}` }],
+      [{ command: `/${action.command}` }],
     ],
     actions: [action],
     details: [

@@ -32,7 +32,7 @@ function renderInline(part: Inline): readonly string[] {
   if (typeof part === 'string') return renderString(part);
   if ('person' in part) return renderPerson(part.person);
   if ('time' in part) return [renderTime(part.time)];
-  return [renderCode(part.code)];
+  return [renderCode('command' in part ? part.command : part.code)];
 }
 
 function renderString(text: string): readonly string[] {

@@ -47,7 +47,18 @@ export function print(
   { output, style, write }: Pick<CliContext, 'output' | 'style' | 'write'>,
   card: Card | Report,
 ): void {
-  write(output === 'json' ? `${JSON.stringify(card, undefined, 2)}\n` : renderCard(card, style));
+  write(output === 'json' ? `${JSON.stringify(card, commandAsCode, 2)}\n` : renderCard(card, style));
+}
+
+/** The JSON format has no `{ command }` part in its texts: it shows a command as `{ code }`. */
+function commandAsCode(_key: string, value: unknown): unknown {
+  if (!Array.isArray(value)) return value;
+  return value.map((part: unknown) => (isCommandPart(part) ? { code: part.command } : part));
+}
+
+/** An action has a `command` too, but also a label. */
+function isCommandPart(part: unknown): part is { readonly command: unknown } {
+  return typeof part === 'object' && part !== null && 'command' in part && Object.keys(part).length === 1;
 }
 
 const exitCodeByOutcome: Readonly<Record<CommandResult['outcome'], number>> = {

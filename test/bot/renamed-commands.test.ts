@@ -1,20 +1,24 @@
-import { afterAll, beforeAll, expect, test } from 'vitest';
-import { homelab, people } from '../../playground/slack/seed.ts';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { channels, homelab, people } from '../../playground/slack/seed.ts';
+import { labelsFor } from '../../src/engine/records.ts';
 import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
-import { ask, askForForm, buttonsOf, formText, pressAndSee } from './ask.ts';
+import { ask, askForForm, buttonsOf, formText, nextCard, pressAndSee } from './ask.ts';
 
 const commands = { secret: '/keys', vault: '/bao' };
 
 const defaultName = /(?<![\w/.-])\/(?:secret|vault) /;
 
+const registered = Object.values(commands).map((command) => ({ command, description: '', usageHint: '' }));
+
+const renamed = {
+  slackSeed: { ...homelab, app: { ...homelab.app, commands: registered } },
+  slackCommands: commands,
+};
+
 let world: BotWorld;
 
 beforeAll(async () => {
-  const registered = Object.values(commands).map((command) => ({ command, description: '', usageHint: '' }));
-  world = await startBotWorld({
-    slackSeed: { ...homelab, app: { ...homelab.app, commands: registered } },
-    slackCommands: commands,
-  });
+  world = await startBotWorld(renamed);
 });
 
 afterAll(() => world.close());
@@ -66,4 +70,36 @@ test('"Vault is sealed" names the status command, and has a button that runs it'
   const status = await pressAndSee(world, entry, 'Vault status');
   expect(status.text).toContain('Vault is sealed');
   expect(status.text).not.toMatch(defaultName);
+});
+
+test('App Home and an alert use the configured names', async () => {
+  const alerts = { channel: channels.media, pollSeconds: 5, failingSeconds: 1 };
+  const broken = await startBotWorld({ ...renamed, configuration: { alerts } });
+  onTestFinished(() => broken.close());
+  const { kubernetes, slack } = broken;
+
+  kubernetes.put({
+    apiVersion: 'coordination.k8s.io/v1',
+    kind: 'Lease',
+    metadata: { namespace: 'chatelaine', name: 'proposal-empty', labels: labelsFor('proposal') },
+    spec: {},
+  });
+  slack.openHome(people.admin);
+  const home = formText(broken, await slack.until(() => slack.home(people.admin), 'App Home'));
+  expect(home).toContain('/bao doctor');
+  expect(home).not.toMatch(defaultName);
+
+  const alert = nextCard(broken, { about: 'media/orphan' });
+  kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ExternalSecret',
+    metadata: { namespace: 'media', name: 'orphan' },
+    spec: {
+      secretStoreRef: { kind: 'ClusterSecretStore', name: 'missing' },
+      data: [{ secretKey: 'key', remoteRef: { key: 'media/orphan', property: 'key' } }],
+    },
+  });
+  const { text } = await alert('the alert');
+  expect(text).toContain('/keys sync media/orphan');
+  expect(text).not.toMatch(defaultName);
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { formatWords } from '../../src/core/card.ts';
 import { renameCommands, renameCommandsInText } from '../../src/core/command-names.ts';
 
 const swapped = { secret: '/vault', vault: '/secret' };
@@ -18,10 +19,21 @@ test.each(['kv/secret is empty', 'mounted at /vault/data now', 'mounted at /vaul
   },
 );
 
-test('renames code only if it is one of our commands', () => {
-  const parts = [{ code: '/secret freeze --reason "/vault is down"' }, { code: 'ls /vault -l' }];
+test('renames the first word of a command, and never code', () => {
+  const parts = [
+    { command: '/secret freeze --reason "the /vault is down"' },
+    { code: '/vault status' },
+  ] as const;
   expect(renameCommandsInText(parts, swapped)).toEqual([
-    { code: '/vault freeze --reason "/vault is down"' },
+    { code: '/vault freeze --reason "the /vault is down"' },
+    { code: '/vault status' },
+  ]);
+});
+
+test('finds a command in stored text only if it starts the code, outside a quotation', () => {
+  const parts = formatWords('Run `/vault status`, not `ls /vault -l` or “`/vault doctor`”.');
+  expect(parts.filter((part) => typeof part !== 'string')).toEqual([
+    { command: '/vault status' },
     { code: 'ls /vault -l' },
   ]);
 });

@@ -39,7 +39,7 @@ describe('mentions', () => {
       state: 'Nothing was changed.',
       next: 'Ask @WILLIAMSON whether the freeze is still needed. U024BE7LH may thaw it: `/secret thaw`',
     };
-    expect(markupIn(errorLines(stored))).toEqual([person('U024BE7LH'), { code: '/secret thaw' }]);
+    expect(markupIn(errorLines(stored))).toEqual([person('U024BE7LH'), { command: '/secret thaw' }]);
   });
 });
 
@@ -76,7 +76,7 @@ describe('buttons', () => {
       state: '',
       next,
     });
-    expect(markupIn(errorCard(error).lines)).toEqual([{ code: '/secret rotate media/jellyfin' }]);
+    expect(markupIn(errorCard(error).lines)).toEqual([{ command: '/secret rotate media/jellyfin' }]);
     expect(error.suggestions).toEqual([]);
   });
 });

@@ -45,7 +45,7 @@ export const cards: Readonly<Record<string, Card>> = {
       ],
       [
         'Look at it with ',
-        { code: '/secret history media/jellyfin' },
+        { command: '/secret history media/jellyfin' },
         ', then rotate again if you still want to.',
       ],
     ],

@@ -31,6 +31,15 @@ function betweenBackticks(source: Source): readonly string[] {
   return textsOf(source).filter((text) => /`\/(?:secret|vault|x)\b/.test(text));
 }
 
+/** Commands in a `{ code }` part, which is never renamed. */
+function writtenAsCode({ code }: Source): readonly string[] {
+  return code.match(/\bcode: [^,}]*?['`]\/(?:secret\b|vault\b|\$\{).*/g) ?? [];
+}
+
+test('no card shows a slash command as code instead of as a command', () => {
+  expect(sources.flatMap(writtenAsCode)).toEqual([]);
+});
+
 test('every slash command in the source follows slack.commands', () => {
   expect(sources.flatMap(notRenamed)).toEqual([]);
 });
@@ -40,6 +49,8 @@ test('no message puts a slash command between backticks by hand', () => {
 });
 
 test.each([
+  [writtenAsCode, "const part = { code: '/secret list' };"],
+  [writtenAsCode, 'const part = { code: `/${name}` };'],
   [notRenamed, "const text = 'Type /secret.';"],
   [notRenamed, "const text = 'Type “/vault status”.';"],
   [betweenBackticks, "const next = 'Run `/secret sync`.';"],

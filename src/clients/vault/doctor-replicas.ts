@@ -41,7 +41,7 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
     ? findings.ok('a replica is active', `${active.name} at ${active.address}`)
     : findings.error('no replica is active: no secret can be read or written', describe(replicas), [
         'See each with ',
-        { code: '/vault status' },
+        { command: '/vault status' },
         ', and what unseals it',
       ]);
   return [first, ...each, ...checkServerVersions(replicas)];

@@ -57,7 +57,7 @@ function checkCertificates(certificates: readonly Certificate[], now: number): r
   return [
     findings.warning('certificates are not Ready, or have expired', listSome(failing.map(formatObjectName)), [
       'Each says why: ',
-      { code: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` },
+      { command: `/secret status ${failing.map(formatObjectName)[0] ?? ''}` },
     ]),
   ];
 }

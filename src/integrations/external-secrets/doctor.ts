@@ -125,8 +125,8 @@ function checkFailures(failures: readonly SyncFailure[]): readonly Finding[] {
 function suggestFix([first]: readonly SyncFailure[]): Text {
   if (first === undefined) return '';
   const name = formatObjectName(first);
-  if (first.lacksValue) return ['Which key, and what to do: ', { code: `/secret status ${name}` }];
-  return [`${first.fix === undefined ? '' : `${first.fix}. `}Then: `, { code: `/secret sync ${name}` }];
+  if (first.lacksValue) return ['Which key, and what to do: ', { command: `/secret status ${name}` }];
+  return [`${first.fix === undefined ? '' : `${first.fix}. `}Then: `, { command: `/secret sync ${name}` }];
 }
 
 function checkUnsupported({ unsupportedReferences }: ExternalSecretsCheckOptions): readonly Finding[] {

@@ -67,7 +67,7 @@ export function checkStaleAfterRotation(
         'For each: ',
         { code: `bao write ${first.path} username=${shellQuote(first.user)} rotation_period=8760h` },
         '. For a new one, ',
-        { code: `/secret rotate ${formatObjectName(first.reader.name)}` },
+        { command: `/secret rotate ${formatObjectName(first.reader.name)}` },
         ' restarts the app, too. Or ',
         ...suggestReloader(first),
       ],

@@ -71,14 +71,8 @@ export const activity = defineCommand({
         lines: [
           ...shown.map(activityLine),
           ...uncheckedLines(unchecked),
-          ...(unreadable === 0
-            ? []
-            : [
-                `${count(unreadable, 'path')} could not be read, and may have more: ${written.why ?? roles.why}.`,
-              ]),
-          ...(issued.note === undefined ? [] : [issued.note]),
-          ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),
-          person === undefined ? coverageNote : coverageNoteForPerson,
+          ...unreadableLines(unreadable, written.why ?? roles.why),
+          ...coverageLines(issued.note, rejected, person !== undefined),
         ],
       },
       facts: () => ({
@@ -102,4 +96,20 @@ function parseUserId(text: string | undefined): string | undefined {
 function durationOf(text: string): number {
   const days = parseDays(text);
   return days === undefined ? parseDuration(text) : days * dayMs;
+}
+
+function unreadableLines(paths: number, why: string | undefined): readonly string[] {
+  return paths === 0 ? [] : [`${count(paths, 'path')} could not be read, and may have more: ${why}.`];
+}
+
+function coverageLines(
+  certificateNote: string | undefined,
+  rejected: number,
+  isForPerson: boolean,
+): readonly string[] {
+  return [
+    ...(certificateNote === undefined ? [] : [certificateNote]),
+    ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),
+    isForPerson ? coverageNoteForPerson : coverageNote,
+  ];
 }

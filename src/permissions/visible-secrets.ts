@@ -95,8 +95,8 @@ export function secretsVisibleTo(options: SecretsOptions): Secrets {
       const isNarrowed = only !== undefined && secret.paths.includes(only);
       const paths = isNarrowed ? [only] : secret.paths;
       for (const path of paths) permissions.require(actor, permission, { namespace: found.namespace, path });
-      // To change a secret that has both paths and roles, permission for its paths is enough here. Each is checked
-      // again before it is changed.
+      // To change a secret that reads both KV paths and database roles, permission for its paths is enough here. The
+      // permission for each path or role is checked again before it is changed.
       const roles = permission === 'read' || paths.length === 0 ? (found.staticRoles ?? []) : [];
       for (const role of roles) permissions.require(actor, permission, { namespace: found.namespace, role });
       return isNarrowed ? secretOf(options, found, paths) : secret;
@@ -319,7 +319,8 @@ function secretOf(
   for (const role of staticRoles) {
     for (const reader of secretSync.readersOfRole(role)) readers.set(formatObjectName(reader), reader);
   }
-  // Each ExternalSecret gets its own database users, so other readers of a dynamic role aren't affected.
+  // A dynamic role creates separate database users for each ExternalSecret. So a change affects only the target, and
+  // not the other ExternalSecrets that use the same role.
   if (dynamicRoles.length > 0) readers.set(formatObjectName(target), target);
   return {
     name: formatObjectName(target),

@@ -1,6 +1,7 @@
 /** `secret activity`: lists recent changes with their authors. */
 
 import { z } from 'zod';
+import type { Text } from '../../src/core/card.ts';
 import { count } from '../../src/core/text.ts';
 import { dayMs, parseDuration } from '../../src/core/time.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/activity.ts';
@@ -103,10 +104,10 @@ function unreadableLines(paths: number, why: string | undefined): readonly strin
 }
 
 function coverageLines(
-  certificateNote: string | undefined,
+  certificateNote: Text | undefined,
   rejected: number,
   isForPerson: boolean,
-): readonly string[] {
+): readonly Text[] {
   return [
     ...(certificateNote === undefined ? [] : [certificateNote]),
     ...(rejected === 0 ? [] : [rejectedRecordsNote(rejected)]),

@@ -58,7 +58,9 @@ export function openApi({ url, ca, token }: { url: string; ca: string; token: st
       const signal = AbortSignal.any([stop.signal, closed.signal]);
       const follow = async (): Promise<void> => {
         const headers = { authorization: `Bearer ${token}` };
-        const { body } = await request(`${url}${path}?watch=true`, {
+        // Without a resourceVersion, the API server waits for its cache to catch up with etcd. etcd 3.4 doesn't report
+        // progress for an idle resource, so that wait would time out until the resource changes.
+        const { body } = await request(`${url}${path}?watch=true&resourceVersion=0`, {
           dispatcher,
           headers,
           signal,

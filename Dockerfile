@@ -1,4 +1,4 @@
-# The bot as one file on a small image, as nobody, with nothing to write to.
+# The bundled bot on a small image. It runs as a non-root user, and needs no writable directory.
 # Run it with a read-only root file system; it keeps no state of its own.
 # Base images are pinned: a tag can be moved to another image. Renovate and Dependabot raise tag and digest together; by
 # hand `docker buildx imagetools inspect NAME:TAG` shows the digest of today.

@@ -1,12 +1,13 @@
 /**
- * Bundles the bot and the CLI into dist/chatelaine.js, a single file that needs no node_modules. An argument selects
- * another output directory.
+ * Bundles the bot and the CLI into dist/chatelaine.js, which needs no node_modules. An argument selects another output
+ * directory.
  *
  * dist/package.json declares the file an ES module. Otherwise Node would parse it twice and keep both results.
  * Identifiers aren't minified, because the log identifies an unknown error by its class name.
  */
 
 import { mkdir, writeFile } from 'node:fs/promises';
+import { basename } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
 /**
@@ -25,10 +26,23 @@ const stubUnusedModules: Plugin = {
   },
 };
 
+/**
+ * The MCP library goes into a file of its own, which only `chatelaine mcp` loads. In one file, esbuild would wrap
+ * every module that the lazy import shares with the bot, zod included, and that slows down the whole bot.
+ */
+const separateMcp: Plugin = {
+  name: 'separate MCP',
+  setup(bundler) {
+    bundler.onResolve({ filter: /\/mcp-protocol\.ts$/ }, ({ kind }) =>
+      kind === 'dynamic-import' ? { path: './mcp-protocol.js', external: true } : undefined,
+    );
+  },
+};
+
 const outdir = process.argv[2] ?? 'dist';
 const result = await build({
-  entryPoints: ['src/main.ts'],
-  outfile: `${outdir}/chatelaine.js`,
+  entryPoints: { chatelaine: 'src/main.ts', 'mcp-protocol': 'src/terminal/mcp-protocol.ts' },
+  outdir,
   write: false,
   bundle: true,
   platform: 'node',
@@ -38,19 +52,21 @@ const result = await build({
   minifyWhitespace: true,
   legalComments: 'none',
   logLevel: 'warning',
-  plugins: [stubUnusedModules],
+  plugins: [stubUnusedModules, separateMcp],
   // `yaml` and other dependencies are CommonJS modules that call require.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
   },
 });
-// Escape the non-ASCII characters in a few regular expressions. Otherwise V8 would store the whole source at two
-// bytes per character.
-const text = (result.outputFiles[0]?.text ?? '').replace(
-  /[\u0080-\uffff]/g,
-  (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
-);
 await mkdir(outdir, { recursive: true });
-await writeFile(`${outdir}/chatelaine.js`, text);
+for (const file of result.outputFiles) {
+  // Escape the non-ASCII characters in a few regular expressions. Otherwise V8 would store the whole source at two
+  // bytes per character.
+  const text = file.text.replace(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+  await writeFile(file.path, text);
+  console.log(`${outdir}/${basename(file.path)} ${(text.length / 1e6).toFixed(1)} MB`);
+}
 await writeFile(`${outdir}/package.json`, '{"name":"chatelaine","type":"module","private":true}\n');
-console.log(`${outdir}/chatelaine.js ${(text.length / 1e6).toFixed(1)} MB`);

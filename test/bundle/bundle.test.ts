@@ -49,8 +49,8 @@ afterAll(async () => {
 });
 
 describe('the bundle', () => {
-  test('is two files, and runs without node_modules', async () => {
-    expect(readdirSync(alone).toSorted()).toEqual(['chatelaine.js', 'package.json']);
+  test('is three files, and runs without node_modules', async () => {
+    expect(readdirSync(alone).toSorted()).toEqual(['chatelaine.js', 'mcp-protocol.js', 'package.json']);
     const { code, out, err } = await run(['chatelaine.js', '--version'], alone);
     expect({ code, out, err }).toEqual({ code: 0, out: `chatelaine ${version}\n`, err: '' });
   });

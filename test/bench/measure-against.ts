@@ -14,9 +14,9 @@ import type { Child } from './start-child.ts';
 import { startChild, untilReady } from './start-child.ts';
 import { median } from './statistics.ts';
 
-const rounds = 10;
+const rounds = 20;
 const rotationsPerRound = 8;
-const fullCacheRounds = 4;
+const fullCacheRounds = 8;
 const externalSecrets = 10_000;
 const maxRatio = 1.05;
 

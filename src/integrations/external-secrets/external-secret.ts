@@ -210,6 +210,7 @@ function generatorsOf({ dataFrom }: ReadingSpec): Pick<SecretSummary, 'generator
 function valueTransformsOf(
   spec: Manifest['spec'],
 ): Pick<SecretSummary, 'generated' | 'decodedInTemplate' | 'renamedInTemplate'> {
+  if (spec.dataFrom.length === 0 && spec.target.template === undefined) return {};
   const generated = generatedValuesOf(spec);
   const isRewritten = spec.dataFrom.some(({ rewrite }) => rewrite.length > 0);
   const decodedInTemplate = namesDecodedIn(spec.target.template, isRewritten);

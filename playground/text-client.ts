@@ -286,7 +286,8 @@ function outdatedMessageMatcher(
   if (act !== 'merge' && act !== 'close' && !(act === 'approve' && counts)) return undefined;
   const before =
     act === 'approve' ? /: waits for approval/ : /: waits for approval|can be merged|can’t be merged/;
-  // A reply in the message's thread has the same button but never changes, so the request ID is checked too.
+  // Match the main message, because only that one gets updated. A reply in its thread has the same button, but no
+  // request ID.
   return (entry) =>
     before.test(entry.text) &&
     hasRequest(entry) &&

@@ -4,7 +4,10 @@ import { z } from 'zod';
 import { RoleName, StoredActor } from '../core/names.ts';
 import type { AccessRole } from '../ports/vault.ts';
 
-/** The limit on stored logins of other people with the same role. */
+/**
+ * To recognise the requester's login to Vault, a request remembers which logins the role already had. This limits how
+ * many it stores.
+ */
 export const maxOtherLogins = 200;
 
 export const AccessState = z.strictObject({

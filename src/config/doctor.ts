@@ -182,8 +182,8 @@ function checkCoverage({ grants }: Configuration, readers: SecretReaders | undef
       .externalSecrets()
       .filter(({ namespace }) => namespaces.some((pattern) => matchesPattern(pattern, namespace)))
       .flatMap(pathsOf);
-    // There can be thousands of paths, so only direct readers count here. Readers through other stores are looked up
-    // only when someone writes to a path.
+    // There can be thousands of paths, so count only the ExternalSecrets that are known to read each one. Those whose
+    // store may be the same Vault under another address are slower to find, and are checked only before a write.
     const direct = {
       possibleReadersOf: (path: VaultPath) => secretSync.readersOf(path),
       readersOfRole: () => [],

@@ -5,7 +5,7 @@
 
 /** Text, with the commands that it suggests and the people that it mentions. */
 export class Message {
-  /** The text in the form that records store. */
+  /** The message as one string, with commands in backticks and people as user IDs. This is what is saved in Leases. */
   readonly text: string;
   /** Complete commands without their slash, each fit for a button: `secret status media/jellyfin`. */
   readonly suggestions: readonly string[];

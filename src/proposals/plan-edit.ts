@@ -52,7 +52,7 @@ export async function planEdit(
   return { ...state, files: [], edit: { base, url: compare } };
 }
 
-/** Refuses a partly encrypted file, because it wasn't written by SOPS alone. */
+/** Refuses a file that has plaintext where it should have encrypted values. Someone edited it without SOPS. */
 async function assertEncrypted(
   { manifests }: Pick<ProposalServices, 'manifests'>,
   snapshot: RepositorySnapshot,

@@ -66,7 +66,7 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
   const found = commandFromForm(context, view);
   if (found === undefined) return;
   const { command, rawArgs, channel, thread } = found;
-  // The form contains a pasted key. Updating the form would send that key to Slack again.
+  // If the form contains a pasted key, don't update it: that would send the key to Slack again.
   if (refusalForPastedKeys(rawArgs) !== undefined) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
   const why = chosen?.kind === 'target' ? 'The properties are those of the secret chosen.' : '';

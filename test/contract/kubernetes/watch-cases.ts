@@ -8,7 +8,12 @@ const event = (type: string, name: string, rest: object = {}): object => ({
   object: { metadata: { name }, ...rest },
 });
 
-/** What the adapter relies on of watches. `$version` is what the steps before kept. */
+/**
+ * The behaviour of watches that the bot relies on. `$version` is the version that the earlier steps saved.
+ *
+ * Every case names a resourceVersion, as the bot does. Without one, the API server waits for its cache to catch up
+ * with etcd. That times out on etcd 3.4 if another resource was written last.
+ */
 export const watchCases: readonly WatchCase[] = [
   {
     what: 'tells what changed since a version, in order, and nothing before it',
@@ -30,9 +35,9 @@ export const watchCases: readonly WatchCase[] = [
     ],
   },
   {
-    what: 'tells what is there first, without a version',
+    what: 'tells what is there first, from version 0',
     before: (name) => [madeLease(name)],
-    watch: (name) => `${at.leases}?${only(name)}`,
+    watch: (name) => `${at.leases}?${only(name)}&resourceVersion=0`,
     during: (name) => [{ ask: `DELETE ${at.leases}/${name}`, status: 200 }],
     seen: (name) => [event('ADDED', name), event('DELETED', name)],
   },
@@ -104,7 +109,7 @@ export const watchCases: readonly WatchCase[] = [
   },
   {
     what: 'ends when its time is up',
-    watch: (name) => `${at.leases}?${only(name)}&timeoutSeconds=1`,
+    watch: (name) => `${at.leases}?${only(name)}&resourceVersion=0&timeoutSeconds=1`,
     seen: () => [],
     ends: true,
   },

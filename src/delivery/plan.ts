@@ -47,7 +47,7 @@ export async function planDelivery(
  */
 export async function previewDelivery(
   context: PlanContext,
-  { readers, consumers, databases, updateBlockerOf }: Recipients,
+  { readers, consumers, databases, others = [], updateBlockerOf }: Recipients,
   { mode, isOtherLogin, maySync = () => true }: DeliveryRules,
 ): Promise<DeliveryState> {
   const { permissions, actor, settings } = context;
@@ -68,6 +68,7 @@ export async function previewDelivery(
       allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),
+    ...(others.length > 0 && { others: [...others] }),
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
   };

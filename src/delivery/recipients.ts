@@ -5,13 +5,16 @@ import { PropertyName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
 import { extractedAs } from '../ports/secret-sync.ts';
+import { affectedWorkloads } from './affected-workloads.ts';
 import type { DatabaseUsage } from './database-usage.ts';
 import type { PlanContext } from './plan-context.ts';
+import type { OtherHolder } from './state.ts';
 
 /** Everything that must receive a new value. */
 export interface Recipients {
   readonly readers: readonly SyncedSecret[];
   readonly consumers: readonly Consumer[];
+  readonly others?: readonly OtherHolder[];
   /** The databases whose operators set the value as a password. */
   readonly databases?: DatabaseUsage;
   /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */
@@ -26,26 +29,29 @@ interface KeyChange {
 
 /** Finds the recipients of new values for some keys of a KV path. */
 export function recipientsOfKeys(
-  { secretSync, secrets }: Pick<PlanContext, 'secretSync' | 'secrets'>,
+  context: PlanContext,
   { path, properties, databases }: KeyChange,
 ): Recipients {
-  const readers = secretSync.readersOf(path).filter((each) => isAffected(each, path, properties));
+  const readers = context.secretSync.readersOf(path).filter((each) => isAffected(each, path, properties));
   return {
     readers,
-    consumers: secrets.consumersOf(readers).filter((each) => mayConsume(each, path, properties)),
+    ...affectedWorkloads(
+      context,
+      readers.map((reader) => ({ reader, keys: changedKeys(reader, path, properties) })),
+    ),
     databases,
     updateBlockerOf: (reader) => reasonForNoUpdates(reader, path, properties),
   };
 }
 
 /** The recipients of new credentials from Vault's database engine, given the ExternalSecrets that read them. */
-export function recipientsOfCredentials(
-  { secrets }: Pick<PlanContext, 'secrets'>,
-  readers: readonly SyncedSecret[],
-): Recipients {
+export function recipientsOfCredentials(context: PlanContext, readers: readonly SyncedSecret[]): Recipients {
   return {
     readers,
-    consumers: secrets.consumersOf(readers),
+    ...affectedWorkloads(
+      context,
+      readers.map((reader) => ({ reader, keys: undefined })),
+    ),
     updateBlockerOf: (reader) => reader.updateBlocker,
   };
 }
@@ -75,21 +81,17 @@ function readsOf(
   });
 }
 
-/** Whether one of these Vault keys can end up in the Secret keys that a workload uses. */
-function mayConsume(
-  { workload: { keys }, reader }: Consumer,
+/** Returns the Secret keys that these Vault keys end up in, or undefined if they may end up in any. */
+function changedKeys(
+  reader: SyncedSecret,
   path: VaultPath,
   properties: readonly PropertyName[],
-): boolean {
-  if (keys === undefined || reader.isPlain !== true || reader.generated !== undefined) return true;
-  return readsOf(reader, path, properties).some((read) => {
-    const { how, secretKey } = read;
-    if (how === 'data') return secretKey === undefined || keys.includes(secretKey);
-    return (
-      how === 'find' ||
-      properties.flatMap((property) => extractedAs(read, property)).some((key) => keys.includes(key))
-    );
-  });
+): readonly string[] | undefined {
+  if (reader.isPlain !== true || reader.generated !== undefined) return undefined;
+  const keys = readsOf(reader, path, properties).flatMap((read) =>
+    read.how === 'extract' ? properties.flatMap((property) => extractedAs(read, property)) : [read.secretKey],
+  );
+  return keys.every((key) => key !== undefined) ? keys : undefined;
 }
 
 /**

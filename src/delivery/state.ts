@@ -129,11 +129,27 @@ export function isUnfinished({ state }: { readonly state: string }): boolean {
   return state === 'waiting' || state === 'working';
 }
 
+/** Something that has or may have the value, and that the delivery doesn't update, such as a copy of the Secret. */
+export const OtherHolder = z.strictObject({
+  /** The Kubernetes kind, such as `Secret` or `PushSecret`. */
+  kind: z.string(),
+  /** Absent for a cluster-scoped object. */
+  namespace: Namespace.optional(),
+  name: z.string(),
+  state: z.enum(['unverifiable', 'stale', 'unaffected']),
+  /** The reason for the state, as a sentence that users read. */
+  why: z.string(),
+});
+
+export type OtherHolder = z.infer<typeof OtherHolder>;
+
 /** The fields that every operation that delivers a value has in its state. */
 export const deliveryFields = {
   readers: z.array(ReaderProgress),
   databaseUsers: z.array(DatabaseUserProgress).default([]),
   consumers: z.array(ConsumerProgress),
+  /** Absent if there are none, because earlier releases reject a journal that has this field. */
+  others: z.array(OtherHolder).optional(),
   /** How long External Secrets may take to sync. */
   syncMs: z.number(),
   /** How long each rollout may take. */

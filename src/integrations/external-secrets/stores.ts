@@ -3,8 +3,9 @@
 import { z } from 'zod';
 import { boundedText, Conditions, readyCondition } from '../../clients/kubernetes/fields.ts';
 import type { ResourceRef } from '../../clients/kubernetes/resources.ts';
+import { isSameVault } from '../../clients/vault/address.ts';
 import { Namespace, RoleName, VaultMount } from '../../core/names.ts';
-import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
+import { trimSlashes } from '../../core/text.ts';
 import type { ReadyCondition, StoreName } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import type { StoreRef } from './external-secret.ts';
@@ -127,26 +128,10 @@ export function layoutInOwnVault(
 ): VaultLayout | undefined {
   const { vault } = store ?? {};
   if (vault === undefined) return undefined;
-  const isSameServer = identity.addresses.some((address) => sameAddress(address, vault.server));
+  const isSameServer = identity.addresses.some((address) => isSameVault(address, vault.server));
   return isSameServer && trimSlashes(vault.namespace) === trimSlashes(identity.namespace ?? '')
     ? vault
     : undefined;
-}
-
-function sameAddress(one: string, other: string): boolean {
-  const [a, b] = [normaliseAddress(one), normaliseAddress(other)];
-  return a !== undefined && a === b;
-}
-
-/**
- * Ignores the host's letter case, the scheme's default port and a trailing slash. Also treats the forms of a Service
- * name as equal: `vault.security`, `vault.security.svc`, `vault.security.svc.cluster.local`.
- */
-function normaliseAddress(text: string): string | undefined {
-  if (!URL.canParse(text)) return undefined;
-  const { protocol, hostname, port, pathname } = new URL(text);
-  const host = hostname.replace(/\.$/, '').replace(/^([^.]+\.[^.]+)\.svc(?:\.cluster\.local)?$/, '$1');
-  return `${protocol}//${host}:${port}${trimEndSlashes(pathname)}`;
 }
 
 export function storeResource({ kind, namespace, name }: StoreName): ResourceRef {

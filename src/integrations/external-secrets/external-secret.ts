@@ -24,6 +24,8 @@ import {
   propertiesInTemplate,
   SecretTemplate,
 } from './template.ts';
+import type { ToolAnnotations } from './tool-annotations.ts';
+import { toolAnnotationsOf } from './tool-annotations.ts';
 
 /** The cached part of an ExternalSecret: everything that doesn't depend on its stores. */
 export interface SecretSummary {
@@ -46,8 +48,8 @@ export interface SecretSummary {
   readonly targetSecret: ResourceName;
   readonly creationPolicy: string;
   readonly immutable: boolean;
-  /** Whether its Secret has the annotation `reloader.stakater.com/match`, which External Secrets copies there. */
-  readonly matchedByReloader: boolean;
+  /** The annotations that External Secrets copies to its Secret and that other tools act on. */
+  readonly toolAnnotations: ToolAnnotations | undefined;
   /** Whether its Secret has the label `reconcile.fluxcd.io/watch: Enabled`. */
   readonly watchedByFlux: boolean;
   /** Whether its Secret holds exactly the values that are read, under their own keys. */
@@ -348,7 +350,7 @@ function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Mani
     isPlain: !isRenamed && !definesKeys(target.template),
     creationPolicy: intern(target.creationPolicy),
     immutable: target.immutable,
-    matchedByReloader: annotations?.['reloader.stakater.com/match'] === 'true',
+    toolAnnotations: toolAnnotationsOf(annotations),
     watchedByFlux: labels?.['reconcile.fluxcd.io/watch'] === 'Enabled',
   };
 }

@@ -41,8 +41,8 @@ export class SecretIndex {
   readonly #stale = new Set<string>();
   readonly #byPath = new MultiMap();
   readonly #byStore = new MultiMap();
-  /** Maps a target Secret to the ExternalSecrets that put Reloader's match annotation on it. */
-  readonly #matchedTargets = new MultiMap();
+  /** Maps a target Secret to the ExternalSecrets that put annotations for other tools on it. */
+  readonly #annotatedTargets = new MultiMap();
   /** Maps a target Secret to the ExternalSecrets that put Flux's watch label on it. */
   readonly #watchedTargets = new MultiMap();
   readonly #withFind = new Set<string>();
@@ -57,7 +57,7 @@ export class SecretIndex {
     this.#unlink(key);
     this.#summaries.set(key, summary);
     for (const store of storesOf(summary)) this.#byStore.add(store, key);
-    if (summary.matchedByReloader) this.#matchedTargets.add(targetOf(summary), key);
+    if (summary.toolAnnotations !== undefined) this.#annotatedTargets.add(targetOf(summary), key);
     if (summary.watchedByFlux) this.#watchedTargets.add(targetOf(summary), key);
     this.#stale.add(key);
   }
@@ -237,9 +237,12 @@ export class SecretIndex {
       .toSorted(byName);
   }
 
-  /** Whether an ExternalSecret puts Reloader's match annotation on this Secret. */
-  matchedByReloader(namespace: Namespace, secret: ResourceName): boolean {
-    return this.#matchedTargets.has(`${namespace}/${secret}`);
+  /** The annotations for other tools that ExternalSecrets put on this Secret. */
+  annotationsOf(namespace: Namespace, secret: ResourceName): Readonly<Record<string, string>> {
+    const keys = [...this.#annotatedTargets.get(`${namespace}/${secret}`)];
+    return Object.fromEntries(
+      keys.flatMap((key) => Object.entries(this.#summaries.get(key)?.toolAnnotations ?? {})),
+    );
   }
 
   /** Whether an ExternalSecret puts Flux's watch label on this Secret. */
@@ -293,7 +296,7 @@ export class SecretIndex {
     const summary = this.#summaries.get(key);
     if (summary === undefined) return;
     for (const store of storesOf(summary)) this.#byStore.delete(store, key);
-    this.#matchedTargets.delete(targetOf(summary), key);
+    this.#annotatedTargets.delete(targetOf(summary), key);
     this.#watchedTargets.delete(targetOf(summary), key);
   }
 }

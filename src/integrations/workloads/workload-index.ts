@@ -20,8 +20,8 @@ function describeNextUpgrade(progress: FluxProgress | undefined): string {
 
 /** Looks up the annotations and labels with which a Secret asks for its users to be updated. */
 export interface SecretTriggers {
-  /** Whether the Secret has the annotation that Reloader searches for. */
-  matchedByReloader(namespace: Namespace, secret: ResourceName): boolean;
+  /** The Secret's annotations for Reloader, and for the tools that copy Secrets. */
+  annotationsOf(namespace: Namespace, secret: ResourceName): Readonly<Record<string, string>>;
   /** Whether the Secret has the label that makes Flux reconcile its users as soon as it changes. */
   watchedByFlux(namespace: Namespace, secret: ResourceName): boolean;
 }
@@ -137,7 +137,7 @@ export class WorkloadIndex {
     }
     const uses = [...(summary.uses.get(secret) ?? [])];
     const mounted = uses.some((use) => use !== 'image pull');
-    const matched = this.#secrets.matchedByReloader(namespace, secret);
+    const matched = this.#secrets.annotationsOf(namespace, secret)['reloader.stakater.com/match'] === 'true';
     return {
       who: isRestartedByReloader(summary.reloader, { name: secret, mounted, matched }) ? 'reloader' : 'bot',
     };

@@ -153,7 +153,7 @@ function startWorld({ objects = {}, labels = {}, data = {}, workloads = [], long
   const secrets = new SecretIndex(identity);
   secrets.putStore(store('vault', { path: 'kv' }));
   secrets.put(readExternalSecret(reader));
-  const index = new WorkloadIndex({ matchedByReloader: () => false, watchedByFlux: () => false });
+  const index = new WorkloadIndex({ annotationsOf: () => ({}), watchedByFlux: () => false });
   for (const each of workloads) index.put(each);
   const api: Pick<KubernetesApi, 'get'> = {
     async get({ kind, name: one }, _doing, _call, { limit = '500' } = {}) {

@@ -195,7 +195,7 @@ test.each([
   ['a look at an interval, though nothing was to be changed', 300, '2026-12-01T15:54:00.000Z'],
 ])('a HelmRelease has what its Secrets held at %s', (_, minutes, since) => {
   const now = Date.parse('2026-12-01T12:00:00Z') + minutes * 60_000;
-  const marks = { matchedByReloader: () => false, watchedByFlux: () => false };
+  const marks = { annotationsOf: () => ({}), watchedByFlux: () => false };
   const index = new WorkloadIndex(marks, { now: () => now });
   const conditions = [{ type: 'Ready', status: 'True' }];
   const history = [{ lastDeployed: '2026-12-01T12:00:00.000Z' }];

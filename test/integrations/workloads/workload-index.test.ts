@@ -36,10 +36,13 @@ function workload(kind: WorkloadKind, name: string, parts: Parts = {}) {
   });
 }
 
-const noMarks = { matchedByReloader: () => false, watchedByFlux: () => false };
+const noMarks = { annotationsOf: () => ({}), watchedByFlux: () => false };
 
 function using(secret: string, summaries: readonly ReturnType<typeof workload>[], matched = false) {
-  const index = new WorkloadIndex({ matchedByReloader: () => matched, watchedByFlux: () => matched });
+  const index = new WorkloadIndex({
+    annotationsOf: () => ({ 'reloader.stakater.com/match': String(matched) }),
+    watchedByFlux: () => matched,
+  });
   for (const each of summaries) index.put(each);
   return index.using(Namespace.parse('media'), ResourceName.parse(secret));
 }

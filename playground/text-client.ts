@@ -128,6 +128,7 @@ class ReplyWatcher {
     return (
       last !== undefined &&
       last.notice === undefined &&
+      !isRefusal(last) &&
       ['success', 'waiting', 'info'].includes(stateOf(last.text))
     );
   }
@@ -209,6 +210,11 @@ class ReplyWatcher {
 function hasRequest({ blocks }: Entry): boolean {
   const details = blocks.flatMap(detailsIn).join('\n');
   return /\bRequest [0-9a-f]{8}\b/.test(JSON.stringify(blocks) + details);
+}
+
+/** Whether a message reports a user error. Such messages have no icon that would show their state. */
+function isRefusal({ blocks }: Entry): boolean {
+  return blocks.some((block) => block['block_id'] === 'refusal');
 }
 
 function isWorking(entry: Entry): boolean {

@@ -99,7 +99,9 @@ function titleBlock(card: Card): HeaderBlock | SectionBlock {
   if (title !== '' && title.length <= maxLengths.header) {
     return { type: 'header', text: { type: 'plain_text', text: title, emoji: false } };
   }
-  return section(`*${withMark(card, renderText(card.title, maxLengths.line))}*`);
+  const block = section(`*${withMark(card, renderText(card.title, maxLengths.line))}*`);
+  // A quiet refusal has no icon, so programs such as the playground recognise it by this ID.
+  return card.isQuiet === true && card.state === 'failure' ? { ...block, block_id: 'refusal' } : block;
 }
 
 /** `verbatim` keeps Slack from turning words into links and channels. */

@@ -5,10 +5,11 @@
 
 import { createWriteStream } from 'node:fs';
 import type { Bot } from '../src/app.ts';
-import { startBot, version } from '../src/app.ts';
+import { startBot } from '../src/app.ts';
 import { loadConfiguration } from '../src/config/load.ts';
 import { systemClock } from '../src/core/clock.ts';
 import { createLog } from '../src/core/log.ts';
+import { version } from '../src/version.ts';
 import { aloneOnHost } from './configuration.ts';
 import type { Received } from './http-stand-in.ts';
 import type { PlaygroundOptions } from './options.ts';

@@ -7,8 +7,9 @@
  */
 
 import { mkdir, writeFile } from 'node:fs/promises';
-import { basename } from 'node:path';
+import { basename, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
+import { version } from '../src/version.ts';
 
 /**
  * Stubs out dependencies of library features that we don't use: node-vault's own HTTP client, Bolt's Express
@@ -39,6 +40,16 @@ const separateMcp: Plugin = {
   },
 };
 
+/** Keeps the rest of package.json out of the bundle. */
+const inlineVersion: Plugin = {
+  name: 'inline version',
+  setup(bundler) {
+    bundler.onLoad({ filter: /[/\\]src[/\\]version\.ts$/ }, ({ path }) =>
+      path === resolve('src/version.ts') ? { contents: `export const version = '${version}';` } : undefined,
+    );
+  },
+};
+
 const outdir = process.argv[2] ?? 'dist';
 const result = await build({
   entryPoints: { chatelaine: 'src/main.ts', 'mcp-protocol': 'src/terminal/mcp-protocol.ts' },
@@ -52,7 +63,7 @@ const result = await build({
   minifyWhitespace: true,
   legalComments: 'none',
   logLevel: 'warning',
-  plugins: [stubUnusedModules, separateMcp],
+  plugins: [stubUnusedModules, separateMcp, inlineVersion],
   // `yaml` and other dependencies are CommonJS modules that call require.
   banner: {
     js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",

@@ -7,6 +7,7 @@ import { commandsPage } from './describe-commands.ts';
 import { configurationPage, configurationSchema } from './describe-configuration.ts';
 import { metricsPage } from './describe-metrics.ts';
 import { resultPage, resultSchema } from './describe-result.ts';
+import { stampedManifests } from './stamp-version.ts';
 
 /** Returns the generated files by path. A test checks that the committed copies are up to date. */
 export function documents(): Readonly<Record<string, string>> {
@@ -18,6 +19,7 @@ export function documents(): Readonly<Record<string, string>> {
     'docs/metrics.md': metricsPage(),
     'docs/reference/chatelaine.schema.json': `${JSON.stringify(configurationSchema(), undefined, 2)}\n`,
     'manifests/chart/values.schema.json': `${JSON.stringify(chartSchema(), undefined, 2)}\n`,
+    ...stampedManifests(),
   };
 }
 

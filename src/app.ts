@@ -5,6 +5,7 @@ import { assemble } from './assemble.ts';
 import { createWebhookReceiver } from './clients/git/webhooks.ts';
 import type { StartOptions } from './connect.ts';
 import { ChatelaineError, describeUnknown } from './core/errors.ts';
+import { waitUntil } from './core/poll.ts';
 import type { TerminalSigner } from './engine/record-signature.ts';
 import type { Metrics, ReplicaState } from './metrics.ts';
 import type { OperationSurface } from './ports/surface.ts';
@@ -180,13 +181,22 @@ export async function startWebhook(
  * Starts a command runner for a terminal or an agent. It runs its own operations, and leaves other operations to the
  * bot.
  */
-export function startTerminal(
+export async function startTerminal(
   options: StartOptions,
   surface: OperationSurface,
   signer: TerminalSigner = 'terminal',
 ): Promise<CommandRunner> {
-  return assemble(options, { surface, signer });
+  const parts = await assemble(options, { surface, signer });
+  return {
+    ...parts,
+    // The bot waits for an unreachable cluster to come back. A single command reports the outage at once.
+    async ready(signal) {
+      const { cluster } = parts.kubernetes;
+      const hasSettled = (): boolean => {
+        const { ready, isUnreachable = false } = cluster.health();
+        return ready || isUnreachable;
+      };
+      await waitUntil({ clock: options.clock, call: { signal } }, { intervalMs: 10 }, hasSettled);
+    },
+  };
 }
-
-/** A test checks that this matches package.json. The bundle can't read the version from there at runtime. */
-export const version = '0.1.0';

@@ -6,7 +6,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
 import type { Bot } from './app.ts';
-import { startBot, startTerminal, version } from './app.ts';
+import { startBot, startTerminal } from './app.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { loadConfiguration } from './config/load.ts';
 import { systemClock } from './core/clock.ts';
@@ -27,6 +27,7 @@ import type { TerminalStyle } from './terminal/render-card.ts';
 import { reportError } from './terminal/result.ts';
 import type { Output } from './terminal/terminal-surface.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
+import { version } from './version.ts';
 import { serveHealth } from './web/monitoring.ts';
 
 /** How long a single command waits for the caches to fill. */

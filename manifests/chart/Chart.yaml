@@ -2,9 +2,9 @@ apiVersion: v2
 name: chatelaine
 description: A Slack bot that keeps the secrets of a GitOps Kubernetes cluster, and is given no way to read one
 type: application
-# Both are set by the tag of a release.
-version: 0.1.0
-appVersion: 0.1.0
+# `npm run docs` copies both from package.json.
+version: 0.2.0
+appVersion: 0.2.0
 # ValidatingAdmissionPolicies: without them the bot changes nothing.
 kubeVersion: '>=1.30.0-0'
 keywords: [slack, secrets, vault, openbao, external-secrets, flux, gitops]

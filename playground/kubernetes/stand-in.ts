@@ -2,6 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { manifestsDirectory } from '../files.ts';
 import type { Handler, StandInOptions } from '../http-stand-in.ts';
 import { startHttpStandIn } from '../http-stand-in.ts';
 import type { VaultForSync } from '../vault/for-sync.ts';
@@ -188,8 +189,7 @@ function kubeconfig(url: string, token: string): string {
   });
 }
 
-const repository = join(import.meta.dirname, '..', '..', 'manifests');
-const namespace = join(repository, 'flux', 'namespace.yaml');
+const namespace = join(manifestsDirectory, 'flux', 'namespace.yaml');
 
 /** The kinds that determine the bot's permissions, plus the CronJob that the snapshot admission policy refers to. */
 const kinds = new Set([
@@ -208,7 +208,7 @@ const kinds = new Set([
  * Reads the bot's manifests, so that the mock grants the same permissions as a real cluster. Throws if a file is
  * missing.
  */
-function readManifests(file = join(repository, 'chatelaine.yaml')): readonly Manifest[] {
+function readManifests(file = join(manifestsDirectory, 'chatelaine.yaml')): readonly Manifest[] {
   return [namespace, file]
     .flatMap((each) => readYaml(readFileSync(each, 'utf8')))
     .filter(isManifest)

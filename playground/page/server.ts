@@ -2,6 +2,7 @@
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
+import { assetsDirectory } from '../files.ts';
 import type { GitHostWebsite } from '../git-host/website.ts';
 import { type Received, type Reply, startHttpStandIn } from '../http-stand-in.ts';
 import { people } from '../slack/seed.ts';
@@ -127,10 +128,9 @@ const securityHeaders = {
 
 /** Reads the page's files once. `token` is inserted into index.html, and authorizes requests that change something. */
 async function readAssets(token: string): Promise<(path: string) => Reply> {
-  const folder = new URL('assets/', import.meta.url);
   const files = new Map<string, Reply>();
-  for (const name of await readdir(folder)) {
-    const text = await readFile(new URL(name, folder), 'utf8');
+  for (const name of await readdir(assetsDirectory)) {
+    const text = await readFile(new URL(name, assetsDirectory), 'utf8');
     const type = types[name.split('.').at(-1) ?? ''];
     if (type === undefined) continue;
     const body = name === 'index.html' ? text.replace('{{token}}', token) : text;

@@ -5,6 +5,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { z } from 'zod';
@@ -19,6 +20,9 @@ const needed = ['kubernetes', 'openbao', 'external-secrets', 'flux', 'cert-manag
  * start, or if Go or a C compiler is missing. In that case the builder has printed what to install.
  */
 export async function startServers(tell: (line: string) => void): Promise<Servers> {
+  // The npm package doesn't include the test code.
+  if (!existsSync(builder))
+    throw new Error('--real requires a clone of the repository. Run `npm run playground -- --real` there.');
   await build();
   const [servers, { applyManifests }, { startKubelet }, { makeBareRepository }, { makeAgeKey }] =
     await Promise.all([

@@ -2,6 +2,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { manifestsDirectory } from '../files.ts';
 
 /** One `path "…" { … }` of a policy. */
 export interface PolicyRule {
@@ -132,7 +133,7 @@ function firstWildcard(path: string): number {
   return at < 0 ? Number.MAX_SAFE_INTEGER : at;
 }
 
-const folder = join(import.meta.dirname, '..', '..', 'manifests', 'vault');
+const folder = join(manifestsDirectory, 'vault');
 
 /** The rules of the built-in `default` policy that matter here. */
 const defaultPolicy = `

@@ -107,7 +107,8 @@ export class ClusterCache {
     const ready = states.every(
       (state) => isUsable(state) || (extraKinds.includes(state.kind) && !state.isStarting),
     );
-    return { ready, problems, externalSecrets: this.secrets.count() };
+    const isUnreachable = states.every((state) => !state.listed && state.gotNoResponse) || undefined;
+    return { ready, problems, externalSecrets: this.secrets.count(), isUnreachable };
   }
 
   /** Resolves once everything has been listed. Rejects with the signal's reason. */

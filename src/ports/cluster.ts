@@ -23,6 +23,8 @@ export interface ClusterHealth {
   /** Kinds whose cache is not filled or whose watch is broken, with the reason. */
   readonly problems: readonly string[];
   readonly externalSecrets: number;
+  /** Set if no kind has been listed yet, and the API server did not respond to any of the latest attempts. */
+  readonly isUnreachable?: true | undefined;
 }
 
 export type GuardedKind =

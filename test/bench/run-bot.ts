@@ -1,7 +1,8 @@
-import { startBot, version } from '../../src/app.ts';
+import { startBot } from '../../src/app.ts';
 import { loadConfiguration } from '../../src/config/load.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { createLog } from '../../src/core/log.ts';
+import { version } from '../../src/version.ts';
 
 /*
  * The bot as `chatelaine` runs it, but for one thing: no pause between edits of its cards. Dozens of rotations in a

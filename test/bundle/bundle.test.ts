@@ -3,7 +3,7 @@ import { copyFileSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'no
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { version } from '../../src/app.ts';
+import { version } from '../../src/version.ts';
 import { type Bundle, buildBundle } from '../support/bundle.ts';
 
 const root = join(import.meta.dirname, '../..');

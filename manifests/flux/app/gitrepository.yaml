@@ -6,7 +6,7 @@
 #       reconcileStrategy: Revision
 #       sourceRef: { kind: GitRepository, name: chatelaine }
 # and below `values` the image that you have built with `npm run image` and pushed:
-#     image: { repository: registry.example.org/chatelaine, tag: 0.1.0 }
+#     image: { repository: registry.example.org/chatelaine, tag: 0.2.0 }
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository
 metadata:

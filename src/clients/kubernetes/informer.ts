@@ -51,6 +51,7 @@ export class SupervisedInformer<T> {
   #permanent = false;
   #problem: string | undefined;
   #failures = 0;
+  #gotNoResponse = false;
 
   constructor(context: InformerContext, handler: ObjectHandler<T>) {
     this.#context = context;
@@ -96,6 +97,7 @@ export class SupervisedInformer<T> {
       listed: this.#listed,
       permanent: this.#permanent,
       isStarting,
+      gotNoResponse: this.#gotNoResponse,
       problem: isStarting ? 'not listed yet' : this.#problem,
     };
   }
@@ -166,6 +168,7 @@ export class SupervisedInformer<T> {
     if (isAnswer || !this.#permanent) this.#permanent = status === 403 || status === 404;
     this.#problem = describeProblem(this.#handler.kind, error, status);
     this.#failures += 1;
+    this.#gotNoResponse = hasNoResponse(error);
     this.#context.onChange();
     const delayMs = backoff(restartBackoff, this.#failures - 1, this.#context.random);
     const fields = {
@@ -192,6 +195,8 @@ export interface InformerState {
   readonly permanent: boolean;
   /** True until the first list arrives or fails. */
   readonly isStarting: boolean;
+  /** Whether the latest failure was a request without a response, such as a refused connection. */
+  readonly gotNoResponse: boolean;
   /** A description of the current problem, if there is one. */
   readonly problem?: string;
 }
@@ -208,6 +213,10 @@ function statusOf(error: unknown): number | undefined {
   if (isKnownError(error)) return error.status;
   const status = error instanceof Error && 'statusCode' in error ? error.statusCode : undefined;
   return typeof status === 'number' ? status : undefined;
+}
+
+function hasNoResponse(error: unknown): boolean {
+  return isKnownError(error, 'kubernetes-unreachable') && error.status === undefined;
 }
 
 function describeProblem(kind: ResourceKind, error: unknown, status: number | undefined): string {

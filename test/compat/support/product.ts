@@ -18,7 +18,7 @@ import { recordsIn } from '../../support/records.ts';
 import type { JsonSchema } from './json-schema.ts';
 import type { CommandSample, SigningKeys } from './releases.ts';
 
-export { version } from '../../../src/app.ts';
+export { version } from '../../../src/version.ts';
 
 /** Throws if the bot would refuse to start with this configuration. */
 export function loadConfiguration(text: string, env: Readonly<Record<string, string>>): void {

@@ -1,5 +1,6 @@
 /** Answers Slack's block actions: a pressed button or a changed form field. */
 
+import type { Card } from '../core/card.ts';
 import { fieldsOf } from '../dispatcher/fields.ts';
 import { currentButtonCommand } from '../dispatcher/old-spellings.ts';
 import { refusalForPastedKeys } from '../dispatcher/raw-arguments.ts';
@@ -42,8 +43,33 @@ export async function answerAction(
     const opensForm = action.action_id.startsWith(formActionPrefix);
     const interaction = { ...interactionFromAction(payload, deliveryId), acknowledger, opensForm };
     if (action.action_id === detailsAction) await showDetails(context, interaction, action.value);
-    else await answerLine(context, interaction, [], currentButtonCommand(action.text?.text, action.value));
+    else await runButton(context, interaction, payload, action.value);
   }
+}
+
+async function runButton(
+  context: SlackContext,
+  interaction: Interaction,
+  { actions: [action], container }: BlockActions,
+  value: string,
+): Promise<void> {
+  const line = currentButtonCommand(action?.text?.text, value);
+  const isConfirmation = action?.style === 'danger' && container?.is_ephemeral === true;
+  await Promise.all([
+    answerLine(context, interaction, [], line),
+    isConfirmation ? replacePreview(context, interaction, line) : undefined,
+  ]);
+}
+
+/** A confirmed preview is out of date: it says that nothing has changed, and its button would repeat the change. */
+function replacePreview(context: SlackContext, interaction: Interaction, line: string): Promise<void> {
+  const { claimedUser, responseUrl } = interaction;
+  const card: Card = {
+    state: 'info',
+    title: 'You confirmed this request',
+    lines: [['The result of ', { command: `/${line}` }, ' is in a separate message.']],
+  };
+  return context.notify({ user: claimedUser.user, responseUrl, replacesMessage: true }, card, context.signal);
 }
 
 /** Needs no permission check: the details are stored in the message, which the user can already see. */

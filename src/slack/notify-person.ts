@@ -25,6 +25,8 @@ export interface Recipient {
   readonly responseUrl?: string | undefined;
   /** Direct messages with the same name are posted only once. */
   readonly name?: string | undefined;
+  /** Replaces the message that `responseUrl` belongs to. If that fails, the card is not shown. */
+  readonly replacesMessage?: boolean;
 }
 
 const responseTimeoutMs = 5_000;
@@ -48,7 +50,11 @@ export function createNotifyPerson(options: {
 }): NotifyPerson {
   const { call, poster, clock, log } = options;
 
-  async function respond(url: string | undefined, message: SlackMessage & ThreadTarget): Promise<void> {
+  async function respond(
+    url: string | undefined,
+    message: SlackMessage & ThreadTarget,
+    replaces = false,
+  ): Promise<void> {
     if (url === undefined || !isSlackResponseUrl(url, options.apiUrl))
       throw new SlackError('refused', 'no_response_url');
     const response = await options
@@ -56,7 +62,7 @@ export function createNotifyPerson(options: {
         method: 'POST',
         headers: { 'content-type': 'application/json; charset=utf-8' },
         // Threat: `in_channel` would publish the command that the person typed along with the answer.
-        body: JSON.stringify({ ...message, response_type: 'ephemeral', replace_original: false }),
+        body: JSON.stringify({ ...message, response_type: 'ephemeral', replace_original: replaces }),
         redirect: 'error',
         signal: AbortSignal.timeout(responseTimeoutMs),
       })
@@ -67,7 +73,13 @@ export function createNotifyPerson(options: {
     if (!response.ok) throw responseError(response.status, text);
   }
 
-  return async ({ user, channel, thread, responseUrl, name }, card, signal) => {
+  return async ({ user, channel, thread, responseUrl, name, replacesMessage }, card, signal) => {
+    if (replacesMessage === true) {
+      await sendCard(card, (message) => respond(responseUrl, message, true)).catch((error: unknown) =>
+        log.info({ actor: user, reason: toSlackError(error).code }, 'message not replaced'),
+      );
+      return;
+    }
     const inThread: ThreadTarget = thread === undefined ? {} : { thread_ts: thread };
     const ways: (() => Promise<unknown>)[] = [
       () => sendCard(card, (message) => respond(responseUrl, { ...message, ...inThread })),

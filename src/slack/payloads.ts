@@ -54,7 +54,7 @@ export const BlockActions = z.object({
   type: z.literal('block_actions'),
   user: Person,
   channel: z.object({ id: ChannelId }).optional(),
-  container: z.object({ thread_ts: Timestamp.optional() }).optional(),
+  container: z.object({ thread_ts: Timestamp.optional(), is_ephemeral: z.boolean().optional() }).optional(),
   trigger_id: TriggerId,
   response_url: ResponseUrl.optional(),
   actions: z
@@ -63,6 +63,7 @@ export const BlockActions = z.object({
         action_id: z.string(),
         value: z.string().max(2_000).optional(),
         text: z.object({ text: z.string() }).optional(),
+        style: z.string().optional(),
       }),
     )
     .min(1),

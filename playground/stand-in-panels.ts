@@ -3,12 +3,18 @@
 import { externalSecretRows, workloadKinds, workloadRows } from './page/cluster-rows.ts';
 import type { PagePanel, PanelRow } from './page/panels.ts';
 import { slackPanel } from './page/slack-panel.ts';
+import { undoPanel } from './page/undo-panel.ts';
 import type { World } from './world.ts';
 
 /** Returns the panels that the page shows next to the conversation. They never contain secret values. */
 export function panelsOf(world: World): readonly PagePanel[] {
-  const { kubernetes } = world;
+  const { kubernetes, vault } = world;
   return [
+    undoPanel(world.slack, (path, version) => {
+      const data = vault.read(path, version)?.data;
+      if (data === undefined) throw new Error(`Vault can’t read v${version} of kv/${path}`);
+      vault.write(path, data, 'kv rollback');
+    }),
     { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
     { id: 'access', title: 'Access by /secret lease', rows: () => accessRows(world) },
     { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },

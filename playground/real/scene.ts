@@ -7,6 +7,7 @@ import { pageOnLoopback, peopleOnHost, signingKeys, usualConfiguration } from '.
 import { issuer } from '../git-host/seed.ts';
 import type { Received } from '../http-stand-in.ts';
 import { slackPanel, slackSwitches } from '../page/slack-panel.ts';
+import { undoPanel } from '../page/undo-panel.ts';
 import type { Scene } from '../scene.ts';
 import type { SlackSeed } from '../slack/seed.ts';
 import { app } from '../slack/seed.ts';
@@ -23,7 +24,7 @@ import { applyWithFlux, seedRepository } from './seed-repository.ts';
 import type { Servers } from './servers.ts';
 import type { Kubelet } from './switches.ts';
 import { switchesOf } from './switches.ts';
-import { askVault } from './vault.ts';
+import { askVault, rollBack } from './vault.ts';
 
 interface RealSceneOptions {
   /** Records the requests that the mock Slack receives. The real servers keep their own logs. */
@@ -68,7 +69,11 @@ export async function openRealScene(servers: Servers, options: RealSceneOptions)
       git: seeded.host,
       config: await writeConfiguration({ servers, slack, files, seeded, git: options.git }),
       env: { SLACK_BOT_TOKEN: app.botToken, SLACK_APP_TOKEN: app.appToken, ...signingKeys },
-      panels: [...panelsOf(poller, servers.vault), slackPanel(slack)],
+      panels: [
+        undoPanel(slack, (path, version) => rollBack(ask, path, version)),
+        ...panelsOf(poller, servers.vault),
+        slackPanel(slack),
+      ],
       switches: [
         ...slackSwitches(slack),
         ...switchesOf({ servers, ask, kubelet, repository: seeded.repository }),

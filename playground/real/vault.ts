@@ -18,6 +18,16 @@ export function askVault(vault: VaultServers): CallVault {
   };
 }
 
+/** Writes the data of an earlier version as a new version, like `kv rollback`. */
+export async function rollBack(ask: CallVault, path: string, version: number): Promise<void> {
+  const metadata = (await ask('GET', `kv/metadata/${path}`)) as { data: { current_version: number } };
+  const old = (await ask('GET', `kv/data/${path}?version=${version}`)) as { data: { data: object } };
+  await ask('POST', `kv/data/${path}`, {
+    options: { cas: metadata.data.current_version },
+    data: old.data.data,
+  });
+}
+
 interface NodeRequest {
   readonly method: string;
   readonly path: string;

@@ -54,6 +54,14 @@ export interface Deployments {
    * succeeded before. They couldn't have succeeded without the Secret, so any result shows that the Secret exists.
    */
   usersOfSecret(secret: ObjectName, which?: 'all' | 'working'): readonly string[];
+  /** Lists the Secrets that the deployer applies from its sources, such as those in SOPS files. */
+  appliedSecrets(): readonly AppliedSecret[];
+}
+
+export interface AppliedSecret {
+  readonly namespace: string;
+  readonly name: string;
+  readonly unit: Pick<DeployUnit, 'id' | 'decrypts'>;
 }
 
 export interface GitBranch {

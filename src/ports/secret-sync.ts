@@ -156,6 +156,8 @@ export interface DualLoginSide {
 export interface SecretOwner extends ObjectName {
   /** Absent if the ExternalSecret doesn't create a Secret, for example because it merges into an existing one. */
   readonly secret?: ResourceName;
+  /** Set if it reads a value from outside the bot's mount and static roles, or from a path that the bot can't name. */
+  readonly hasOtherSources?: true;
 }
 
 export interface UpdateBlocker {

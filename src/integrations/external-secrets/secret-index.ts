@@ -180,10 +180,21 @@ export class SecretIndex {
   ownersIn(namespace: Namespace): readonly SecretOwner[] {
     return [...this.#summaries.values()]
       .filter(({ name }) => name.namespace === namespace)
-      .map(({ name, targetSecret, creationPolicy }) => ({
-        ...name,
-        secret: ['Owner', 'Orphan'].includes(creationPolicy) ? targetSecret : undefined,
+      .map((summary) => ({
+        ...summary.name,
+        secret: ['Owner', 'Orphan'].includes(summary.creationPolicy) ? summary.targetSecret : undefined,
+        ...(this.#hasOtherSources(summary) && { hasOtherSources: true as const }),
       }));
+  }
+
+  #hasOtherSources(summary: SecretSummary): boolean {
+    const layoutOf = (store: StoreRef): ReturnType<LayoutLookup> =>
+      layoutInOwnVault(this.#stores.get(storeKey(store, summary.name.namespace)), this.#identity);
+    return valueReferences(summary, layoutOf).some((reference) => {
+      const alone = { ...summary, references: [reference], referencesWithMetadata: undefined };
+      const view = viewSecret(alone, layoutOf, { mount: this.#identity.mount });
+      return view === undefined || view.unsupportedPaths > 0;
+    });
   }
 
   /** Counts all ExternalSecrets, including those that don't read the bot's mount. */

@@ -34,6 +34,12 @@ export function fluxDeployments(status: FluxStatus): Deployments {
     },
     applierOf: (object, branch) => findApplier(flux, object, branch),
     usersOfSecret: (secret, which = 'all') => usersOfSecret(flux, secret, which),
+    appliedSecrets: () =>
+      flux.kustomizations.flatMap((each) =>
+        each.inventory
+          .filter(({ group, kind }) => group === '' && kind === 'Secret')
+          .map(({ namespace, name }) => ({ namespace, name, unit: toUnit(flux, each) })),
+      ),
   };
 }
 

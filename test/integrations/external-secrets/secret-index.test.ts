@@ -360,10 +360,22 @@ test('each ExternalSecret of a namespace has its Secret, whatever store it reads
     secretSummary('b/one', { spec: other }),
   );
   expect(all.ownersIn(Namespace.parse('a'))).toEqual([
-    { ...name('a/one'), secret: 'one-secret' },
+    { ...name('a/one'), secret: 'one-secret', hasOtherSources: true },
     { ...name('a/two'), secret: 'two' },
-    { ...name('a/three'), secret: undefined },
+    { ...name('a/three'), secret: undefined, hasOtherSources: true },
   ]);
+});
+
+test('an ExternalSecret that reads one key from another store has other sources', () => {
+  const sourceRef = { storeRef: { kind: 'ClusterSecretStore', name: 'onepassword' } };
+  const spec = {
+    data: [
+      { secretKey: 'p', remoteRef: { key: 'x' } },
+      { secretKey: 'k', remoteRef: { key: 'y' }, sourceRef },
+    ],
+  };
+  const owners = index(secretSummary('a/mixed', { spec })).ownersIn(Namespace.parse('a'));
+  expect(owners).toMatchObject([{ hasOtherSources: true }]);
 });
 
 describe('whether a sync is possible and proves anything', () => {

@@ -7,6 +7,7 @@ import type { Operation } from './engine/operation.ts';
 import { announcedFreezes } from './freeze/announced-freezes.ts';
 import { freezeRecord } from './freeze/state.ts';
 import { failureRecord } from './incidents/failure-incidents.ts';
+import { incidentHistory } from './incidents/history.ts';
 import { sealRecord } from './incidents/seal-state.ts';
 import { snapshotRecord } from './incidents/snapshot-incidents.ts';
 import { deletedPathKind } from './proposals/deleted-paths.ts';
@@ -26,6 +27,7 @@ export function recordChecks(operations: readonly Operation[] | undefined): read
     checkOf(deletedPathKind),
     checkOf(failureRecord),
     checkOf(freezeRecord),
+    checkOf(incidentHistory),
     checkOf(lastScheduledRun),
     checkOf(lastReminder),
     checkOf(openHomes),

@@ -1,4 +1,4 @@
-/** Reads the certificate renewals and secret removals for `secret activity`. */
+/** Reads the certificate renewals, secret removals and incidents for `secret activity`. */
 
 import pLimit from 'p-limit';
 import { isKnownError } from '../../src/core/errors.ts';
@@ -6,6 +6,7 @@ import { isRecoverable } from '../../src/core/interruption.ts';
 import { formatObjectName, namespaceOf } from '../../src/core/names.ts';
 import type { ActivityEntry } from '../../src/dispatcher/activity.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { readRecentIncidents } from '../../src/incidents/recent-incidents.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
 
 export interface CertificateActivity {
@@ -70,4 +71,22 @@ export async function removedSecrets({
     .filter(({ target, path }) => permissions.allows(actor, 'read', { namespace: namespaceOf(target), path }))
     .map((each) => ({ at: each.at, by: each.actor.id, what: `removed ${each.target}` }));
   return { entries, rejected: rejected.length };
+}
+
+/** Lists the start and end of recent incidents. `rejected` counts unreadable records. */
+export async function incidentActivity({
+  records,
+  noSigningKey,
+  call,
+}: CommandContext): Promise<{ readonly entries: readonly ActivityEntry[]; readonly rejected: number }> {
+  if (noSigningKey !== undefined) return { entries: [], rejected: 0 };
+  const { incidents, rejected } = await readRecentIncidents(records, call);
+  const author = { by: undefined, system: 'Chatelaine' };
+  const entries = incidents.flatMap(({ subject, since, endedAt }) => [
+    { ...author, at: since, what: `opened an incident about ${subject}` },
+    ...(endedAt === undefined
+      ? []
+      : [{ ...author, at: endedAt, what: `closed the incident about ${subject}` }]),
+  ]);
+  return { entries, rejected };
 }

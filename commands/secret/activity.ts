@@ -11,10 +11,10 @@ import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
 import { parseDays } from '../../src/secrets/rotation-policy.ts';
-import { issuedCertificates, removedSecrets } from './activity-sources.ts';
+import { incidentActivity, issuedCertificates, removedSecrets } from './activity-sources.ts';
 
 const notListed =
-  'alerts, syncs, restarts, dynamic credentials, dual login undos, finished pull requests, or removals after their grace period';
+  'syncs, restarts, dynamic credentials, dual login undos, finished pull requests, or removals after their grace period';
 
 const coverageNote = `Shows only the latest rotation of each database password and certificate. Doesn’t show ${notListed}.`;
 
@@ -22,8 +22,8 @@ const coverageNoteForPerson = `Doesn’t show database password and certificate 
 
 export const activity = defineCommand({
   name: 'secret activity',
-  notDone: () => 'What was done can’t be listed',
-  summary: 'List recent versions, rotations, removals, open pull requests and freezes, newest first',
+  notDone: () => 'Couldn’t list recent activity',
+  summary: 'List recent changes and incidents',
   details: `A version without an author was written outside Chatelaine. ${coverageNote}`,
   examples: ['secret activity', 'secret activity --since 12h', 'secret activity --by U024BE7LH --since 30d'],
   permission: 'read',
@@ -44,11 +44,12 @@ export const activity = defineCommand({
     const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
     const from = clock.now() - durationOf(since);
     const visible = secrets.all();
-    const [written, roles, issued, removed, proposals, frozen] = await Promise.all([
+    const [written, roles, issued, removed, incidents, proposals, frozen] = await Promise.all([
       rotations.written(visible, from, call),
       rotations.lastRoleRotations(visible, call),
       issuedCertificates(context, from),
       removedSecrets(context),
+      incidentActivity(context),
       scanProposals(hasKey ? gitops : undefined, call),
       hasKey ? freezes.read() : nothingFrozen,
     ]);
@@ -58,13 +59,17 @@ export const activity = defineCommand({
       proposals: proposals.readable.map(({ record }) => record),
       frozen,
       roles: roles.found,
-      others: [...issued.entries, ...removed.entries],
+      others: [...issued.entries, ...removed.entries, ...incidents.entries],
     };
     const shown = listActivity(evidence, context)
       .filter(({ at }) => Date.parse(at) >= from)
       .filter((each) => person === undefined || each.by === person);
     const unreadable = written.unreadable + roles.unreadable;
-    const rejected = proposals.rejected.length + removed.rejected + (frozen.unreadable === true ? 1 : 0);
+    const rejected =
+      proposals.rejected.length +
+      removed.rejected +
+      incidents.rejected +
+      (frozen.unreadable === true ? 1 : 0);
     return {
       card: {
         state: unreadable + rejected + unchecked.length > 0 || !issued.isComplete ? 'warning' : 'info',
@@ -72,6 +77,7 @@ export const activity = defineCommand({
         lines: [
           ...shown.map(activityLine),
           ...uncheckedLines(unchecked),
+          ...(hasKey ? [] : ['Incidents aren’t listed either, because reading them requires a signing key.']),
           ...unreadableLines(unreadable, written.why ?? roles.why),
           ...coverageLines(issued.note, rejected, person !== undefined),
         ],

@@ -5,6 +5,7 @@ import type { Answer } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
 import type { RoleName } from '../core/names.ts';
 import type { RequestContext } from '../engine/operation.ts';
+import type { RecordStore } from '../engine/records.ts';
 import type { Freezes } from '../freeze/store.ts';
 import type { Permission } from '../permissions/permissions.ts';
 import type { DoctorCheck } from '../ports/doctor.ts';
@@ -19,6 +20,7 @@ export interface CommandContext extends RequestContext {
   readonly gitops?: ProposalServices;
   readonly rotations: MetadataInventory;
   readonly freezes: Freezes;
+  readonly records: RecordStore;
   /** Asks a user for values on a one-time web page. Absent if that page is not configured. */
   readonly valueRequests?: ValueRequests;
   /** The Vault role name of each person, by Slack user ID. */

@@ -15,7 +15,6 @@ import type { Actor } from '../core/names.ts';
 import type { ResultFacts } from '../core/result.ts';
 import { errorFacts } from '../core/result.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
-import type { RecordStore } from '../engine/records.ts';
 import type { Secrets } from '../permissions/visible-secrets.ts';
 import { secretsVisibleTo } from '../permissions/visible-secrets.ts';
 import { MetadataInventory } from '../rotation/inventory.ts';
@@ -38,7 +37,6 @@ import { visibleFacts } from './visible-facts.ts';
 export interface DispatchOptions
   extends Omit<CommandContext, 'actor' | 'requestId' | 'replyTo' | 'call' | 'secrets' | 'rotations'> {
   readonly commands: readonly Command[];
-  readonly records: RecordStore;
   /** The timeout for a command, in milliseconds. */
   readonly deadline?: number;
   readonly onEnd?: (ended: EndedCommand) => void;

@@ -11,6 +11,8 @@ import { waitUntil } from '../core/poll.ts';
 import type { Role } from '../engine/leader-election.ts';
 import type { Loop } from '../engine/loops.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
+import type { PastIncident } from './history.ts';
+import { addToHistory, maxPastIncidents } from './history.ts';
 import type { Incidents } from './incident.ts';
 import type { PublishOptions } from './publisher.ts';
 import { IncidentPublisher } from './publisher.ts';
@@ -69,6 +71,8 @@ export class IncidentStore<S extends Incidents> {
   #lastRead = Number.NEGATIVE_INFINITY;
   #publishProblem: string | undefined;
   #changed = new AbortController();
+  /** The incidents that have ended since the history was last saved. */
+  #ended: readonly PastIncident[] = [];
 
   constructor(options: IncidentStoreOptions<S>) {
     this.#options = options;
@@ -97,10 +101,26 @@ export class IncidentStore<S extends Incidents> {
   update(by: (state: S) => S): void {
     const next = by(this.#state);
     if (JSON.stringify(next) === JSON.stringify(this.#state)) return;
+    if (this.isActive()) this.#noteEnded(next);
     this.#state = next;
     this.#version += 1;
     this.#changed.abort(new Error('changed'));
     this.#changed = new AbortController();
+  }
+
+  #noteEnded({ incidents }: S): void {
+    const known = new Set(this.#state.incidents.filter((each) => each.endedAt).map(({ number }) => number));
+    const ended = incidents
+      .filter(({ number, endedAt }) => endedAt !== undefined && !known.has(number))
+      .map(({ number, since, endedAt }) => ({ kind: this.#options.record.role, number, since, endedAt }));
+    this.#ended = [...this.#ended, ...ended].slice(-maxPastIncidents);
+  }
+
+  async #saveHistory(signal: AbortSignal): Promise<void> {
+    const ended = this.#ended;
+    if (ended.length === 0) return;
+    if (await this.#withTimeout(signal, (call) => addToHistory(this.#options.records, ended, call)))
+      this.#ended = this.#ended.filter((each) => !ended.includes(each));
   }
 
   /** Describes why incidents aren't being published. */
@@ -198,6 +218,7 @@ export class IncidentStore<S extends Incidents> {
       await this.#reconcile('leader', signal);
     }
     await this.#save(signal);
+    await this.#saveHistory(signal);
   }
 
   /** Adopts the stored state, keeps our own, or merges the two. */

@@ -5,6 +5,7 @@ import { plainText } from '../../src/core/card.ts';
 import type { Clock } from '../../src/core/clock.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { silentLog } from '../../src/core/log.ts';
+import { readRecentIncidents } from '../../src/incidents/recent-incidents.ts';
 import { SnapshotWatch } from '../../src/incidents/snapshot-watch.ts';
 import type { SnapshotStatus } from '../../src/ports/snapshots.ts';
 import type { ThreadedSurface } from '../../src/ports/surface.ts';
@@ -124,6 +125,17 @@ async function stopped(): Promise<void> {
 }
 
 describe('the watch for snapshots', () => {
+  test('keeps an incident on record while it is open and after it has ended', async () => {
+    const call = { signal: new AbortController().signal, requestId: 'test' };
+    const recent = async () => (await readRecentIncidents(recordsIn(world.leases), call)).incidents;
+    await stopped();
+    await expect.poll(recent).toMatchObject([{ subject: 'missing Vault snapshots', endedAt: undefined }]);
+    world.snapshots.sight = good(7);
+    await world.at(7.1);
+    await world.at(8);
+    await expect.poll(recent).toMatchObject([{ endedAt: expect.any(String) }]);
+  });
+
   test('posts one message when they have stopped, and closes it after the next good one', async () => {
     await stopped();
     expect(world.messages).toHaveLength(1);

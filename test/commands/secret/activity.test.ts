@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { addToHistory } from '../../../src/incidents/history.ts';
 import { deletedPathRecords } from '../../../src/proposals/deleted-paths.ts';
 import { certificate } from '../../support/fake-certificates.ts';
 import { externalSecret } from '../../support/fake-cluster.ts';
@@ -40,7 +41,7 @@ test('lists database password and certificate rotations, for those who may see t
   expect(text).toContain('Vault set a new password for the database user linkding of home/linkding');
   expect(text).toContain('cert-manager issued the certificate network/wildcard');
   expect(text).not.toContain('media/web');
-  expect(text).toContain('Doesn’t show alerts');
+  expect(text).toContain('Doesn’t show syncs');
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toMatch(/linkding|wildcard/);
 
   house.certificates.fails = fault('kubernetes-unreachable');
@@ -70,4 +71,14 @@ test('lists removed secrets, for those who may see them', async () => {
   await deletedPathRecords(recordsIn(house.leases)).save(undefined, removal, call);
   expect(shownText(await house.ask('secret activity'))).toContain(`${admin.id} removed home/wiki`);
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/wiki');
+});
+
+test('lists when incidents were opened and closed', async () => {
+  const house = openHouse();
+  const [since = '', endedAt] = [2, 1].map((hours) => new Date(Date.now() - hours * 3_600_000).toISOString());
+  const call = { signal: new AbortController().signal, requestId: 'test' };
+  await addToHistory(recordsIn(house.leases), [{ kind: 'incident-seals', number: 1, since, endedAt }], call);
+  const text = shownText(await house.ask('secret activity'));
+  expect(text).toContain(`${since} Chatelaine opened an incident about a sealed or unreachable Vault node`);
+  expect(text).toContain(`${endedAt} Chatelaine closed the incident`);
 });

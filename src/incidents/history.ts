@@ -1,0 +1,43 @@
+/** Remembers when recent incidents started and ended, for `secret activity`. */
+
+import { z } from 'zod';
+import type { Call } from '../core/call.ts';
+import type { RecordKind, RecordStore } from '../engine/records.ts';
+import { timestamp } from './incident.ts';
+
+/** Holds no names or causes, so anyone with the `read` permission may see it. */
+const PastIncident = z.strictObject({
+  /** The role of the record that held the incident, such as `incident-seals`. */
+  kind: z.string().max(63),
+  number: z.int(),
+  since: timestamp,
+  endedAt: timestamp.optional(),
+});
+
+export type PastIncident = z.infer<typeof PastIncident>;
+
+export const maxPastIncidents = 100;
+
+/** The most recently ended incidents, oldest first. */
+export const incidentHistory: RecordKind<PastIncident[]> = {
+  role: 'incident-history',
+  schema: z.array(PastIncident).max(maxPastIncidents),
+  replacesUnsigned: true,
+};
+
+/** Safe to repeat. Returns false if another process changed the history at the same time. */
+export async function addToHistory(
+  store: RecordStore,
+  ended: readonly PastIncident[],
+  call: Call,
+): Promise<boolean> {
+  const records = store.of(incidentHistory);
+  const stored = await records.get(call);
+  const all = uniqueIncidents([...(stored?.record ?? []), ...ended]).slice(-maxPastIncidents);
+  return (await records.save(stored, all, call)) !== undefined;
+}
+
+/** If an incident is listed twice, the later entry wins. */
+export function uniqueIncidents(all: readonly PastIncident[]): PastIncident[] {
+  return [...new Map(all.map((each) => [`${each.kind} ${each.number} ${each.since}`, each])).values()];
+}

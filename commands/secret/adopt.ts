@@ -1,6 +1,7 @@
 /** `secret adopt`: opens a pull request that lets one rotation update both an app and its database. */
 
 import { z } from 'zod';
+import { commandExample } from '../../src/core/message.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import { reasonArgument, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -13,8 +14,7 @@ export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `The password of ${target} was not adopted`,
   summary: 'Propose in Git that a database takes a password from its secret',
-  details:
-    'For PostgreSQL by CloudNativePG, which sets a user’s password whenever its Secret changes, if that has a label, a username and a password. What is missing is proposed in one pull request, which somebody else approves on the Git host. The password stays as it is; after the merge /secret rotate changes it on both sides. With --overlap it is for a password that Vault’s database engine sets.',
+  details: `For PostgreSQL by CloudNativePG, which sets a user’s password whenever its Secret changes, if that has a label, a username and a password. What is missing is proposed in one pull request, which somebody else approves on the Git host. The password stays as it is; after the merge ${commandExample('/secret rotate')} changes it on both sides. With --overlap it is for a password that Vault’s database engine sets.`,
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',

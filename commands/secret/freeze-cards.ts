@@ -2,6 +2,7 @@
 
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
+import { quoted } from '../../src/core/message.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
 import { thawCommand, unreadableRemedy } from '../../src/freeze/frozen-error.ts';
@@ -48,7 +49,7 @@ export function frozenCard(
     state: 'success',
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
-      `${covered === undefined ? '' : `That covers ${covered}. `}Reason: “${reason}”.`,
+      `${covered === undefined ? '' : `That covers ${covered}. `}Reason: ${quoted(reason)}.`,
       may.text === ''
         ? 'Nobody may thaw this: add a grant with the right thaw to the configuration.'
         : [...formatWords(may.text, may.mentions), ' may thaw it: ', { command: `/${thawCommand(scope)}` }],

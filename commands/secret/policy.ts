@@ -1,6 +1,7 @@
 /** `secret policy`: sets the rotation policy of a secret. */
 
 import { z } from 'zod';
+import { commandExample } from '../../src/core/message.ts';
 import { pathArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
@@ -57,7 +58,7 @@ export const policy = defineCommand({
   details:
     'vault-only: only apps have it, from their Secrets. shared: it must also be changed somewhere else, as in a database. external: a vendor gave it to us. ' +
     'encryption-key: an app keeps it or encrypts stored data with it, so it is never rotated. ' +
-    'What is overdue is in /secret list --overdue, and once a week in the channel of alerts.',
+    `To list overdue rotations, run ${commandExample('/secret list --overdue')}. They are also posted weekly in the alerts channel.`,
   examples: [
     'secret policy home/paperless db-password --location shared',
     'secret policy media/jellyfin every 90d --auto',

@@ -2,6 +2,7 @@
 
 import type { Card } from '../../src/core/card.ts';
 import { formatWords } from '../../src/core/card.ts';
+import { quoted } from '../../src/core/message.ts';
 import { describeDuration } from '../../src/core/time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import type { RejectedRecord } from '../../src/engine/rejected-record.ts';
@@ -86,6 +87,6 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     ...(overlapping === undefined
       ? {}
       : { actions: [{ label: 'Thaw that, too', command: thawCommand(overlapping.scope) }] }),
-    details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: “${freeze.reason}”.`]],
+    details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: ${quoted(freeze.reason)}.`]],
   };
 }

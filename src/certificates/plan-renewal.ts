@@ -1,6 +1,7 @@
 /** Checks that a certificate can be renewed now. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import { formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { RequestContext } from '../engine/operation.ts';
@@ -45,7 +46,7 @@ function assertNotBeingIssued(certificate: Certificate): void {
   const { issuing } = certificate;
   if (!issuing.now) return;
   const wrong = `cert-manager is issuing it already${issuing.message === '' ? '' : `: ${issuing.message}`}`;
-  const next = `See how it goes with /secret status ${formatObjectName(certificate)}.`;
+  const next = `To check its progress, run ${commandExample(`/secret status ${formatObjectName(certificate)}`)}.`;
   throw refusal(certificate, 'already-at-work', wrong, next);
 }
 

@@ -2,6 +2,7 @@
 
 import type { Card, Step, Text } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
+import { quoted } from '../core/message.ts';
 import { formatObjectName } from '../core/names.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
@@ -32,7 +33,7 @@ function detailsOf(
     `Issuer: ${issuer}`,
     `Names: ${dnsNames.join(', ') || 'none'}`,
     `Secret: ${secret}`,
-    ...(reason === undefined ? [] : [`Reason: ${reason}`]),
+    ...(reason === undefined ? [] : [`Reason: ${quoted(reason)}`]),
     `Took ${describeDuration(tookMs)}.`,
   ];
 }

@@ -42,7 +42,10 @@ export interface Card {
  */
 export type CardState = 'working' | 'waiting' | 'success' | 'warning' | 'failure' | 'info';
 
-/** Text with parts that Slack and a terminal each render in their own way. Strings are plain text, never markup. */
+/**
+ * Text with parts that Slack and a terminal each render in their own way. Strings are plain text, except for
+ * the commands that `commandExample` wrote into them.
+ */
 export type Text = string | readonly Inline[];
 
 export type Inline =
@@ -56,6 +59,10 @@ export type Inline =
 export interface Field {
   readonly label: string;
   readonly value: Text;
+  /** Whether the label is one of the bot's commands, with its slash. */
+  readonly isCommand?: true;
+  /** A heading for consecutive fields. */
+  readonly group?: string;
 }
 
 export interface Step {
@@ -121,10 +128,32 @@ const markup = new RegExp(`${quotation.source}|\`([^\`]+)\`|(${isoTime.source})|
  * and the given Slack user IDs. Quotations stay text.
  */
 export function formatWords(words: string, mentions: readonly string[] = []): readonly Inline[] {
+  return splitWords(words, (match) => inlineOf(match, mentions));
+}
+
+/** Like `formatWords`, but finds only commands. All other markup stays text. */
+export function findCommands(words: string): readonly Inline[] {
+  return splitWords(words, ([, code = '']) => (isCommandLine(code) ? { command: code } : undefined));
+}
+
+/** Like `plainText`, but commands keep their backticks, so that `findCommands` finds them again. */
+export function textWithCommands(text: Text): string {
+  return [text]
+    .flat()
+    .map((part) =>
+      typeof part !== 'string' && 'command' in part ? `\`${part.command}\`` : plainInline(part),
+    )
+    .join('');
+}
+
+function splitWords(
+  words: string,
+  partOf: (match: RegExpExecArray) => Inline | undefined,
+): readonly Inline[] {
   const parts: Inline[] = [];
   let end = 0;
   for (const match of words.matchAll(markup)) {
-    const part = inlineOf(match, mentions);
+    const part = partOf(match);
     if (part === undefined) continue;
     parts.push(words.slice(end, match.index), part);
     end = match.index + match[0].length;

@@ -53,15 +53,15 @@ export function joinMessages(parts: readonly Wording[], separator: string): Mess
 export type CommandLine = `/${string}`;
 
 /** A default name, then a subcommand or a flag. A path such as `/vault/data` doesn't match. */
-export const commandName = /\/(secret|vault)(?= (?:[a-z]|--))/;
+const commandStart = /^\/(?:secret|vault) (?:[a-z]|--)/;
 
 export function isCommandLine(text: string): boolean {
-  return text.search(commandName) === 0;
+  return commandStart.test(text);
 }
 
 /** Suggests a command that can run as written, so it may become a button. */
-export function suggest(line: CommandLine, { asCode = true } = {}): Message {
-  return new Message(asCode ? `\`${line}\`` : line, { suggestions: [line.slice(1)] });
+export function suggest(line: CommandLine): Message {
+  return new Message(commandExample(line), { suggestions: [line.slice(1)] });
 }
 
 /** A command that never becomes a button: it has a placeholder, or must be typed deliberately. */

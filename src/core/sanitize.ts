@@ -18,13 +18,14 @@ export function quoteWord(word: string): string {
 
 /**
  * Makes another program's text safe for one line of a card: control characters, invisible characters and line
- * breaks become one space, and text beyond `maxLength` is cut with a visible mark.
- * Threat: a message that forges lines, or hides what follows it.
+ * breaks become one space, backticks become apostrophes, and text beyond `maxLength` is cut with an ellipsis.
+ * Threat: a message that forges lines, hides what follows it, or poses as one of the bot's commands.
  */
 export function oneLine(text: string, maxLength = 300): string {
   const line = text
     .replace(/[^\x20-\x7e\u00a1-\u00ac\u00ae-\u017f]+/gu, ' ')
     .replace(/ {2,}/g, ' ')
+    .replaceAll('`', "'")
     .trim();
   return line.length > maxLength ? `${line.slice(0, maxLength - 1)}…` : line;
 }

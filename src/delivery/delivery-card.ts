@@ -2,6 +2,7 @@
 
 import type { Action, Card, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { adviceLines, canSync, syncAction } from './advice-cards.ts';
@@ -96,5 +97,5 @@ function stopProblem(
 
 /** Returns a detail line with the reason that the user gave, if any. */
 export function reasonLines({ reason }: { readonly reason?: string | undefined }): readonly Text[] {
-  return reason === undefined ? [] : [`Reason: ${reason}`];
+  return reason === undefined ? [] : [`Reason: ${quoted(reason)}`];
 }

@@ -2,6 +2,7 @@
 
 import type { Text } from '../core/card.ts';
 import { mentionActor } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import { count } from '../core/text.ts';
 import type { FreezeStatus } from '../freeze/state.ts';
 import type { FreezeViewer } from '../freeze/visible-freezes.ts';
@@ -79,7 +80,7 @@ export function listActivity(
     ...[...freezes, ...thawed.map(({ freeze }) => freeze)].filter(maySee).map((freeze) => ({
       at: freeze.since,
       by: freeze.by.id,
-      what: `froze ${describeWrites(freeze.scope)}: “${freeze.reason}”`,
+      what: `froze ${describeWrites(freeze.scope)}: ${quoted(freeze.reason)}`,
     })),
     ...thawed
       .filter(({ freeze }) => maySee(freeze))

@@ -3,6 +3,7 @@
 import type { Action, Card } from '../core/card.ts';
 import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError, isTransient } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import { quote } from '../core/sanitize.ts';
 import type { Permissions } from '../permissions/permissions.ts';
 import type { Command } from './command.ts';
@@ -57,7 +58,7 @@ export function refusedCard(
   const card = errorCard(
     error,
     requestId,
-    outcomeUnknown ? `Whether /${command.name} worked is not clear` : notDone,
+    outcomeUnknown ? `Can’t tell whether ${commandExample(`/${command.name}`)} succeeded` : notDone,
   );
   return { ...card, actions: candidateButtons(command, rawArgs, error) };
 }

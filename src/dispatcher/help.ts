@@ -1,7 +1,9 @@
 /** Generates help text from the command definitions. */
 
 import type { Card } from '../core/card.ts';
+import { capitalise } from '../core/card.ts';
 import type { CommandLine } from '../core/message.ts';
+import { commandExample } from '../core/message.ts';
 import { quoteWord } from '../core/sanitize.ts';
 import type { Command } from './command.ts';
 import type { FormField } from './fields.ts';
@@ -13,7 +15,7 @@ export function helpFor(command: Command): Card {
   const fields = fieldsOf(command);
   return {
     state: 'info',
-    title: `/${name}: ${summary}`,
+    title: `${commandExample(`/${name}`)}: ${summary}`,
     lines: [...examples.map((example) => [{ command: `/${example}` }]), ...(details === '' ? [] : [details])],
     fields: fields.map((field) => ({ label: argumentName(field), value: describeField(field, fields) })),
     details: [
@@ -86,9 +88,9 @@ export function helpOverview(commands: readonly Command[], first?: string): Card
   const shown = commands.filter((command) => first === undefined || command.name.startsWith(`${first} `));
   return {
     state: 'info',
-    title: first === undefined ? 'What Chatelaine can do' : `What /${first} can do`,
+    title: first === undefined ? 'Chatelaine commands' : `${capitalise(first)} commands`,
     // Fields are used instead of a table, because a phone would truncate nearly every table row.
-    fields: shown.map((command) => ({ label: `/${command.name}`, value: command.summary })),
+    fields: shown.map((command) => ({ label: `/${command.name}`, value: command.summary, isCommand: true })),
     lines: [
       [
         'Type as much as you know: a form asks for the rest. More about one: ',

@@ -6,6 +6,7 @@ import type { Action, Card, Text } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import { errorCard } from '../core/error-card.ts';
 import { isKnownError } from '../core/errors.ts';
+import { quoted } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import { count, plural } from '../core/text.ts';
@@ -289,7 +290,7 @@ export class HomePages implements Homes {
     return frozen.freezes.filter(maySeeFreeze(this.#viewer(actor))).map(({ scope, since, by, reason }) => ({
       state: 'warning',
       title: `${describeWritesFirst(scope)} are frozen`,
-      lines: [['Since ', { time: since }, ' by ', { person: by }, `: “${reason}”`]],
+      lines: [['Since ', { time: since }, ' by ', { person: by }, `: ${quoted(reason)}`]],
     }));
   }
 }

@@ -4,6 +4,7 @@ import type { Card } from '../core/card.ts';
 import { closestMatch } from '../core/closest-match.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { lowerCase } from '../core/names.ts';
 import { pastedKeyRefusal } from '../core/pasted-keys.ts';
@@ -88,7 +89,7 @@ function unknownCommand(
       actions: [
         ...(likely === undefined
           ? []
-          : [{ label: `/${family} ${likely}`, command: [family, likely, ...rest].join(' ') }]),
+          : [{ label: `Run ${likely}`, command: [family, likely, ...rest].join(' ') }]),
         { label: 'Help', command: help },
       ],
     },
@@ -156,7 +157,7 @@ function usageCard(command: Command, errors: readonly string[]): Card {
   return {
     state: 'failure',
     isQuiet: true,
-    title: `/${command.name} was not run: ${errors.slice(0, 3).join('; ')}`,
+    title: `${commandExample(`/${command.name}`)} was not run: ${errors.slice(0, 3).join('; ')}`,
     lines: [
       [{ command: usageOf(command) }],
       ['Nothing changed.', ...(example === undefined ? [] : [' For example: ', { command: `/${example}` }])],

@@ -3,7 +3,7 @@
 import type { Call } from '../core/call.ts';
 import { within } from '../core/call.ts';
 import type { Card } from '../core/card.ts';
-import { plainText } from '../core/card.ts';
+import { textWithCommands } from '../core/card.ts';
 import { adviceOf, ChatelaineError, describeUnknown, isKnownError, isTransient } from '../core/errors.ts';
 import { say, suggest } from '../core/message.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
@@ -382,7 +382,7 @@ function cardRefused({ title, requestId }: Card): ChatelaineError {
     code: 'slack-refused',
     doing: 'showing how this request ended',
     wrong: 'Slack refused the card that says how it ended',
-    state: `It says: ${plainText(title)}.`,
+    state: `It says: ${textWithCommands(title)}.`,
     next: say`${suggest('/secret status')} shows where things stand. The log has the rest, by the request id ${requestId ?? ''}.`,
     outcomeUnknown: true,
   });

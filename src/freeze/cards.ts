@@ -2,6 +2,7 @@
 
 import type { Card } from '../core/card.ts';
 import { formatWords } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 import { describeWritesFirst, everything } from '../permissions/freeze-scope.ts';
@@ -22,7 +23,7 @@ export function frozenCard({ scope, by, since, reason }: Freeze): Card {
     state: 'warning',
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
-      `Reason: “${reason}”.`,
+      `Reason: ${quoted(reason)}.`,
       'The bot changes nothing there until it is thawed. External Secrets keeps syncing.',
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
@@ -48,7 +49,7 @@ export function thawedCard(thawed: Thawed | undefined): Card {
       [
         `They were frozen for ${describeDuration(Date.parse(at) - Date.parse(freeze.since))} by `,
         { person: freeze.by },
-        `: “${freeze.reason}”.`,
+        `: ${quoted(freeze.reason)}.`,
       ],
     ],
     askedBy: by,

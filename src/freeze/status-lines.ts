@@ -3,6 +3,7 @@
 import type { Text } from '../core/card.ts';
 import { formatWords } from '../core/card.ts';
 import { isKnownError } from '../core/errors.ts';
+import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
 import { describeWrites } from '../permissions/freeze-scope.ts';
 import { describeUnreadable, unreadableRemedy } from './frozen-error.ts';
@@ -40,6 +41,6 @@ export function freezeLine({ scope, by, since, reason }: Freeze, now: number): T
     { time: since },
     now - Date.parse(since) < minuteMs ? ' by ' : ` (${age}) by `,
     { person: by },
-    `: “${reason}”.`,
+    `: ${quoted(reason)}.`,
   ];
 }

@@ -4,6 +4,7 @@
  */
 
 import { z } from 'zod';
+import { quoted } from '../core/message.ts';
 import { oneLine } from '../core/sanitize.ts';
 import type { RejectedRecord } from '../engine/rejected-record.ts';
 
@@ -33,7 +34,7 @@ export function unsignedFreezeLines({ readContent }: RejectedRecord): readonly s
     const freeze = ClaimedFreeze.safeParse(each).data;
     return freeze === undefined
       ? 'Unverified: an entry that can’t be read.'
-      : `Unverified: ${freeze.by.name} froze ${freeze.scope} at ${freeze.since}: “${freeze.reason}”.`;
+      : `Unverified: ${freeze.by.name} froze ${freeze.scope} at ${freeze.since}: ${quoted(freeze.reason)}.`;
   });
   return freezes.length > maxShown ? [...lines, `And ${freezes.length - maxShown} more.`] : lines;
 }

@@ -3,6 +3,7 @@
 import type { Action, Card, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { adviceLine } from '../core/error-card.ts';
+import { commandExample } from '../core/message.ts';
 import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/value-sources.ts';
@@ -62,7 +63,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
     ...(generated.length === 0
       ? []
       : [
-          `${progress.where} has no ${generated.join(', ')} yet, as far as is known. When that is fixed, ask /secret new for ${generated.join(', ')} again: it is written without another pull request.`,
+          `${progress.where} has no ${generated.join(', ')} yet, as far as is known. When that is fixed, ask ${commandExample('/secret new')} for ${generated.join(', ')} again: it is written without another pull request.`,
         ]),
     ...(missing.length === 0
       ? []

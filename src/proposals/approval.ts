@@ -11,13 +11,18 @@ import type { StepProgress } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 
 /** The status text of a pull request that has no reviews yet. */
-export const notReviewed = 'waits for the approval of somebody other than who asked';
+const notReviewed = 'waits for the approval of somebody other than who asked';
 
 /** The approval step of a new pull request. It is skipped if merging counts as approval. */
 export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
   return approval === 'anybody'
     ? { state: 'skipped', words: 'the merge is the approval' }
     : { state: 'working', words: notReviewed };
+}
+
+export interface ApprovalStatus extends NewStatus {
+  /** Set if one approval is needed and nobody has given any. The description then has nothing to explain. */
+  readonly isUnreviewed?: true;
 }
 
 export interface Approval {
@@ -45,7 +50,7 @@ export async function readApproval(
   host: Pick<GitHost, 'info' | 'reviews' | 'commentedApprovals' | 'readFile'>,
   source: ApprovalSource,
   call: Call,
-): Promise<NewStatus> {
+): Promise<ApprovalStatus> {
   const { proposal, requester, people } = source;
   const { bot } = await host.info(call);
   // The caller has already read the head commit. If someone pushes before the reviews are read, the result describes
@@ -103,10 +108,10 @@ async function approvalByMerge(
 export async function showApproval(
   host: Pick<GitHost, 'setStatus'>,
   head: CommitId,
-  approval: NewStatus,
+  { state, description }: NewStatus,
   call: Call,
 ): Promise<void> {
-  await host.setStatus(head, approval, call).catch((error: unknown) => {
+  await host.setStatus(head, status(state, description), call).catch((error: unknown) => {
     if (!isRecoverable(error, call)) throw error;
   });
 }
@@ -117,7 +122,7 @@ export async function showApproval(
  * from `git.people` don't count. A requester at a terminal is anonymous, so two different people must approve: at
  * least one of them is not the requester.
  */
-export function evaluateApproval(approval: Approval): NewStatus {
+export function evaluateApproval(approval: Approval): ApprovalStatus {
   const peopleNeeded = approval.requester.surface === 'terminal' ? 2 : 1;
   const latest = latestReviews(approval.reviews).filter(({ verdict }) => verdict === 'approved');
   const attributed = latest.map((review) => ({ review, account: ownersOfAccount(review.by, approval) }));
@@ -133,7 +138,9 @@ export function evaluateApproval(approval: Approval): NewStatus {
       .map(({ review }) => review.by);
     return status('success', `approved by ${approvers.join(' and ')}`);
   }
-  return status('pending', pendingReason(attributed, approval.proposal.head, peopleNeeded));
+  if (peopleNeeded === 1 && attributed.length === 0)
+    return { ...status('pending', notReviewed), isUnreviewed: true };
+  return status('pending', pendingReason(attributed, approval.proposal.head));
 }
 
 /**
@@ -181,11 +188,7 @@ interface AttributedReview {
   readonly account: AccountOwners;
 }
 
-function pendingReason(
-  attributed: readonly AttributedReview[],
-  head: CommitId,
-  peopleNeeded: number,
-): string {
+function pendingReason(attributed: readonly AttributedReview[], head: CommitId): string {
   const accepted = attributed.filter(({ account }) => account.owners.length > 0);
   const outdated = accepted.find(({ review }) => review.commit !== head);
   const refused = attributed.find(({ account }) => account.owners.length === 0);
@@ -195,7 +198,5 @@ function pendingReason(
   if (outdated !== undefined)
     return `waits: ${outdated.review.by} approved an earlier commit, not ${head.slice(0, 8)}`;
   if (refused !== undefined) return `waits for somebody other than who asked: ${refused.account.reason}`;
-  return peopleNeeded === 1
-    ? notReviewed
-    : 'waits for the approval of two people: it was asked for from a terminal';
+  return 'waits for the approval of two people: it was asked for from a terminal';
 }

@@ -2,8 +2,8 @@
 
 import type { Card, Field, Link, Step, Text } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import { nameOrCount, plural } from '../core/text.ts';
-import { notReviewed } from './approval.ts';
 import type { ProposalProgress, StepProgress } from './proposal.ts';
 
 type CardContent = Pick<Card, 'state' | 'title' | 'lines' | 'fields' | 'actions'>;
@@ -18,7 +18,7 @@ export function proposalCard(progress: ProposalProgress, content: CardContent): 
     details: [
       `In Git: ${progress.file} (${progress.kind}, ${progress.category})`,
       ...(progress.where === undefined ? [] : [`In Vault: ${progress.where}`]),
-      ...(progress.reason === undefined ? [] : [`Reason: ${progress.reason}`]),
+      ...(progress.reason === undefined ? [] : [`Reason: ${quoted(progress.reason)}`]),
     ],
     links: pullRequestLinks(progress),
   };
@@ -132,12 +132,7 @@ export function approverLines({ approvers, approval }: ProposalProgress): readon
   if (approval?.state === 'skipped') return ['Merging it approves it.'];
   if (Array.isArray(approvers) && approvers.length === 0)
     return ['Nobody else can approve it: git.people in the configuration names no second person.'];
-  const uncounted =
-    approval?.state === 'working' && approval.words !== notReviewed ? [`It ${approval.words}.`] : [];
-  return [
-    [...namePeople(approvers), ' has to approve the pull request; after that, anybody can merge it.'],
-    ...uncounted,
-  ];
+  return [[...namePeople(approvers), ' has to approve the pull request; after that, anybody can merge it.']];
 }
 
 export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Text, string> {

@@ -12,6 +12,7 @@
 
 import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import type { Namespace, ObjectName, ResourceName } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type {
@@ -211,7 +212,9 @@ export function overwriteWarnings(
 
 function alreadyExists(wrong: string, { kind, target }: ManifestName): ChatelaineError {
   const look =
-    kind === 'Secret' ? 'See where it is made' : `Look at it with /secret status ${formatObjectName(target)}`;
+    kind === 'Secret'
+      ? 'See where it is made'
+      : `Look at it with ${commandExample(`/secret status ${formatObjectName(target)}`)}`;
   return new ChatelaineError({
     code: 'manifest-exists',
     doing: 'planning a new secret',

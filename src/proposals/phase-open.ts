@@ -44,9 +44,14 @@ export class OpenProposals {
       const rebased = await rebase(this.#options, stored, pull, call);
       if (rebased !== undefined) return rebased;
     }
-    const approval = await this.#updateApproval(record, pull, call);
+    const { approval, approvalProblem } = await this.#updateApproval(record, pull, call);
     const updated: ProposalRecord = { ...record, progress: { ...record.progress, approval } };
-    const card = waitingCard(updated.progress, { expires: updated.expiresAt, isExpiring, conflicts });
+    const card = waitingCard(updated.progress, {
+      expires: updated.expiresAt,
+      isExpiring,
+      conflicts,
+      approvalProblem,
+    });
     await this.#messages.show(updated, card, call);
     if (approval.state === 'done' && record.progress.approval?.state !== 'done')
       await this.#messages.reply(record, card, `#${pull.number} is approved`, call);
@@ -71,14 +76,19 @@ export class OpenProposals {
     { actor, object }: ProposalRecord,
     pull: Proposal,
     call: Call,
-  ): Promise<StepProgress> {
+  ): Promise<{ readonly approval: StepProgress; readonly approvalProblem?: string }> {
     const { gitHost, gitops } = this.#options;
-    if (gitops.approval === 'anybody') return firstApproval(gitops);
+    if (gitops.approval === 'anybody') return { approval: firstApproval(gitops) };
     const file = RepoPath.parse(object.path);
     const source = { proposal: pull, file, requester: actor, people: gitops.people };
     const status = await readApproval(gitHost, source, call);
     await showApproval(gitHost, pull.head, status, call);
-    return { state: status.state === 'success' ? 'done' : 'working', words: status.description };
+    const words = status.description;
+    if (status.state === 'success') return { approval: { state: 'done', words } };
+    return {
+      approval: { state: 'working', words },
+      approvalProblem: status.isUnreviewed ? undefined : words,
+    };
   }
 
   /** Closes the pull request. The next check finds it closed, and ends the proposal. */

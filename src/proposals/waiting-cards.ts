@@ -2,6 +2,7 @@
 
 import type { Card, Text } from '../core/card.ts';
 import { capitalise, formatWords } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import { thawCommand, unreadableRemedy } from '../freeze/frozen-error.ts';
 import type { BlockingFreeze } from '../freeze/state.ts';
 import { describeWritesFirst } from '../permissions/freeze-scope.ts';
@@ -16,13 +17,15 @@ export interface OpenStatus {
   /** A problem with the pushed file. */
   readonly problem?: string;
   readonly conflicts?: boolean;
+  /** Why the reviews so far are not enough, in the words of the commit status. */
+  readonly approvalProblem?: string | undefined;
 }
 
 /** Shown while a proposal waits on the Git host. */
 export function waitingCard(progress: ProposalProgress, status: OpenStatus): Card {
   const { expires, isExpiring = false, problem, conflicts = false } = status;
   const expiry = expires === undefined ? [] : [' If nobody merges it, it is closed ', { time: expires }, '.'];
-  const { step, lines } = conflicts ? conflict : nextStep(progress);
+  const { step, lines } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
     state: problem !== undefined || conflicts || isExpiring ? 'warning' : 'waiting',
@@ -43,14 +46,17 @@ const conflict: NextStep = {
   lines: ['Somebody else has changed the same lines. Resolve the conflict, or close it and ask again.'],
 };
 
-function nextStep(progress: ProposalProgress): NextStep {
+function nextStep(progress: ProposalProgress, { approvalProblem }: OpenStatus): NextStep {
   const { approval, change } = progress;
   if (approval?.state === 'done') {
     const line = change === 'remove' ? 'Merge it to remove it.' : 'Merge it, and it goes live.';
     return { step: `${approval.words}, can be merged`, lines: [line] };
   }
   const step = approval?.state === 'skipped' ? 'can be merged' : 'waits for approval';
-  return { step, lines: approverLines(progress) };
+  return {
+    step,
+    lines: [...approverLines(progress), ...(approvalProblem === undefined ? [] : [`It ${approvalProblem}.`])],
+  };
 }
 
 /**
@@ -79,7 +85,7 @@ function freezeLines(freeze: BlockingFreeze): readonly Text[] {
     { time: freeze.since },
     ' by ',
     { person: freeze.by },
-    `: “${freeze.reason}”.`,
+    `: ${quoted(freeze.reason)}.`,
   ];
   return [why, ['It goes on by itself after ', { command: `/${thawCommand(scope)}` }, '.']];
 }

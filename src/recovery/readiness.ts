@@ -1,6 +1,7 @@
 /** Builds the checklist that shows whether Vault could be restored. */
 
 import type { Inline, Step, Text } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import type { Actor } from '../core/names.ts';
 import { dayMs, describeDuration } from '../core/time.ts';
 import type { SnapshotStatus } from '../ports/snapshots.ts';
@@ -116,7 +117,7 @@ function confirmationStep(item: Confirmable, facts: ReadinessFacts): Step {
       { person: by },
       ', ',
       { time: at },
-      ...(note === undefined ? [] : [` (${note})`]),
+      ...(note === undefined ? [] : [` (${quoted(note)})`]),
       ...(expired ? [`, too long ago: it holds for ${confirmationTexts[item].validDays} days`] : []),
     ],
     state: expired ? 'unsure' : 'done',

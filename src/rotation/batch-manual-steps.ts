@@ -62,16 +62,11 @@ export function stepsForDroppedKeys(
 }
 
 /** Explains why one secret can't be rotated. Rethrows an error that must stop the whole batch, such as an outage. */
-export function explainFailure(
-  { call }: Pick<RequestContext, 'call'>,
-  target: string,
-  error: unknown,
-): string {
+export function explainFailure({ call }: Pick<RequestContext, 'call'>, error: unknown): string {
   const isOutage: boolean = isTransient(error);
   if (isOutage || !isRecoverable(error, call)) throw error;
   const { wrong, next } = error;
-  const isNamed = wrong.startsWith(`${target} `);
-  return `${isNamed ? `It${wrong.slice(target.length)}` : capitalise(wrong)}. ${next}`;
+  return `${capitalise(wrong)}. ${next}`;
 }
 
 export function adviceForLocation(

@@ -104,7 +104,7 @@ async function planRole(
       Date.parse((await context.vault.staticRole(role, context.call)).lastRotation) >= Date.parse(since);
     return { left: [], isRetry, rotation: { target, role, state: 'waiting' } };
   } catch (error) {
-    return { left: [{ what: describePassword(target), next: explainFailure(context, target, error) }] };
+    return { left: [{ what: describePassword(target), next: explainFailure(context, error) }] };
   }
 }
 
@@ -166,7 +166,7 @@ async function planPath(
     return { left, isRetry, rotation: { target, path, properties, state: 'waiting' } };
   } catch (error) {
     if (isKnownError(error, 'vault-missing')) return { left: [] };
-    return { left: [{ what: target, next: explainFailure(context, target, error) }] };
+    return { left: [{ what: target, next: explainFailure(context, error) }] };
   }
 }
 
@@ -183,6 +183,6 @@ async function findRefusal(
     await planItem(context, item, options);
     return undefined;
   } catch (error) {
-    return explainFailure(context, item.target, error);
+    return explainFailure(context, error);
   }
 }

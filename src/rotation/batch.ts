@@ -67,7 +67,7 @@ async function rotateAll(context: StepContext<BatchState>, schedule: Schedule | 
     if (isScheduled(context.state) && !hasWritten(context.state))
       assertWindowOpen(schedule, context.clock.now());
     const result = await rotateItem(context, rotation, index).catch((error: unknown) =>
-      skipOrRethrow(context, rotation, error),
+      skipOrRethrow(context, error),
     );
     // `current` stays in the journal, so that the final card can describe it and a takeover stops here too.
     if (hasFailedDelivery(context.state)) return;
@@ -88,11 +88,11 @@ function assertWindowOpen(schedule: Schedule | undefined, now: number): void {
 }
 
 /** Skips an item that was refused or frozen before it changed anything. Any other error stops the batch. */
-function skipOrRethrow(context: StepContext<BatchState>, item: ItemRotation, error: unknown): BatchResult {
+function skipOrRethrow(context: StepContext<BatchState>, error: unknown): BatchResult {
   if (hasWritten(context.state)) throw error;
   const why = isKnownError(error, 'frozen')
     ? `Skipped, because ${error.wrong}. ${error.next}`
-    : explainFailure(context, item.target, error);
+    : explainFailure(context, error);
   return { state: 'failed', why };
 }
 

@@ -1,6 +1,7 @@
 /** The report that follows a batch of rotations after a leak. */
 
 import type { Card } from '../core/card.ts';
+import { quoted } from '../core/message.ts';
 import type { OperationEnd } from '../engine/operation.ts';
 import { describeItem, remainingManualSteps } from './batch-cards.ts';
 import { finalItems } from './batch-progress.ts';
@@ -22,7 +23,7 @@ export function leakReportCards(state: BatchState, { actor, requestId }: Operati
     ...waiting.map((each) => ({ what: describeItem(each), next: 'not started' })),
   ];
   const lines = [
-    `Begun ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${reason}`}`,
+    `Begun ${formatUtc(since)}, request ${requestId}.${reason === undefined ? '' : ` Reason: ${quoted(reason)}`}`,
     ...rotations
       .filter((each) => each.state === 'rotated')
       .map((each) => {

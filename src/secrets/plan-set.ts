@@ -2,7 +2,7 @@
 
 import type { Call } from '../core/call.ts';
 import { ChatelaineError } from '../core/errors.ts';
-import { say, suggest } from '../core/message.ts';
+import { commandExample, say, suggest } from '../core/message.ts';
 import { namespaceOf, PropertyName, VaultPath } from '../core/names.ts';
 import { assertNoQuotes } from '../delivery/database-refusals.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
@@ -174,7 +174,7 @@ function locationWarnings(
     ...(unknown.length === 0
       ? []
       : [
-          `Where else ${unknown.join(', ')} lives isn’t known: if a database or an API uses it too, change it there first. /secret policy ${target} remembers it.`,
+          `Where else ${unknown.join(', ')} lives isn’t known: if a database or an API uses it too, change it there first. ${commandExample(`/secret policy ${target}`)} remembers it.`,
         ]),
   ];
 }

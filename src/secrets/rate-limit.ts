@@ -1,6 +1,7 @@
 /** Limits how often a path is written, so that Vault keeps its last good version. */
 
 import { ChatelaineError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import { dayMs, describeDuration } from '../core/time.ts';
 import type { Settings } from '../engine/operation.ts';
 import type { SecretMetadata } from '../ports/vault.ts';
@@ -76,5 +77,5 @@ function limitError(
 }
 
 function pauseRule({ pauseSeconds }: Settings): string {
-  return `Two rotations of one path are at least ${pauseSeconds} s apart; look at the first with /secret status.`;
+  return `Two rotations of one path are at least ${pauseSeconds} s apart; look at the first with ${commandExample('/secret status')}.`;
 }

@@ -1,9 +1,10 @@
 /** Builds the result that the one-time page shows after a person has submitted values. */
 
 import type { Card } from '../core/card.ts';
-import { plainText } from '../core/card.ts';
+import { plainText, textWithCommands } from '../core/card.ts';
 import type { ChatelaineError } from '../core/errors.ts';
 import { isKnownError } from '../core/errors.ts';
+import { commandExample } from '../core/message.ts';
 import type { WriteResult } from './pending-values.ts';
 import type { ValueOutcome, ValueRequest } from './value-request.ts';
 
@@ -27,7 +28,7 @@ export function outcomeOfWrite(result: WriteResult, answered: AnsweredRequest): 
 /** The page's outcome if the operation ended without a write, or runs in another bot pod. */
 export function outcomeOfCard(card: Card | undefined, answered: AnsweredRequest): ValueOutcome {
   if (card?.state !== 'failure') return unknownOutcome(answered);
-  return { state: 'refused', title: plainText(card.title), lines: (card.lines ?? []).map(plainText) };
+  return { state: 'refused', title: plainText(card.title), lines: (card.lines ?? []).map(textWithCommands) };
 }
 
 export function writtenOutcome(title: string, { request }: AnsweredRequest): ValueOutcome {
@@ -39,14 +40,17 @@ function unknownOutcome({ subject, target, request }: AnsweredRequest): ValueOut
   return {
     state: 'unknown',
     title: `Whether ${subject} was written is not known yet`,
-    lines: [followUpLine(request), `If nothing more is said, look at /secret status ${target}.`],
+    lines: [
+      followUpLine(request),
+      `If no result appears, run ${commandExample(`/secret status ${target}`)}.`,
+    ],
   };
 }
 
 function followUpLine({ replyTo }: ValueRequest): string {
   return replyTo['surface'] === 'slack'
     ? 'The card in Slack tells the rest.'
-    : 'The rest goes on by itself: /secret status shows how far it came.';
+    : `Delivery continues in the background. Run ${commandExample('/secret status')} to check its progress.`;
 }
 
 /** The page's outcome for a `ChatelaineError`. Any other error is rethrown. */

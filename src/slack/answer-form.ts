@@ -1,6 +1,6 @@
 /** Answers a submitted form. */
 
-import { plainText } from '../core/card.ts';
+import { textWithCommands } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { errorCard, internalError } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
@@ -131,6 +131,7 @@ function acknowledgementFor(
   const { problems, why } = parsed;
   const hasProblems = Object.keys(problems).length > 0;
   return (
-    errorsAt(view, hasProblems ? problems : { '': plainText(why) }, names) ?? replaceForm(parsed.card, names)
+    errorsAt(view, hasProblems ? problems : { '': textWithCommands(why) }, names) ??
+    replaceForm(parsed.card, names)
   );
 }

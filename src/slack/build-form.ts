@@ -57,7 +57,7 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     type: 'modal',
     callback_id: formCallbackId,
     private_metadata: JSON.stringify(metadata),
-    title: plainTextElement(renameCommands(`/${form.command.name}`, names), 24),
+    title: plainTextElement(renameCommands([{ command: `/${form.command.name}` }], names), 24),
     submit: plainTextElement(verb.charAt(0).toUpperCase() + verb.slice(1), 24),
     close: plainTextElement('Cancel', 24),
     blocks: [

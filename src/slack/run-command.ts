@@ -1,7 +1,7 @@
 /** Runs a command from Slack so that another bot pod can take it over. */
 
 import type { Answer, Card } from '../core/card.ts';
-import { formatWords, plainText, sentence } from '../core/card.ts';
+import { formatWords, sentence, textWithCommands } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { errorCard } from '../core/error-card.ts';
 import { ChatelaineError, isKnownError } from '../core/errors.ts';
@@ -165,7 +165,7 @@ function showRefusalInForm(
   names: CommandNames,
 ): Acknowledgement {
   const { wrong, next, argument = command.positional[0] ?? '' } = error;
-  const problem = plainText(formatWords(`${sentence(wrong)} ${next}`));
+  const problem = textWithCommands(formatWords(`${sentence(wrong)} ${next}`));
   return errorsAt(form, { [argument]: problem }, names) ?? replaceForm(errorCard(error), names);
 }
 

@@ -1,5 +1,6 @@
 /** Renders the HTML of the one-time page. */
 
+import { commandExample } from '../core/message.ts';
 import type { PropertyName } from '../core/names.ts';
 import type { ValueOutcome } from '../secrets/value-request.ts';
 import { pageScript, pageStyle } from './assets.ts';
@@ -132,7 +133,7 @@ export const pageTexts = {
     title: 'Whether it was written is not known',
     lines: [
       `That is a fault of Chatelaine itself; the log has more by the request id ${requestId}.`,
-      'Look at /secret status before you give the value again.',
+      `Run ${commandExample('/secret status')} before you enter the value again.`,
     ],
   }),
   pages: {
@@ -201,7 +202,7 @@ export const pageTexts = {
     },
     failed: {
       title: 'A fault of Chatelaine itself',
-      lines: ['What was given is kept nowhere. Look at /secret status before you give it again.'],
+      lines: [`Run ${commandExample('/secret status')} before you enter the value again.`],
     },
   },
 } as const;

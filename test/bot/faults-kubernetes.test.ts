@@ -68,7 +68,7 @@ describe('Kubernetes', () => {
     await expectNothingChanged(
       world,
       'unread',
-      'Whether /secret rotate worked is not clear',
+      'Can’t tell whether /secret rotate succeeded',
       'The request may have been saved all the same',
       'Check that the API server is up',
     );
@@ -76,7 +76,7 @@ describe('Kubernetes', () => {
       world,
       '/secret sync media/unread',
       'failure',
-      'Whether /secret sync worked is not clear',
+      'Can’t tell whether /secret sync succeeded',
     );
     await expectCard(world, '/secret list media', 'info', 'media/unread', 'this is how it was last seen');
     await expectCard(
@@ -103,7 +103,7 @@ describe('Kubernetes', () => {
     await expectNothingChanged(
       world,
       'unread',
-      'Whether /secret rotate worked is not clear',
+      'Can’t tell whether /secret rotate succeeded',
       '(HTTP 500)',
       'The request may have been saved all the same',
     );
@@ -216,7 +216,7 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
     for (const command of ['rotate media/jellyfin', 'sync media/jellyfin']) {
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
-      expect(card.text).toContain(`Whether /secret ${command.split(' ')[0]} worked is not clear`);
+      expect(card.text).toContain(`Can’t tell whether /secret ${command.split(' ')[0]} succeeded`);
       expect(card.text).toContain('then it starts by itself, and shows its card');
       assertReadable(card);
     }

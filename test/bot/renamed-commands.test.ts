@@ -1,7 +1,8 @@
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { channels, homelab, people } from '../../playground/slack/seed.ts';
 import { labelsFor } from '../../src/engine/records.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
 import { ask, askForForm, buttonsOf, formText, nextCard, pressAndSee } from './ask.ts';
 
 const commands = { secret: '/keys', vault: '/bao' };
@@ -24,7 +25,7 @@ beforeAll(async () => {
 afterAll(() => world.close());
 
 test.each([
-  ['/keys help', 'What /keys can do'],
+  ['/keys help', '/keys rotate'],
   ['/bao help', '/bao status'],
   ['/keys list --help', '/keys list --overdue'],
   ['/keys rotate --nonsense', '/keys rotate was not run'],
@@ -57,6 +58,12 @@ test('a command in a freeze reason stays as it was typed', async () => {
   expect(frozen.text).toContain('“see /secret status”');
   expect(frozen.text).toContain('/keys thaw home');
   await pressAndSee(world, frozen.entry, 'Thaw');
+});
+
+test('a command in the reason for a rotation stays as it was typed', async () => {
+  const reason = 'see /vault status or `/secret list`';
+  const { text } = await ask(world, `/keys rotate media/jellyfin api-key --reason "${reason}"`);
+  expect(text).toContain('see /vault status or ˋ/secret listˋ');
 });
 
 test('"Vault is sealed" names the status command, and has a button that runs it', async () => {

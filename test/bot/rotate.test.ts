@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { channels, people } from '../../playground/slack/seed.ts';
-import { type BotWorld, startBotWorld } from '../support/bot-world.ts';
+import type { BotWorld } from '../support/bot-world.ts';
+import { startBotWorld } from '../support/bot-world.ts';
 import { hastyClock } from '../support/hasty-clock.ts';
-import { type App, withApps } from './apps.ts';
+import type { App } from './apps.ts';
+import { withApps } from './apps.ts';
 import { ask, cardsOf, press, pressAndSee } from './ask.ts';
 
 const apps: readonly App[] = [
@@ -165,7 +167,7 @@ describe('a rotation', () => {
     );
     expect(card.text).toContain('✅ first and second of media/reasoned are rotated');
     expect(card.text).toContain('Live as v2 in media/reasoned.');
-    expect(card.text).toContain('Reason: laptop lost, @channel ∗now∗');
+    expect(card.text).toContain('Reason: “laptop lost, @channel ∗now∗');
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain('<!channel>');
   });
 });

@@ -265,7 +265,7 @@ describe('the audit record', () => {
     const house = openHouse();
     house.vault.fails.set('metadata', Object.assign(new TypeError(canary), { code: 'ECONNRESET' }));
     const card = await house.ask('secret rotate media/jellyfin');
-    expect(card.title).toBe('Whether /secret rotate worked is not clear');
+    expect(card.title).toBe('Can’t tell whether `/secret rotate` succeeded');
     expect(plainText(card.lines?.[0] ?? '')).toContain('Chatelaine ran into a bug of its own.');
     expect(house.log.at(-1)).toMatchObject({
       level: 'error',

@@ -56,7 +56,7 @@ describe('help', () => {
     expect(cardOf('secret').fields?.map(({ label }) => label)).toEqual(
       commands.filter(({ name }) => name.startsWith('secret ')).map(({ name }) => `/${name}`),
     );
-    expect(cardOf('vault help').title).toBe('What /vault can do');
+    expect(plainText(cardOf('vault help').title)).toBe('Vault commands');
     expect(cardOf('help nothing').title).toContain('There is no command');
     expect(cardOf('secret help nothing').title).toContain('There is no command');
   });

@@ -87,7 +87,12 @@ describe('the second person', () => {
       'waits for a second of two people: it was asked for from a terminal',
     ],
   ])('is missing if %s', (_what, reviews, more, description) => {
-    expect(judge(reviews, more)).toEqual({ context: approvalContext, state: 'pending', description });
+    expect(judge(reviews, more)).toEqual({
+      context: approvalContext,
+      state: 'pending',
+      description,
+      isUnreviewed: reviews.length === 0 && more !== terminal ? true : undefined,
+    });
   });
 
   test('exists once somebody else has approved this very commit', () => {

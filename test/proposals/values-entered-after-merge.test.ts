@@ -357,7 +357,7 @@ describe('a value that was merged but could not be written', () => {
     house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it'));
     house.gitHost.merge(1);
     await house.follow(() => cardOf(house).state === 'warning');
-    expect(JSON.stringify(cardOf(house).lines)).toContain('ask /secret new for another again');
+    expect(JSON.stringify(cardOf(house).lines)).toContain('ask `/secret new` for another again');
     house.vault.fails.clear();
     applied(house, 'another');
     const card = await house.ask(generated);

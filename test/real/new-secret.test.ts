@@ -132,7 +132,7 @@ describe('from the form to live', () => {
     expectStory(turns, {
       change: 'New secret media/jellyseerr',
       outcome: 'media/jellyseerr is live',
-      written: ['Reason: the new app', '✓ Vault wrote v1 of kv/media/jellyseerr'],
+      written: ['Reason: “the new app”', '✓ Vault wrote v1 of kv/media/jellyseerr'],
       seen: 'media/jellyseerr Ready with v1',
     });
     const value = await noted.inVault('jellyseerr', 'api-key');

@@ -1,8 +1,8 @@
 /** Checks that slash commands in messages use the names configured in `slack.commands`. */
 
 import { expect, test } from 'vitest';
-import { renameCommands } from '../../src/core/command-names.ts';
-import { readSources, type Source, sourceOf } from './read-source.ts';
+import type { Source } from './read-source.ts';
+import { readSources, sourceOf } from './read-source.ts';
 import { textsIn } from './shown-commands.ts';
 
 /**
@@ -17,12 +17,9 @@ function textsOf({ parsed }: Source): readonly string[] {
   return textsIn(parsed.program).map((text) => text.replaceAll('${}', 'x'));
 }
 
-/** Commands that Slack would show under their default name. */
+/** Commands in the middle of a string, which are never renamed. Use `suggest`, `commandExample` or `{ command }`. */
 function notRenamed(source: Source): readonly string[] {
-  const names = { secret: '/a', vault: '/b' };
-  return textsOf(source).filter((text) =>
-    /(?<![\w./-])\/(?:secret|vault)(?![\w/-])/.test(renameCommands(text, names)),
-  );
+  return textsOf(source).filter((text) => /[^\w./-]\/(?:secret|vault)(?![\w/-])/.test(text));
 }
 
 /** Commands written between backticks by hand, instead of with `suggest` or `commandExample`. */
@@ -51,7 +48,7 @@ test('no message puts a slash command between backticks by hand', () => {
 test.each([
   [writtenAsCode, "const part = { code: '/secret list' };"],
   [writtenAsCode, 'const part = { code: `/${name}` };'],
-  [notRenamed, "const text = 'Type /secret.';"],
+  [notRenamed, "const text = 'Run /secret status first.';"],
   [notRenamed, "const text = 'Type “/vault status”.';"],
   [betweenBackticks, "const next = 'Run `/secret sync`.';"],
   [betweenBackticks, 'const next = `Run \\`/${name}\\`.`;'],

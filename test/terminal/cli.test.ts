@@ -119,7 +119,7 @@ describe('the output', () => {
     const { text } = await run(openHouse(), 'secret list --bogus');
     expect(text).toBe(
       [
-        '✗ /secret list was not run: there is no flag “--bogus”',
+        '✗ `/secret list` was not run: there is no flag “--bogus”',
         '  /secret list [NAMESPACE] [--overdue | --no-overdue] [--failing | --no-failing]',
         '  Nothing changed. For example: /secret list',
         '',
@@ -147,7 +147,7 @@ describe('without a configuration', () => {
     'help secret rotate',
   ])('“%s” is answered with help', (line) => {
     expect(answerWithoutConfiguration(commands, line.split(' '))?.title).toMatch(
-      /^(?:What|\/secret rotate:)/,
+      /^(?:\w+ commands$|`\/secret rotate`:)/,
     );
   });
 

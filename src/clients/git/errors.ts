@@ -2,6 +2,7 @@
 
 import type { ErrorCode } from '../../core/errors.ts';
 import { ChatelaineError } from '../../core/errors.ts';
+import { commandExample } from '../../core/message.ts';
 import type { HttpResponse, NoResponse } from '../http.ts';
 import { isServerError, retryAfterMs } from '../http.ts';
 
@@ -117,7 +118,7 @@ function unknownToken(): ErrorText {
   };
 }
 
-const runDoctor = 'Run /vault doctor: it looks at the Git host, the token and the repository.';
+const runDoctor = `Run ${commandExample('/vault doctor')} to check the Git host, the token and the repository.`;
 
 function denied({ permission }: RequestInfo): ErrorText {
   return { code: 'forge-denied', wrong: `the bot’s token lacks a right: ${permission}`, next: runDoctor };

@@ -2,6 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import type { Text } from '../../core/card.ts';
+import { commandExample } from '../../core/message.ts';
 import type { VaultMount, VaultPath } from '../../core/names.ts';
 import { count } from '../../core/text.ts';
 import type { Finding, MakeProblem } from '../../ports/doctor.ts';
@@ -278,7 +279,7 @@ function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
   if (has(capabilitiesOn(raftPath), 'read')) return [];
   return [
     findings.warning(
-      'the policy lacks read on Raft’s state: /vault status can’t show its peers',
+      `the policy lacks read on Raft’s state: ${commandExample('/vault status')} can’t show its peers`,
       raftPath,
       writePolicyFix,
     ),

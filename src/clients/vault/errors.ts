@@ -72,7 +72,7 @@ export function responseError(info: RequestInfo, response: HttpResponse): Chatel
   return vaultError(info, errorTextFor(info, response), response.status);
 }
 
-const unsealHint = say`See which replicas are sealed, and what unseals them, with ${suggest('/vault status', { asCode: false })}.`;
+const unsealHint = say`See which replicas are sealed, and what unseals them, with ${suggest('/vault status')}.`;
 
 /** The error text for transient failures, by HTTP status. */
 const transientErrors: Readonly<Record<number, ErrorText>> = {

@@ -2,6 +2,7 @@
 
 import { join } from 'node:path/posix';
 import { isKnownError } from '../../core/errors.ts';
+import { commandExample } from '../../core/message.ts';
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName, ResourceName } from '../../core/names.ts';
 import type { Applier } from '../../ports/deployer.ts';
@@ -84,7 +85,7 @@ export async function locateUnshared(
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
     wrong: `${shared}, and each would change`,
-    next: `Change it in a pull request of your own, if all of them should. Otherwise give ${formatObjectName(name.target)} a secret of its own with /secret new.`,
+    next: `Change it in a pull request of your own, if all of them should. Otherwise give ${formatObjectName(name.target)} a secret of its own with ${commandExample('/secret new')}.`,
   });
 }
 

@@ -89,7 +89,7 @@ describe('secret leaked', () => {
     const lasting = report.replaceAll(/\d{4}-\d\d-\d\d \d\d:\d\d/g, 'TIME').replace(/t [0-9a-f]{8}/, 't ID');
     expect(lasting).toMatchInlineSnapshot(`
       "Report of the leak in media, for @kim
-      Begun TIME UTC, request ID. Reason: laptop
+      Begun TIME UTC, request ID. Reason: “laptop”
       • api-key of media/jellyfin: replaced by v8, the old ones worthless since TIME UTC
       Left to do:
       • token of media/sonarr: Say whether only apps have it: /secret policy media/sonarr token --location vault-only. Ask @platform-admins. The rule: grants[0] in the configuration."

@@ -1,11 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import {
-  type Namespace,
-  type PropertyName,
-  type ResourceName,
-  RoleName,
-  VaultMount,
-} from '../../../src/core/names.ts';
+import type { Namespace, PropertyName, ResourceName } from '../../../src/core/names.ts';
+import { RoleName, VaultMount } from '../../../src/core/names.ts';
 import { externalSecret, reads, workload } from '../../support/fake-cluster.ts';
 import { fault } from '../../support/fake-vault.ts';
 import { admin, mediaPerson, openHouse, shownText, stranger } from '../../support/house.ts';
@@ -24,7 +19,7 @@ describe('secret rotate', () => {
         – Deployment home/homarr mounts it as a file, which changes by itself within minutes: no restart
         ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
         Value: password, 32 characters, alphanumeric (190 bits)
-        Reason: because
+        Reason: “because”
         The previous version is v7.
         The last one that ran everywhere was v6.
         Took TOOK.

@@ -6,17 +6,24 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { peopleOnHost, signingKeys, usualConfiguration } from './configuration.ts';
 import { issuer, seedFlux } from './git-host/seed.ts';
-import { type GitHostStandIn, startGitHost } from './git-host/stand-in.ts';
+import type { GitHostStandIn } from './git-host/stand-in.ts';
+import { startGitHost } from './git-host/stand-in.ts';
 import type { Received, StandInOptions } from './http-stand-in.ts';
 import { objectsAt } from './kubernetes/api/kube-object.ts';
 import type { Timing } from './kubernetes/controller.ts';
 import type { ReadTree } from './kubernetes/flux/build.ts';
 import { seedHomelab } from './kubernetes/seed.ts';
-import { type KubernetesSeed, type KubernetesStandIn, startKubernetes } from './kubernetes/stand-in.ts';
-import { app, type SlackSeed } from './slack/seed.ts';
-import { type SlackStandIn, startSlack } from './slack/stand-in.ts';
-import { homelab, type VaultSeed } from './vault/seed.ts';
-import { startVault, type VaultStandIn } from './vault/stand-in.ts';
+import type { KubernetesSeed, KubernetesStandIn } from './kubernetes/stand-in.ts';
+import { startKubernetes } from './kubernetes/stand-in.ts';
+import type { SlackSeed } from './slack/seed.ts';
+import { app } from './slack/seed.ts';
+import type { SlackStandIn } from './slack/stand-in.ts';
+import { startSlack } from './slack/stand-in.ts';
+import type { Release } from './vault/replicas.ts';
+import type { VaultSeed } from './vault/seed.ts';
+import { homelab } from './vault/seed.ts';
+import type { VaultStandIn } from './vault/stand-in.ts';
+import { startVault } from './vault/stand-in.ts';
 import { waitFor } from './wait-for.ts';
 
 export interface WorldOptions {
@@ -25,6 +32,7 @@ export interface WorldOptions {
   /** The cluster's initial objects. Default: the homelab that Flux deploys from the Git host. */
   readonly seed?: KubernetesSeed;
   readonly vaultSeed?: VaultSeed;
+  readonly vaultRelease?: Release;
   readonly slackSeed?: SlackSeed;
   readonly timing?: Partial<Timing>;
   /** Whether to apply Slack rate limits. Turn this off in tests that send many messages. */
@@ -58,6 +66,7 @@ export async function startWorld(options: WorldOptions = {}): Promise<World> {
   };
   const cluster: { kubernetes?: KubernetesStandIn } = {};
   const vault = await startVault({
+    release: options.vaultRelease,
     ...common,
     seed: options.vaultSeed ?? homelab,
     reviewToken: async (jwt) => accountOf(cluster.kubernetes, jwt),

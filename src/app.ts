@@ -21,6 +21,7 @@ import type { ServedPage } from './web/page.ts';
 import { servePage } from './web/page.ts';
 import type { ServedWebhooks } from './web/webhook.ts';
 import { serveWebhooks } from './web/webhook.ts';
+import { surfaceWithVaultCli } from './with-vault-cli.ts';
 
 export interface Bot {
   /** The reasons why the bot isn't ready. Empty if it is ready. */
@@ -44,9 +45,9 @@ export async function startBot(options: StartOptions): Promise<Bot> {
   const shared = { ...options, clock: parts.kubernetes.clock };
   // The watchers start before Slack is connected. Alerts from that period are posted late, with their real times.
   const watch = startConfiguredWatch(shared, parts, {
-    threads: slack.surface,
+    threads: surfaceWithVaultCli(slack.surface, parts.vault.product),
     checkMember: (user) => slack.checkMember(user),
-    cards: slackCardsOnly(slack.surface),
+    cards: surfaceWithVaultCli(slackCardsOnly(slack.surface), parts.vault.product),
     refreshHomes: (call) => slack.refreshHomes(call),
   });
   const problems = (): readonly string[] => [

@@ -46,6 +46,7 @@ import type { ValueHandler } from './secrets/value-request.ts';
 import { findMissingTerminalKey, keylessRecordStore, readSigningKeys } from './signing-keys.ts';
 import type { RequestStore } from './web/one-time-links.ts';
 import { createRequestStore } from './web/one-time-links.ts';
+import { dispatcherWithVaultCli, surfaceWithVaultCli } from './with-vault-cli.ts';
 
 interface AssembleOptions {
   readonly surface: OperationSurface;
@@ -131,7 +132,7 @@ export async function assemble(
     ...shared,
     records,
     createGate: createGates(shared),
-    surface,
+    surface: surfaceWithVaultCli(surface, vault.product),
     kinds,
     holder,
     leaseSeconds: configuration.operations.leaseSeconds,
@@ -162,7 +163,7 @@ export async function assemble(
     noSigningKey,
   });
   return {
-    dispatcher,
+    dispatcher: dispatcherWithVaultCli(dispatcher, vault.product),
     metrics,
     operations,
     gitops,

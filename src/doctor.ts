@@ -8,6 +8,8 @@ import { checkConfigurationFile } from './config/load.ts';
 import type { StartOptions } from './connect.ts';
 import { openGit, openKubernetes, openVault } from './connect.ts';
 import { isKnownError } from './core/errors.ts';
+import type { VaultProduct } from './core/vault-cli.ts';
+import { answerFor } from './core/vault-cli.ts';
 import { checkArguments } from './dispatcher/check-arguments.ts';
 import { helpFor } from './dispatcher/help.ts';
 import { parseWords } from './dispatcher/parse-words.ts';
@@ -54,7 +56,8 @@ export async function runDoctor(
   try {
     const call = { signal: context.signal, requestId: randomUUID().slice(0, 8) };
     const found = await runChecks(examination.inspectors, call);
-    const card = reportAnswer(doctor, doctorAnswer(found, rawArgs['all'] === true));
+    const answer = doctorAnswer(found, rawArgs['all'] === true);
+    const card = reportAnswer(doctor, answerFor(examination.product?.(), answer));
     print(context, card);
     if (card.state === 'failure') return exitCodes.failed;
     return card.state === 'warning' ? exitCodes.partial : exitCodes.done;
@@ -78,6 +81,7 @@ function readConfiguration(config: string): {
 
 export interface DoctorSession {
   readonly inspectors: readonly DoctorCheck[];
+  readonly product?: (() => VaultProduct | undefined) | undefined;
   close(): Promise<void>;
 }
 
@@ -119,6 +123,7 @@ export async function openDoctorSession(
       ...broken,
       ...createDoctorChecks(complete, { vault, kubernetes, git, records }),
     ],
+    product: vault?.product,
     async close() {
       await Promise.all([vault?.close(), kubernetes?.close(), git?.close()]);
     },

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import type { Inline, Text } from '../../src/core/card.ts';
 import { mentionActor } from '../../src/core/card.ts';
+import { quoted } from '../../src/core/message.ts';
 import type { ResultEntry } from '../../src/core/result.ts';
 import { secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
@@ -14,7 +15,8 @@ export const history = defineCommand({
   name: 'secret history',
   notDone: (target) => `The history of ${target} can’t be shown`,
   summary: 'Show who changed a secret, and when',
-  details: 'Vault itself keeps no author. A version without one was written by somebody else, or long ago.',
+  details:
+    'For versions written outside Chatelaine, the author is known only if the server records it. HashiCorp Vault 2 does; OpenBao doesn’t.',
   examples: ['secret history media/jellyfin'],
   permission: 'read',
   writes: false,
@@ -76,18 +78,19 @@ function versionLines({ versions, custom }: SecretMetadata): readonly Text[] {
   const proven = readVerifiedVersion(custom);
   return versions
     .toSorted((a, b) => b.version - a.version)
-    .map(({ version, createdTime, state }) => [
+    .map(({ version, createdTime, createdBy, state }) => [
       `v${version}: `,
       { time: createdTime },
-      ...authorParts(records.get(version)),
+      ...authorParts(records.get(version), createdBy),
       ...(state === 'live' ? [] : [`, ${state}`]),
       ...(version === proven ? [', used everywhere'] : []),
     ]);
 }
 
-function authorParts(record: VersionRecord | undefined): readonly Inline[] {
-  if (record === undefined) return [', author unknown'];
+function authorParts(record: VersionRecord | undefined, createdBy: string | undefined): readonly Inline[] {
+  const vaultUser = createdBy && ` by the Vault user ${quoted(createdBy)}`;
+  if (record === undefined) return [vaultUser ?? ', author unknown'];
   const { actor, operation } = record;
-  const who = actor === '?' ? [', perhaps somebody else’s'] : [' by ', ...mentionActor(actor)];
+  const who = actor === '?' ? [vaultUser ?? ', perhaps somebody else’s'] : [' by ', ...mentionActor(actor)];
   return [...who, ` (request ${operation})`];
 }

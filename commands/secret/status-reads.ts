@@ -3,6 +3,7 @@
 import type { Field, Text } from '../../src/core/card.ts';
 import { mentionActor } from '../../src/core/card.ts';
 import { isKnownError } from '../../src/core/errors.ts';
+import { quoted } from '../../src/core/message.ts';
 import type { VaultPath } from '../../src/core/names.ts';
 import { PropertyName } from '../../src/core/names.ts';
 import type { ResultEntry } from '../../src/core/result.ts';
@@ -181,8 +182,11 @@ function versionLine(where: string, { currentVersion, versions, custom }: Secret
       ? ''
       : ` was written ${describeDuration(now - Date.parse(current.createdTime))} ago`;
   const state = current === undefined || current.state === 'live' ? '' : `, and is ${current.state}`;
+  const vaultUser = current?.createdBy && ` by the Vault user ${quoted(current.createdBy)}`;
   const by =
-    record === undefined || record.actor === '?' ? ', author unknown' : `, asked for by ${record.actor}`;
+    record === undefined || record.actor === '?'
+      ? (vaultUser ?? ', author unknown')
+      : `, asked for by ${record.actor}`;
   return mentionActor(record?.actor, `v${currentVersion} of ${where}${age}${by}${state}.`);
 }
 

@@ -63,9 +63,6 @@ export function guideCard(replicas: readonly Replica[]): Card {
       'Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.',
     ],
     actions: [checkAgainButton],
-    details: [
-      ['With HashiCorp’s Vault it is ', { code: 'vault operator unseal' }, '.'],
-      ...replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),
-    ],
+    details: replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),
   };
 }

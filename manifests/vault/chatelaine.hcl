@@ -12,7 +12,7 @@ path "kv/data/*" {
 # `create`: metadata without a version would need `update` on the data for its first value.
 path "kv/metadata/*" {
   capabilities       = ["read", "list", "patch"]
-  allowed_parameters = { "custom_metadata" = [] }
+  allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
 }
 
 # The names of a secret's properties, without their values.

@@ -1,5 +1,6 @@
 /** Handles requests to the KV v2 engine of the mock Vault. */
 
+import type { VaultProduct } from '../../src/core/vault-cli.ts';
 import type { Reply } from '../http-stand-in.ts';
 import {
   emptyNotFound,
@@ -17,6 +18,7 @@ import { isData, type KvEntry, KvRefusal, type KvStore, type KvVersion, subkeysO
 interface KvRequest extends VaultRequest {
   readonly kind: string;
   readonly secret: string;
+  readonly product: VaultProduct;
   /** Versions written after this time aren't visible yet, because reads from a standby can lag. */
   readonly visibleUntil: number;
 }
@@ -153,10 +155,12 @@ function timesOf({ at, deletedAt, destroyed }: KvVersion): object {
   };
 }
 
-function readMetadata(store: KvStore, { secret, visibleUntil }: KvRequest): Reply {
+function readMetadata(store: KvStore, { secret, visibleUntil, product }: KvRequest): Reply {
   const entry = store.entry(secret);
   if (entry === undefined) return notFound;
   const versions = [...entry.versions.values()].filter(({ at }) => at <= visibleUntil);
+  const authorOf = ({ who }: KvVersion): object =>
+    product === 'hashicorp' ? { created_by: { actor: who, operation: 'update', client_id: '' } } : {};
   return withData({
     cas_required: entry.casRequired,
     created_time: timeOf(entry.createdAt),
@@ -167,7 +171,9 @@ function readMetadata(store: KvStore, { secret, visibleUntil }: KvRequest): Repl
     max_versions: entry.maxVersions,
     oldest_version: entry.oldest,
     updated_time: timeOf(entry.updatedAt),
-    versions: Object.fromEntries(versions.map((version) => [version.version, timesOf(version)])),
+    versions: Object.fromEntries(
+      versions.map((version) => [version.version, { ...timesOf(version), ...authorOf(version) }]),
+    ),
   });
 }
 
@@ -181,12 +187,22 @@ function changeMetadata(store: KvStore, { secret, body, who, operation }: KvRequ
   const next = isData(custom) ? customAfter(store.entry(secret)?.custom, custom, operation) : undefined;
   const deleteAfter = parseDuration(body['delete_version_after']);
   const known = store.annotate(secret, who, create, (entry) => {
+    assertMetadataCas(store, entry, body['metadata_cas']);
+    if (typeof body['metadata_cas_required'] === 'boolean')
+      entry.metadataCasRequired = body['metadata_cas_required'];
     if (next !== undefined) entry.custom = next;
     if (typeof body['max_versions'] === 'number') entry.maxVersions = body['max_versions'];
     if (typeof body['cas_required'] === 'boolean') entry.casRequired = body['cas_required'];
     entry.deleteVersionAfter = deleteAfter ?? entry.deleteVersionAfter;
   });
   return known ? noContent : emptyNotFound;
+}
+
+function assertMetadataCas({ config }: KvStore, entry: KvEntry, cas: unknown): void {
+  if (cas === undefined && (config.metadataCasRequired || entry.metadataCasRequired))
+    throw new KvRefusal(400, 'metadata check-and-set parameter required for this call');
+  if (cas !== undefined && cas !== entry.metadataVersion)
+    throw new KvRefusal(400, 'metadata check-and-set parameter does not match the current version');
 }
 
 /**
@@ -243,6 +259,8 @@ function markVersions(
 function writeConfig(store: KvStore, { body }: KvRequest): Reply {
   if (typeof body['max_versions'] === 'number') store.config.maxVersions = body['max_versions'];
   if (typeof body['cas_required'] === 'boolean') store.config.casRequired = body['cas_required'];
+  if (typeof body['metadata_cas_required'] === 'boolean')
+    store.config.metadataCasRequired = body['metadata_cas_required'];
   store.config.deleteVersionAfter =
     parseDuration(body['delete_version_after']) ?? store.config.deleteVersionAfter;
   return noContent;

@@ -10,7 +10,7 @@ export interface KvVersion {
   /** The deletion time. With `delete_version_after` it is in the future, and the version is readable until then. */
   readonly deletedAt: number | undefined;
   readonly destroyed: boolean;
-  /** Who wrote it. Vault itself doesn't record this; it is for tests and for the page. */
+  /** Who wrote it. Only HashiCorp Vault reports this. */
   readonly who: string;
 }
 
@@ -25,6 +25,7 @@ export interface KvEntry {
   metadataVersion: number;
   maxVersions: number;
   casRequired: boolean;
+  metadataCasRequired?: boolean;
   /** In milliseconds; 0 if not set. */
   deleteVersionAfter: number;
   custom: Record<string, string> | undefined;
@@ -40,6 +41,7 @@ export interface ReadSecret {
 interface KvConfig {
   maxVersions: number;
   casRequired: boolean;
+  metadataCasRequired?: boolean;
   /** In milliseconds; 0 if not set. */
   deleteVersionAfter: number;
 }

@@ -1,10 +1,18 @@
 /** Simulates sealing and leader election for the nodes of the mock Vault. */
 
 import { randomBytes, randomUUID } from 'node:crypto';
+import type { VaultProduct } from '../../src/core/vault-cli.ts';
 
 const threshold = 3;
 const shares = 5;
-const version = '2.4.0';
+
+/** The server that the mock imitates. */
+export interface Release {
+  readonly product: VaultProduct;
+  readonly version: string;
+}
+
+const defaultRelease: Release = { product: 'openbao', version: '2.4.0' };
 
 /** One Vault node. Each node is sealed separately. */
 export interface ReplicaState {
@@ -16,6 +24,7 @@ export interface ReplicaState {
 
 /** Tracks which nodes are sealed and which is active. Raft only elects a leader if a majority is unsealed. */
 export class Replicas {
+  readonly release: Release;
   readonly all: readonly ReplicaState[];
   /** The unseal keys, which are generated at startup. */
   readonly unsealKeys: readonly string[];
@@ -27,7 +36,8 @@ export class Replicas {
   #lastActive: string;
   #activeSince = new Date();
 
-  constructor(count: number, addressOf: (name: string) => string) {
+  constructor(count: number, addressOf: (name: string) => string, release = defaultRelease) {
+    this.release = release;
     this.all = Array.from({ length: count }, (_, index) => ({
       name: `vault-${index}`,
       sealed: false,
@@ -111,7 +121,7 @@ export class Replicas {
       n: shares,
       progress: submittedKeys.size,
       nonce: submittedKeys.size > 0 ? nonce : '',
-      version,
+      version: this.release.version,
       build_date: '',
       migration: false,
       ...(sealed ? {} : { cluster_name: this.#clusterName, cluster_id: this.#clusterId }),
@@ -123,9 +133,11 @@ export class Replicas {
   leader(name: string): object {
     const isSelf = this.#active === name;
     const address = this.#addressOf(this.#lastActive);
+    const { product, version } = this.release;
+    const omitsFalse = product === 'openbao' && version.localeCompare('2.6', 'en', { numeric: true }) >= 0;
     return {
       ha_enabled: true,
-      is_self: isSelf,
+      ...((isSelf || !omitsFalse) && { is_self: isSelf }),
       active_time: isSelf ? this.#activeSince.toISOString() : '0001-01-01T00:00:00Z',
       leader_address: address,
       leader_cluster_address: address.replace('http:', 'https:'),
@@ -147,7 +159,7 @@ export class Replicas {
       healthy: !sealed,
       stable_since: this.#activeSince.toISOString(),
       status: name === this.#active ? 'leader' : 'voter',
-      version,
+      version: this.release.version,
       node_type: 'voter',
     }));
     const available = servers.filter(({ healthy }) => healthy).length;
@@ -171,8 +183,9 @@ export class Replicas {
         sealed,
         standby,
         performance_standby: false,
+        ...(this.release.product === 'hashicorp' && { enterprise: false }),
         server_time_utc: Math.floor(Date.now() / 1000),
-        version,
+        version: this.release.version,
         ...(sealed ? {} : { cluster_name: this.#clusterName, cluster_id: this.#clusterId }),
       },
     };

@@ -23,6 +23,7 @@ import { handleKv } from './kv-handlers.ts';
 import { KvStore } from './kv-store.ts';
 import type { PolicyRule } from './policy.ts';
 import { capabilitiesOn, isAllowed, loadPolicies, parsePolicy } from './policy.ts';
+import type { Release } from './replicas.ts';
 import { Replicas } from './replicas.ts';
 import type { Token } from './tokens.ts';
 import { Tokens } from './tokens.ts';
@@ -31,6 +32,7 @@ const mount = 'kv';
 
 interface ServerOptions {
   readonly now: () => number;
+  readonly release?: Release | undefined;
   readonly faults: VaultFaults;
   readonly reviewToken: ReviewToken;
   readonly addressOf: (name: string) => string;
@@ -57,14 +59,14 @@ export class VaultServer {
   readonly #settings = new Map<string, Readonly<Record<string, unknown>>>();
   readonly #now: () => number;
 
-  constructor(count: number, { now, faults, reviewToken, addressOf }: ServerOptions) {
+  constructor(count: number, { now, faults, reviewToken, addressOf, release }: ServerOptions) {
     this.faults = faults;
     this.#now = now;
     this.store = new KvStore(now);
     this.database = new DatabaseEngine(faults, now);
     this.access = new AccessLogins(now);
     this.tokens = new Tokens(now);
-    this.replicas = new Replicas(count, addressOf);
+    this.replicas = new Replicas(count, addressOf, release);
     this.#auth = { tokens: this.tokens, roles: new Map(roles), reviewToken };
     this.rootToken = this.tokens.create({ policies: ['root'], ttl: 0, displayName: 'root' }).id;
   }
@@ -149,7 +151,14 @@ export class VaultServer {
     const writes = kind === 'data' && (request.operation === 'write' || request.operation === 'patch');
     if (writes && this.faults.conflict > 0) this.#simulateConcurrentWrite(secret);
     const lag = name === this.replicas.active ? 0 : this.faults.standbyLag;
-    const reply = handleKv(this.store, { ...request, kind, secret, visibleUntil: this.#now() - lag });
+    const { product } = this.replicas.release;
+    const reply = handleKv(this.store, {
+      ...request,
+      kind,
+      secret,
+      product,
+      visibleUntil: this.#now() - lag,
+    });
     // Clients compare `deletion_time` with the Date header, so both must come from the same clock.
     const date = new Date(this.#now()).toUTCString();
     if (!writes || this.faults.loseAnswer === 0)

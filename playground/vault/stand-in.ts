@@ -9,6 +9,7 @@ import type { VaultFaults } from './faults.ts';
 import type { VaultForSync } from './for-sync.ts';
 import { vaultForSync } from './for-sync.ts';
 import type { KvChange, KvStore, ReadSecret } from './kv-store.ts';
+import type { Release } from './replicas.ts';
 import type { VaultSeed } from './seed.ts';
 import { seedStore } from './seed.ts';
 import { VaultServer } from './server.ts';
@@ -20,6 +21,8 @@ export interface VaultStandInOptions extends StandInOptions {
   /** The number of nodes. Default: 3. */
   readonly replicas?: number;
   readonly now?: () => number;
+  /** The server to imitate. Default: OpenBao. */
+  readonly release?: Release | undefined;
 }
 
 export interface VaultStandIn {
@@ -67,7 +70,7 @@ export interface VaultStandIn {
 
 /** Starts the mock on loopback, with several nodes and KV v2 mounted at `kv`. */
 export async function startVault(options: VaultStandInOptions = {}): Promise<VaultStandIn> {
-  const { replicas: count = 3, now = Date.now, seed = [], port, ...common } = options;
+  const { replicas: count = 3, now = Date.now, seed = [], port, release, ...common } = options;
   const http: HttpStandIn[] = [];
   const faults: VaultFaults = {
     ...noFaults(),
@@ -81,6 +84,7 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   const addresses = new Map<string, string>();
   const server = new VaultServer(count, {
     now,
+    release,
     faults,
     reviewToken: options.reviewToken ?? (() => Promise.resolve(undefined)),
     addressOf: (name) => addresses.get(name) ?? '',
@@ -104,9 +108,7 @@ export async function startVault(options: VaultStandInOptions = {}): Promise<Vau
   return { ...handleOf(server), ...addressesOf(http, addresses) };
 }
 
-/**
- * Routes a request as a Kubernetes Service would. Sealed nodes aren't ready, so they are only used as a last resort.
- */
+/** Routes a request like the chart's `vault-active` Service. If no node is active, another node explains why. */
 function throughService(server: VaultServer, received: Received): Promise<Reply> | Reply {
   const { all, active } = server.replicas;
   const name = active ?? all.find(({ sealed }) => !sealed)?.name ?? all[0]?.name ?? '';

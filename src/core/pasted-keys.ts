@@ -134,11 +134,13 @@ export function shareRefusal(): Card {
     lines: [
       'Treat it as exposed: it has been where it was typed, and stays there until it is deleted. Delete it, and tell the other holders.',
       [
-        'Have new shares made: ',
-        { code: 'bao operator rekey -init -key-shares=5 -key-threshold=3' },
-        ', then give enough of the old shares to ',
-        { code: 'bao operator rekey' },
-        '.',
+        'To replace the unseal keys, log in as a Vault admin and run ',
+        { code: 'bao operator rotate-keys -init -key-shares=5 -key-threshold=3' },
+        '. Key holders then log in and enter their old keys with ',
+        { code: 'bao operator rotate-keys' },
+        '. With HashiCorp Vault, use ',
+        { code: 'vault operator rekey' },
+        ' for both steps.',
       ],
       [
         'Shares are typed into the prompt of the command that ',

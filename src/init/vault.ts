@@ -3,6 +3,8 @@
 import type { Call } from '../core/call.ts';
 import { isKnownError } from '../core/errors.ts';
 import type { Namespace } from '../core/names.ts';
+import type { VaultProduct } from '../core/vault-cli.ts';
+import { commandFor } from '../core/vault-cli.ts';
 import { textOf } from '../proposals/manifests/yaml.ts';
 import type { Prompt } from './prompt.ts';
 import { releaseName } from './release.ts';
@@ -15,6 +17,8 @@ export interface VaultSettings {
    */
   read(path: string, call: Call): Promise<Readonly<Record<string, unknown>> | undefined>;
   write(path: string, body: Readonly<Record<string, unknown>>, call: Call): Promise<void>;
+  /** Undefined if the server can't be identified. */
+  product(call: Call): Promise<VaultProduct | undefined>;
 }
 
 export interface VaultSetupTarget {
@@ -44,7 +48,7 @@ export function policyFor(mount: string): string {
 }
 path "${mount}/metadata/*" {
   capabilities       = ["read", "list", "patch"]
-  allowed_parameters = { "custom_metadata" = [] }
+  allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
 }
 path "${mount}/subkeys/*" {
   capabilities = ["read"]
@@ -185,6 +189,7 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     );
     say(
       '',
+      'If you use HashiCorp Vault, run the same commands with the vault CLI.',
       'With BAO_ADDR and BAO_TOKEN in place (or VAULT_ADDR and VAULT_TOKEN) this also says what is there already, and can run it for you.',
     );
     return true;
@@ -194,7 +199,8 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     say('', '✓ Vault has all that Chatelaine needs.');
     return true;
   }
-  say('', 'These commands would do it:', '', ...missing.map(({ command }) => command));
+  const product = await settings.product(options.call);
+  say('', 'These commands would do it:', '', ...missing.map(({ command }) => commandFor(product, command)));
   const isConfirmed = await prompt.confirm({
     key: 'vaultWrite',
     ask: 'Do it now, with your own token?',

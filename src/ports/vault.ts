@@ -4,6 +4,7 @@ import type { Call } from '../core/call.ts';
 import type { PropertyName, RoleName, VaultMount, VaultPath } from '../core/names.ts';
 import type { SecretValue } from '../core/secret-value.ts';
 import { count } from '../core/text.ts';
+import type { VaultProduct } from '../core/vault-cli.ts';
 
 /** One KV v2 mount, in which the bot has permission to write values but not to read them. */
 export interface Vault {
@@ -213,6 +214,8 @@ export function podTarget(
 export interface SecretVersion {
   readonly version: number;
   readonly createdTime: string;
+  /** The display name of the token that wrote the version. Only recent HashiCorp Vault releases record it. */
+  readonly createdBy?: string;
   readonly state: 'live' | 'deleted' | 'destroyed';
   /** When `delete_version_after` will delete this live version, in milliseconds since 1970. */
   readonly expiresAt?: number | 'unknown';
@@ -231,6 +234,8 @@ export interface Replica {
   readonly address: string;
   readonly state: 'active' | 'standby' | 'sealed' | 'uninitialised' | 'unreachable';
   readonly version?: string;
+  /** Absent until the server has been identified. */
+  readonly product?: VaultProduct;
   readonly clusterName?: string;
   /**
    * The unseal progress of a sealed node that uses unseal keys: how many were entered, how many are required, and how

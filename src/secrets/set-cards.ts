@@ -55,10 +55,7 @@ export function setByHandCard(state: SetByHandState, status: OperationStatus): C
 /** Explains how the command behaves and what it requires. */
 function commandHelpLine(properties: readonly KeyChoice[]): Text {
   return [
-    `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes. With HashiCorp’s program it is `,
-    { code: 'vault' },
-    ' instead of ',
-    { code: 'bao' },
+    `In Bash or Zsh: it asks for ${plural(properties.length, 'the value without showing it, and puts it', 'each value without showing it, and puts them')} in no list of processes`,
     properties.some(({ isNested }) => isNested) ? '. It requires jq.' : '.',
   ];
 }

@@ -104,9 +104,9 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
   'bao operator init -address=${}': { fill: [['$RAFT_0']] },
   'bao operator unseal -address=${}': { fill: [['$RAFT_0']], typed: ['$SHARE_0', '$SHARE_1', '$SHARE_2'] },
   'bao operator raft join -address=${} ${}': { fill: [['$RAFT_1', '$RAFT_0']] },
-  'vault operator unseal': { typed: ['$SHARE_0'] },
-  'bao operator rekey -init -key-shares=5 -key-threshold=3': {},
-  'bao operator rekey': { typed: ['$SHARE_0'] },
+  'bao operator rotate-keys -init -key-shares=5 -key-threshold=3': {},
+  'bao operator rotate-keys': { typed: ['$SHARE_0'] },
+  'vault operator rekey': { runBy: 'test/real/vault-releases.test.ts' },
 
   'age-keygen': {},
   'openssl rand -hex 32': {},

@@ -27,7 +27,7 @@ beforeAll(async () => {
   const { folder, vault } = cluster();
   const programs = join(folder, 'programs');
   await mkdir(programs);
-  for (const name of ['helm', 'kubectl', 'bao', 'vault', 'sops', 'age-keygen'])
+  for (const name of ['helm', 'kubectl', 'bao', 'sops', 'age-keygen'])
     await symlink(await programPath(name), join(programs, name));
   Object.assign(env, {
     PATH: `${programs}:${process.env['PATH']}`,
@@ -130,8 +130,9 @@ async function type(command: string, answer?: string): Promise<string> {
 
 /** Where a person of that Vault is logged in. */
 function addressesFor(command: string): Record<string, string> {
-  if (command.startsWith('vault')) return { VAULT_ADDR: env['RAFT_1'] ?? '' };
-  return command.startsWith('bao operator') ? { BAO_ADDR: env['RAFT_0'] ?? '' } : {};
+  return command.startsWith('bao operator')
+    ? { BAO_ADDR: env['RAFT_0'] ?? '', BAO_TOKEN: env['RAFT_TOKEN'] ?? '' }
+    : {};
 }
 
 /** The command as somebody types it who was shown it. */
@@ -162,6 +163,8 @@ test.each(cases)('%s', async (shown, how) => {
 });
 
 function noteShares(printed: string): void {
+  const rootToken = /Initial Root Token: (\S+)/.exec(printed)?.[1];
+  if (rootToken !== undefined) env['RAFT_TOKEN'] = rootToken;
   for (const [, at, share = ''] of printed.matchAll(/Unseal Key (\d): (\S+)/g))
     env[`SHARE_${Number(at) - 1}`] = share;
 }

@@ -7,15 +7,18 @@ import { ChatelaineError } from '../../core/errors.ts';
 import type { Log } from '../../core/log.ts';
 import type { VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
+import type { VaultProduct } from '../../core/vault-cli.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
 import type { Vault } from '../../ports/vault.ts';
 import { Transport } from '../http.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
 import type { VaultAuth } from './auth.ts';
+import type { RequestAsBot } from './bot-client.ts';
 import { createBotClient } from './bot-client.ts';
 import { readDynamicRole, readStaticRole } from './database-roles.ts';
 import type { VaultDoctorOptions } from './doctor.ts';
 import { createVaultDoctorCheck } from './doctor.ts';
+import { ProductDetector } from './product.ts';
 import { readRaft } from './raft.ts';
 import type { Kv } from './read.ts';
 import { getMetadata, getProperties, getVersionKeys, listNames } from './read.ts';
@@ -27,12 +30,12 @@ import { Session } from './session.ts';
 import { annotate, createSecret, deleteVersions, patchSecret, rotateStaticRole } from './write.ts';
 
 export interface VaultOptions {
-  /** The URL of the Service for the active node: `http://vault.security.svc:8200`. */
+  /** The URL of the Service in front of the nodes: `http://vault-active.security.svc:8200`. */
   readonly address: string;
   readonly namespace?: string;
   readonly mount: VaultMount;
   readonly auth: VaultAuth;
-  /** The URL of each Vault node, needed because the Service hides sealed nodes. Default: `address` as the only node. */
+  /** The URL of each Vault node, because each has its own seal status. Default: `address` as the only node. */
   readonly replicas?: readonly ReplicaAddress[];
   /** PEM file of the CA that signed the server's certificate. */
   readonly caFile?: string;
@@ -44,6 +47,8 @@ export interface VaultOptions {
 
 export interface VaultAdapter {
   readonly vault: Vault;
+  /** Whether the server is OpenBao or HashiCorp Vault. Undefined until it has responded. Makes no request. */
+  readonly product: () => VaultProduct | undefined;
   /** Creates the doctor checks. */
   inspector(reads: VaultDoctorOptions['reads']): DoctorCheck;
   /** Logs in and keeps the token renewed in the background. If this isn't called, the first request logs in. */
@@ -67,7 +72,14 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     random,
   };
   const session = new Session(connection, auth, log);
-  const kv: Kv = { mount, send: createBotClient(connection, session, log), clock };
+  const detector = new ProductDetector(connection);
+  const sendAsBot = createBotClient(connection, session, log);
+  const send: RequestAsBot = async (info, request, call) => {
+    const response = await sendAsBot(info, request, call);
+    await detector.detect(address, call.signal);
+    return response;
+  };
+  const kv: Kv = { mount, send, clock };
   const configured = options.replicas ?? [];
   const replicas = configured.length > 0 ? configured : [{ name: new URL(address).hostname, address }];
   const vault: Vault = {
@@ -88,14 +100,27 @@ export function connectVault(options: VaultOptions): VaultAdapter {
     accessTicket: (role, person, ticket, call) => getAccessTicket(kv.send, { ...role, person, ticket }, call),
     accessLogins: (role, call) => listAccessLogins(kv.send, role, call),
     accessEnd: (role, login, call) => getAccessEnd(kv.send, { ...role, login }, call),
-    replicas: ({ signal }) => fetchReplicas(replicas, { transport, clock }, signal),
+    replicas: async ({ signal }) =>
+      detector.describe(await fetchReplicas(replicas, connection, signal), signal),
     raft: (call) => readRaft(kv, call),
     session: () => session.describe(),
   };
   return {
     vault,
-    inspector: (reads) => createVaultDoctorCheck({ connection, mount, auth, replicas, reads }),
-    start: () => session.start(),
+    product: () => detector.product,
+    inspector: (reads) =>
+      createVaultDoctorCheck({
+        connection,
+        address,
+        mount,
+        auth,
+        replicas: (call) => vault.replicas(call),
+        reads,
+      }),
+    start() {
+      session.start();
+      void detector.detect(address, new AbortController().signal);
+    },
     async close() {
       await session.close();
       await transport.close();

@@ -4,6 +4,7 @@ import type { Call } from '../../core/call.ts';
 import type { VaultMount } from '../../core/names.ts';
 import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor } from '../../ports/doctor.ts';
+import type { Replica } from '../../ports/vault.ts';
 import type { VaultAuth } from './auth.ts';
 import { revokeToken } from './auth.ts';
 import { actorHeaders } from './bot-client.ts';
@@ -12,9 +13,8 @@ import type { VaultReads } from './doctor-policy.ts';
 import { inspectPolicy } from './doctor-policy.ts';
 import { checkReplicas, inspectClocks } from './doctor-replicas.ts';
 import { inspectPaths } from './doctor-secrets.ts';
+import { inspectService } from './doctor-service.ts';
 import type { Kv } from './read.ts';
-import type { ReplicaAddress } from './replicas.ts';
-import { fetchReplicas } from './replicas.ts';
 import type { VaultConnection } from './request.ts';
 import { sendRequest } from './request.ts';
 
@@ -22,9 +22,11 @@ const findings = findingsFor('Vault');
 
 export interface VaultDoctorOptions {
   readonly connection: VaultConnection;
+  /** The URL that the bot sends its requests to. */
+  readonly address: string;
   readonly mount: VaultMount;
   readonly auth: VaultAuth;
-  readonly replicas: readonly ReplicaAddress[];
+  readonly replicas: (call: Call) => Promise<readonly Replica[]>;
   readonly reads: (call: Call) => Promise<VaultReads>;
 }
 
@@ -33,19 +35,27 @@ export interface VaultDoctorOptions {
  * token in use may predate a breaking change to the role.
  */
 export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck {
-  const { connection, auth, replicas } = options;
+  const { connection, auth, address } = options;
   return {
     area: 'Vault',
     async inspect(call) {
-      const states = await fetchReplicas(replicas, connection, call.signal);
-      const clocks = await inspectClocks(replicas, connection, call.signal);
+      const states = await options.replicas(call);
+      const service = await inspectService(address, states, connection, call.signal);
+      const clocks = await inspectClocks(states, connection, call.signal);
       const login = await inspectLogin(connection, auth, call.signal);
       const { issued } = login;
       const rest =
         issued === undefined
           ? [findings.unknown('what the bot may do in Vault', 'it takes a login to ask')]
           : await inspectWithToken(options, issued.token, call);
-      return [...checkReplicas(states), ...clocks, ...login.findings, ...rest, ...manualChecks(auth)];
+      return [
+        ...checkReplicas(states),
+        ...service,
+        ...clocks,
+        ...login.findings,
+        ...rest,
+        ...manualChecks(auth),
+      ];
     },
   };
 }

@@ -121,7 +121,7 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
 }
 
 /** This is the only 503 that guarantees that the request was not applied. */
-function isSealed({ status, body }: HttpResponse): boolean {
+export function isSealed({ status, body }: HttpResponse): boolean {
   const errors = ErrorBody.safeParse(body).data?.errors ?? [];
   return status === 503 && errors.some((each) => each.includes('Vault is sealed'));
 }

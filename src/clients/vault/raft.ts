@@ -5,9 +5,11 @@ import type { Call } from '../../core/call.ts';
 import { isRecoverable } from '../../core/interruption.ts';
 import { parseDuration } from '../../core/time.ts';
 import type { RaftPeer, RaftView } from '../../ports/vault.ts';
+import type { HttpResponse } from '../http.ts';
 import type { RequestInfo } from './errors.ts';
 import { responseError } from './errors.ts';
 import type { Kv } from './read.ts';
+import { ErrorBody } from './schemas.ts';
 
 /** The only Raft path that the bot may read. It contains no secrets, and doesn't need sudo. */
 export const raftPath = 'sys/storage/raft/autopilot/state';
@@ -41,10 +43,9 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftVi
   };
   try {
     const response = await kv.send(info, { method: 'GET', path: raftPath }, call);
-    if (response.status === 400) return unavailable('Vault’s storage is not Raft');
+    if (isWithoutRaft(response)) return unavailable('Vault doesn’t use Raft storage');
     // The response is empty if autopilot is disabled.
-    if (response.status === 404 || response.status === 204)
-      return unavailable('Vault’s autopilot, which tells of it, is off');
+    if (response.status === 404 || response.status === 204) return unavailable('Raft autopilot is disabled');
     if (response.status !== 200) return unavailable(responseError(info, response).wrong);
     const state = State.safeParse(response.body);
     if (!state.success) return unavailable('Vault’s answer is not known here');
@@ -53,6 +54,12 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftVi
     if (!isRecoverable(error, call)) throw error;
     return unavailable(error.wrong);
   }
+}
+
+/** With other storage, the endpoint doesn't exist. Some releases return 400 for it. */
+function isWithoutRaft({ status, body }: HttpResponse): boolean {
+  const errors = ErrorBody.safeParse(body).data?.errors ?? [];
+  return status === 400 || (status === 404 && errors.some((each) => each.includes('unsupported path')));
 }
 
 function unavailable(why: string): RaftView {

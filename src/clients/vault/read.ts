@@ -4,13 +4,15 @@ import type { Call } from '../../core/call.ts';
 import type { Clock } from '../../core/clock.ts';
 import type { VaultMount } from '../../core/names.ts';
 import { PropertyName, VaultPath } from '../../core/names.ts';
+import { oneLine } from '../../core/sanitize.ts';
 import type { KeyPath, SecretMetadata, SecretVersion } from '../../ports/vault.ts';
+import type { HttpResponse } from '../http.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import type { RequestInfo } from './errors.ts';
 import { missingError, notFoundError, parseResponse } from './errors.ts';
 import type { KvArea } from './request.ts';
 import { apiPath, policyPath } from './request.ts';
-import { Keys, Metadata, Subkeys } from './schemas.ts';
+import { Keys, Metadata, MetadataVersion, Subkeys } from './schemas.ts';
 import { serverTime, versionState } from './version-state.ts';
 
 /** A KV v2 mount, with the function that sends requests to it. */
@@ -22,12 +24,27 @@ export interface Kv {
 
 /** Throws vault-missing. Safe to repeat. */
 export async function getMetadata(kv: Kv, path: VaultPath, call: Call): Promise<SecretMetadata> {
+  const { info, response } = await fetchMetadata(kv, path, call);
+  return readMetadata(parseResponse(info, Metadata, response).data, serverTime(response, kv.clock));
+}
+
+/** Returns the number that OpenBao expects in `metadata_cas`. Throws vault-missing. Safe to repeat. */
+export async function getMetadataVersion(kv: Kv, path: VaultPath, call: Call): Promise<number> {
+  const { info, response } = await fetchMetadata(kv, path, call);
+  return parseResponse(info, MetadataVersion, response).data.current_metadata_version;
+}
+
+async function fetchMetadata(
+  kv: Kv,
+  path: VaultPath,
+  call: Call,
+): Promise<{ readonly info: RequestInfo; readonly response: HttpResponse }> {
   const info = describeRequest(kv, 'metadata', path, {
     doing: `reading the versions of ${kv.mount}/${path}`,
   });
   const response = await kv.send(info, { method: 'GET', path: apiPath(kv.mount, 'metadata', path) }, call);
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
-  return readMetadata(parseResponse(info, Metadata, response).data, serverTime(response, kv.clock));
+  return { info, response };
 }
 
 /** Describes a KV request for error messages. It is a read unless the caller overrides that. */
@@ -46,6 +63,7 @@ function readMetadata(data: Metadata['data'], now: number): SecretMetadata {
       ([number, metadata]): SecretVersion => ({
         version: Number(number),
         createdTime: metadata.created_time,
+        ...(metadata.created_by && { createdBy: oneLine(metadata.created_by.actor, 80) }),
         ...versionState(metadata, now),
       }),
     )

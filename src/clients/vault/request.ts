@@ -6,7 +6,7 @@ import type { VaultMount, VaultPath } from '../../core/names.ts';
 import type { HttpResponse, NoResponse, Transport } from '../http.ts';
 import { exchange, isServerError } from '../http.ts';
 import type { RequestInfo } from './errors.ts';
-import { isRedirect, noResponseError } from './errors.ts';
+import { isRedirect, isSealed, noResponseError } from './errors.ts';
 
 /** Sends one request and returns the response, whatever its status. Throws NoResponse. */
 export type Send = (request: ApiRequest, signal: AbortSignal) => Promise<HttpResponse>;
@@ -101,11 +101,19 @@ export function sendRequest(
     toFault: (error: NoResponse) => noResponseError(info, error),
   };
   return exchange(options, caller, async (signal) => {
-    const response = await send(request, signal);
-    if (isNodeUnavailable(response.status)) transport.reconnect();
-    return response;
+    for (let attempt = 1; ; attempt += 1) {
+      const response = await send(request, signal);
+      if (isNodeUnavailable(response.status)) transport.reconnect();
+      if (!isSealed(response) || attempt === maxSealedAttempts || signal.aborted) return response;
+    }
   });
 }
+
+/**
+ * By default, the charts' `vault` Service also routes to sealed nodes. A sealed node applies nothing, so even a write
+ * is resent at once on a new connection. With one of three nodes sealed, 1 request in 59,000 still fails.
+ */
+const maxSealedAttempts = 10;
 
 /**
  * Whether the status comes from a sealed node, or a standby without a leader. A new connection may reach a healthy
@@ -117,6 +125,7 @@ function isNodeUnavailable(status: number): boolean {
 
 /** 412 comes from a node that hasn't yet replicated an earlier write. */
 function isTransient(response: HttpResponse): boolean {
+  if (isSealed(response)) return false;
   return isServerError(response) || response.status === 412 || isRedirect(response.status);
 }
 

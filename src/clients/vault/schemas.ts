@@ -34,6 +34,10 @@ export const WriteResult = z.object({
 
 const VersionMetadata = z.object({
   created_time: z.string(),
+  created_by: z
+    .object({ actor: z.string().min(1) })
+    .optional()
+    .catch(undefined),
   deletion_time: z.string().catch(''),
   destroyed: z.boolean().catch(false),
 });
@@ -51,6 +55,11 @@ export const Metadata = z.object({
 });
 
 export type Metadata = z.infer<typeof Metadata>;
+
+/** OpenBao counts changes to the metadata separately from the secret's versions. */
+export const MetadataVersion = z.object({
+  data: z.object({ current_metadata_version: z.int().nonnegative() }),
+});
 
 export const Subkeys = z.object({ data: z.object({ subkeys: z.record(z.string(), z.unknown()) }) });
 
@@ -77,7 +86,8 @@ export const SealStatus = z.object({
   recovery_seal: z.boolean().catch(false),
 });
 
-export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean() });
+/** OpenBao 2.6 and later omit `is_self` when it is false. */
+export const Leader = z.object({ ha_enabled: z.boolean(), is_self: z.boolean().default(false) });
 
 /** The body of Vault's error responses, which distinguishes them from a proxy's. */
 export const ErrorBody = z.object({ errors: z.array(z.string()) });

@@ -6,9 +6,11 @@ import type { Clock } from '../../core/clock.ts';
 import { systemClock } from '../../core/clock.ts';
 import { ChatelaineError } from '../../core/errors.ts';
 import { trimEndSlashes } from '../../core/text.ts';
+import type { VaultProduct } from '../../core/vault-cli.ts';
 import { Transport } from '../http.ts';
 import type { RequestInfo } from './errors.ts';
 import { responseError } from './errors.ts';
+import { ProductDetector } from './product.ts';
 import type { ApiRequest } from './request.ts';
 import { apiPath, openClient, sendRequest } from './request.ts';
 
@@ -66,6 +68,11 @@ export function openSettings({ address, namespace, token, clock = systemClock }:
       const response = await send(info, { method: 'POST', json }, call);
       if (response.status === 404) throw notMountedError(info);
       if (response.status !== 200 && response.status !== 204) throw responseError(info, response);
+    },
+    async product(call: Call): Promise<VaultProduct | undefined> {
+      const detector = new ProductDetector(connection);
+      await detector.detect(address, call.signal);
+      return detector.product;
     },
     close: () => transport.close(),
   };

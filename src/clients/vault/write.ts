@@ -7,6 +7,7 @@
 
 import type { Call } from '../../core/call.ts';
 import { ChatelaineError, isKnownError } from '../../core/errors.ts';
+import { quoted } from '../../core/message.ts';
 import type { VaultPath } from '../../core/names.ts';
 import { SecretValue } from '../../core/secret-value.ts';
 import type { SecretValues, StaticRole, Tree, WrittenVersion } from '../../ports/vault.ts';
@@ -15,7 +16,7 @@ import type { RequestAsBot } from './bot-client.ts';
 import type { RequestInfo } from './errors.ts';
 import { missingError, notFoundError, parseResponse, responseError } from './errors.ts';
 import type { Kv } from './read.ts';
-import { describeRequest, getMetadata } from './read.ts';
+import { describeRequest, getMetadata, getMetadataVersion } from './read.ts';
 import { apiPath } from './request.ts';
 import { ErrorBody, WriteResult } from './schemas.ts';
 
@@ -64,10 +65,12 @@ async function throwIfChanged(
   const newest = now?.versions.at(-1);
   const which =
     newest === undefined ? 'another version' : `v${newest.version} at ${newest.createdTime.slice(0, 19)}Z`;
+  const who =
+    newest?.createdBy === undefined ? 'somebody else' : `the Vault user ${quoted(newest.createdBy)}`;
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: info.doing,
-    wrong: `somebody else wrote ${which}${cas === 0 ? '' : `, after this request was read at v${cas}`}`,
+    wrong: `${who} wrote ${which}${cas === 0 ? '' : `, after this request was read at v${cas}`}`,
     state: 'Nothing changed.',
     next: 'Check who wrote it, then ask again if it is still needed.',
     status,
@@ -118,15 +121,45 @@ export async function annotate(
     writes: true,
     isRepeatable: true,
   });
-  const json = { custom_metadata: entries };
-  const response = await kv.send(
-    info,
-    { method: 'PATCH', path: apiPath(kv.mount, 'metadata', path), json },
-    call,
-  );
+  const patch = (cas: { readonly metadata_cas?: number }): Promise<HttpResponse> => {
+    const json = { custom_metadata: entries, ...cas };
+    return kv.send(info, { method: 'PATCH', path: apiPath(kv.mount, 'metadata', path), json }, call);
+  };
+  // OpenBao's `metadata_cas_required` may be set on the mount, which the bot can't read. So the bot sends
+  // `metadata_cas` only after a refusal. The patch changes only the bot's own keys, so it can be resent after a conflict.
+  let response = await patch({});
+  for (let attempt = 0; isRefusedWith(response, 'metadata check-and-set parameter'); attempt += 1) {
+    if (attempt === maxMetadataCasAttempts) throw metadataConflictError(info);
+    response = await patch({ metadata_cas: await getMetadataVersion(kv, path, call) });
+    if (response.status === 403) throw metadataCasDeniedError(info);
+  }
   if (response.status === 404) throw missingError(info, `${kv.mount}/${path}`);
   if (isRefusedWith(response, 'custom_metadata validation failed')) throw invalidMetadataError(info);
   if (response.status !== 204 && response.status !== 200) throw responseError(info, response);
+}
+
+const maxMetadataCasAttempts = 5;
+
+function metadataConflictError({ doing }: RequestInfo): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-conflict',
+    doing,
+    wrong: 'another client keeps changing the metadata',
+    state: 'The metadata was not changed.',
+    next: 'Try again.',
+    status: 400,
+  });
+}
+
+function metadataCasDeniedError({ doing, path }: RequestInfo): ChatelaineError {
+  return new ChatelaineError({
+    code: 'vault-denied',
+    doing,
+    wrong: `${path} requires \`metadata_cas\`, but the bot’s policy doesn’t allow that parameter`,
+    state: 'The metadata was not changed.',
+    next: 'Add it to `allowed_parameters`, as in manifests/vault/chatelaine.hcl.',
+    status: 403,
+  });
 }
 
 function invalidMetadataError({ doing }: RequestInfo): ChatelaineError {

@@ -32,7 +32,7 @@ export function checkStandbyReads(
     const pinned =
       replicas.length > 1 ? replicas.find(({ address }) => sameHost(address, server)) : undefined;
     if (pinned !== undefined) return [checkPinned(client, pinned)];
-    const answering = replicas.filter(({ version }) => version !== undefined && standbyServesReads(version));
+    const answering = replicas.filter(standbyServesReads);
     if (replicas.length < 2 || answering.length === 0 || /active/.test(hostOf(server))) return [];
     return [
       findings.warning(
@@ -61,11 +61,9 @@ function checkPinned({ what }: VaultClient, { name, state, address }: Replica): 
     : findings.error(`${what} points at a replica that is not active`, evidence, fix);
 }
 
-/**
- * Only OpenBao is detected, whose versions start at 2.0. HashiCorp Vault is at 1.x, and only its Enterprise edition
- * serves reads from standbys.
- */
-function standbyServesReads(version: string): boolean {
+/** HashiCorp Vault serves reads from standbys only in its Enterprise edition, which isn't detected. */
+function standbyServesReads({ product, version = '' }: Replica): boolean {
+  if (product === 'hashicorp') return false;
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > 2 || (major === 2 && minor >= 5);
 }

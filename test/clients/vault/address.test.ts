@@ -7,7 +7,7 @@ it.for([
   ['http://vault.security.svc:8200', 'http://vault-active.security.svc:8200'],
   ['http://vault.security.svc:8200', 'http://vault-standby.security:8200/'],
   ['http://openbao-active.bao.svc:8200', 'http://openbao-standby.bao.svc.cluster.local:8200'],
-])('treats %s and %s as one Vault', ([one, other]) => {
+] as const)('treats %s and %s as one Vault', ([one, other]) => {
   expect([isSameVault(one, other), isSameVault(other, one)]).toEqual([true, true]);
 });
 
@@ -19,6 +19,6 @@ it.for([
   ['https://vault.example.com', 'https://vault-standby.example.com'],
   ['https://vault.lan', 'https://vault-standby.lan'],
   ['not a URL', 'not a URL'],
-])('tells %s from %s', ([one, other]) => {
+] as const)('tells %s from %s', ([one, other]) => {
   expect([isSameVault(one, other), isSameVault(other, one)]).toEqual([false, false]);
 });

@@ -26,7 +26,8 @@ describe('a Vault that is', () => {
       const fault = await faultOf(ask(), 'vault-sealed');
       expect(fault).toMatchObject({ wrong: 'Vault is sealed', state: unchanged, status: 503 });
     }
-    expect(world.count('PATCH', '/data/media/jellyfin')).toBe(1);
+    // Each attempt uses a new connection, which might reach an unsealed node.
+    expect(world.count('PATCH', '/data/media/jellyfin')).toBe(10);
   });
 
   test('without an active replica: no redirect is followed', async () => {

@@ -97,7 +97,9 @@ test('the environment is ignored, and DEBUG prints nothing', async () => {
 test('every request has the namespace, including the login', async () => {
   world = await openWorld({ vault: { namespace: 'homelab' } });
   await world.adapter.vault.patch(jellyfin, values(), 7, call());
-  expect(world.received.map(({ headers }) => headers['x-vault-namespace'])).toEqual(['homelab', 'homelab']);
+  // sys/health exists only in the root namespace.
+  const requests = world.received.filter(({ url }) => url !== '/v1/sys/health');
+  expect(requests.map(({ headers }) => headers['x-vault-namespace'])).toEqual(['homelab', 'homelab']);
   expect(world.adapter.vault.identity).toBe('homelab|kv');
 });
 

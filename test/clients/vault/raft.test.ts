@@ -44,8 +44,9 @@ describe('the state of Raft', () => {
   });
 
   test.each([
-    [400, { errors: ['raft storage is not in use'] }, 'Vault’s storage is not Raft'],
-    [404, { errors: [] }, 'Vault’s autopilot, which tells of it, is off'],
+    [400, { errors: ['raft storage is not in use'] }, 'Vault doesn’t use Raft storage'],
+    [404, { errors: ['1 error occurred:\n\t* unsupported path\n\n'] }, 'Vault doesn’t use Raft storage'],
+    [404, { errors: [] }, 'Raft autopilot is disabled'],
     [
       403,
       { errors: ['permission denied'] },

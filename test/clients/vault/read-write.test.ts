@@ -101,7 +101,7 @@ describe('writing', () => {
       actor: { ...call().actor!, id: 'ü\n' },
     };
     await world.adapter.vault.metadata(jellyfin, hostile);
-    expect(world.received.at(-1)?.headers).toMatchObject({
+    expect(world.received.findLast(({ url }) => url.includes('/metadata/'))?.headers).toMatchObject({
       'x-chatelaine-actor': '_',
       'x-chatelaine-request': 'r_X-Vault-Token:_root',
     });

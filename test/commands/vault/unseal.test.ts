@@ -30,7 +30,6 @@ describe('vault unseal', () => {
         vault-2 (1 of 3 shares given): bao operator unseal -address=http://vault-2:8200
         vault-3 (0 of 3 shares given): bao operator unseal -address=http://vault-3:8200
         Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.
-        With HashiCorp’s Vault it is vault operator unseal.
         vault-0 is active.
         vault-1 is standby.
         Look again: /vault unseal

@@ -1,0 +1,66 @@
+/** Finds out whether a server is OpenBao or HashiCorp Vault. */
+
+import { z } from 'zod';
+import { trimEndSlashes } from '../../core/text.ts';
+import type { VaultProduct } from '../../core/vault-cli.ts';
+import type { Replica } from '../../ports/vault.ts';
+import { withTimeout } from '../http.ts';
+import type { VaultConnection } from './request.ts';
+
+const Health = z.object({
+  initialized: z.boolean(),
+  version: z.string(),
+  enterprise: z.boolean().optional(),
+});
+
+const timeoutMs = 2_000;
+
+/**
+ * Remembers which product the server is. Both have a version 2, so this asks `sys/health`, which needs no token and
+ * works while Vault is sealed. Only HashiCorp Vault has the field `enterprise` there, in every edition.
+ */
+export class ProductDetector {
+  readonly #connection: Pick<VaultConnection, 'transport' | 'clock'>;
+  /** Absent until a server has responded. It has no product if the response wasn't Vault's. */
+  #seen: { readonly product?: VaultProduct; readonly version?: string } | undefined;
+
+  constructor(connection: Pick<VaultConnection, 'transport' | 'clock'>) {
+    this.#connection = connection;
+  }
+
+  /** Makes no request. */
+  get product(): VaultProduct | undefined {
+    return this.#seen?.product;
+  }
+
+  /** Asks the server, unless it has responded before. Never throws. */
+  async detect(address: string, signal: AbortSignal): Promise<void> {
+    if (this.#seen === undefined) await this.#ask(address, signal);
+  }
+
+  /** Adds the product to each node. A new version triggers another check, because users migrate between the two. */
+  async describe(replicas: readonly Replica[], signal: AbortSignal): Promise<readonly Replica[]> {
+    const responding = replicas.filter(({ version }) => version !== undefined);
+    const [first] = responding;
+    if (first !== undefined && !responding.some(({ version }) => version === this.#seen?.version))
+      await this.#ask(first.address, signal);
+    const { product } = this;
+    return product === undefined ? replicas : replicas.map((replica) => ({ ...replica, product }));
+  }
+
+  async #ask(address: string, caller: AbortSignal): Promise<void> {
+    const { transport, clock } = this.#connection;
+    const url = `${trimEndSlashes(address)}/v1/sys/health`;
+    const response = await withTimeout(clock, caller, timeoutMs, (signal) =>
+      transport.send({ method: 'GET', url, headers: { 'x-vault-request': 'true' }, signal }),
+    ).catch(() => undefined);
+    const health = Health.safeParse(response?.body).data;
+    if (health !== undefined) this.#seen = { product: productOf(health), version: health.version };
+    else if (response !== undefined && response.status < 500) this.#seen ??= {};
+  }
+}
+
+/** Old Vault releases lack the field, but they predate OpenBao's first version, 2.0. */
+function productOf({ enterprise, version }: z.infer<typeof Health>): VaultProduct {
+  return enterprise !== undefined || /^[01]\./.test(version) ? 'hashicorp' : 'openbao';
+}

@@ -2,6 +2,7 @@
 
 import { createHash, createVerify } from 'node:crypto';
 import type { Received, Reply } from '../http-stand-in.ts';
+import { listActivity } from './activity.ts';
 import { gitRoutes } from './git-routes.ts';
 import { pullRoutes } from './pull-routes.ts';
 import {
@@ -71,7 +72,8 @@ function handleAppRequest(state: GitHostState, path: string, jwt: string, receiv
   if (repositories.some((name) => name !== state.repository.split('/')[1])) {
     return refuse(422, 'There is at least one repository that is not accessible to the parent installation.');
   }
-  const token = `ghs_playground_${state.next()}`;
+  // Like a real installation token, this has the form ghs_APPID_JWT and about 520 characters.
+  const token = `ghs_${app.id}_playground.${'x'.repeat(500)}.${state.next()}`;
   const writes: readonly Permission[] = ['contents', 'pull_requests', 'statuses', 'issues'];
   state.tokens.set(token, { login: `${app.slug}[bot]`, role: 'write', writes: new Set(writes) });
   const permissions = { metadata: 'read', ...Object.fromEntries(writes.map((each) => [each, 'write'])) };
@@ -138,6 +140,7 @@ function checkWritePermission(
 const repositoryRoutes: readonly Route[] = [
   { method: 'GET', path: /^$/, answer: getRepository },
   { method: 'GET', path: /^\/branches\/(.+)$/, answer: getBranch },
+  { method: 'GET', path: /^\/activity$/, answer: listActivity },
   { method: 'GET', path: /^\/hooks$/, answer: listHooks },
   { method: 'GET', path: /^\/rules\/branches\/(.+)$/, answer: listRules },
 ];

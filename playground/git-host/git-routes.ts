@@ -33,7 +33,12 @@ async function getRef(
   [branch = '']: readonly string[],
 ): Promise<Reply> {
   const sha = headOf(state, branch);
-  return sha === undefined ? notFound : { status: 200, body: refBody(branch, sha) };
+  if (sha === undefined) return notFound;
+  if (branch !== 'main' && state.faults.staleBranchReads > 0) {
+    state.faults.staleBranchReads -= 1;
+    return notFound;
+  }
+  return { status: 200, body: refBody(branch, sha) };
 }
 
 async function createRef(state: GitHostState, { body }: GitHostRequest): Promise<Reply> {
@@ -41,9 +46,10 @@ async function createRef(state: GitHostState, { body }: GitHostRequest): Promise
   const sha = textOf(body, 'sha');
   if (branch === undefined) return invalid("Reference name must start with 'refs/'");
   if (state.git.resolve(sha) !== sha) return invalid('Object does not exist');
+  if (state.faults.restrictsBranches) return invalid('Reference update failed');
   const made = state.git.moveBranch(branch, sha, undefined);
   if (!made) return invalid('Reference already exists');
-  state.changed();
+  syncPullsWithBranch(state, branch);
   return { status: 201, body: refBody(branch, sha) };
 }
 
@@ -56,6 +62,7 @@ async function updateRef(
   const sha = textOf(body, 'sha');
   if (now === undefined) return invalid('Reference does not exist');
   if (state.git.resolve(sha) !== sha) return invalid('Object does not exist');
+  if (state.faults.restrictsBranches) return invalid('Reference update failed');
   const forward = body['force'] === true || state.git.isAncestor(now, sha);
   if (!forward || !state.git.moveBranch(branch, sha, now)) {
     return invalid('Update is not a fast forward');
@@ -168,5 +175,20 @@ async function compare(
       : behind.length > 0
         ? 'behind'
         : 'identical';
-  return { status: 200, body: { status, ahead_by: ahead.length, behind_by: behind.length } };
+  const files = changedFiles(state, state.git.mergeBase(base, head), head);
+  return { status: 200, body: { status, ahead_by: ahead.length, behind_by: behind.length, files } };
+}
+
+function changedFiles({ git }: GitHostState, from: string | undefined, to: string): readonly object[] {
+  const blobsOf = (commit: string | undefined): ReadonlyMap<string, string> => {
+    const entries = commit === undefined ? [] : git.entries(commit);
+    return new Map(entries.filter(({ type }) => type !== 'dir').map(({ path, sha }) => [path, sha]));
+  };
+  const [before, after] = [blobsOf(from), blobsOf(to)];
+  return [...new Set([...before.keys(), ...after.keys()])]
+    .filter((path) => before.get(path) !== after.get(path))
+    .map((filename) => {
+      const status = after.has(filename) ? (before.has(filename) ? 'modified' : 'added') : 'removed';
+      return { filename, status, sha: after.get(filename) ?? before.get(filename) };
+    });
 }

@@ -1,11 +1,13 @@
 /** The lifecycle of a pull request on the mock Git host, from opening to merging or closing. */
 
+import { recordUpdate } from './activity.ts';
 import type { PullRequest, RepositoryState } from './state.ts';
 import { headOf } from './state.ts';
 
 /** Updates a branch's open pull requests: a push moves their head, and deleting the branch closes them. */
 export function syncPullsWithBranch(state: RepositoryState, branch: string): void {
   const head = headOf(state, branch);
+  recordUpdate(state, branch);
   for (const pull of state.pulls.values()) {
     if (pull.state !== 'open' || pull.branch !== branch) continue;
     if (head === undefined) close(state, pull);

@@ -47,7 +47,7 @@ function summaryBody(state: GitHostState, pull: PullRequest): object {
     user: user(pull.author),
     labels: [...pull.labels].map((name) => ({ name })),
     head: { ref: branch, sha: head, label: `${owner}:${branch}`, repo: { full_name: state.repository } },
-    base: { ref: base },
+    base: { ref: base, sha: merged?.onto ?? headOf(state, base) },
     created_at: time(pull.createdAt),
     updated_at: time(pull.updatedAt),
     closed_at: closedAt === undefined ? null : time(closedAt),
@@ -118,7 +118,7 @@ function listReviews(state: GitHostState, { query }: GitHostRequest, [number]: r
     id,
     user: user(by),
     state: verdict,
-    commit_id: commit,
+    commit_id: state.faults.movesApprovals && verdict === 'APPROVED' ? pull.head : commit,
     submitted_at: time(at),
   }));
   return { status: 200, body: pageOf(all, query) };

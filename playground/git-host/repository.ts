@@ -190,6 +190,12 @@ export class Repository {
     return [...this.#history(head)].filter((sha) => !known.has(sha));
   }
 
+  /** Returns the newest commit that both commits contain. */
+  mergeBase(ours: string, theirs: string): string | undefined {
+    const others = this.#history(theirs);
+    return [...this.#history(ours)].findLast((sha) => others.has(sha));
+  }
+
   /** Returns a commit and all its ancestors, with parents before their children. */
   #history(sha: string, found = new Set<string>()): Set<string> {
     if (found.has(sha)) return found;
@@ -215,8 +221,7 @@ export class Repository {
   }
 
   async #merge(ours: string, theirs: string): Promise<string | undefined> {
-    const others = this.#history(theirs);
-    const base = [...this.#history(ours)].findLast((sha) => others.has(sha)) ?? '';
+    const base = this.mergeBase(ours, theirs) ?? '';
     const filesOf = (sha: string): Files => this.#entriesOf(sha) ?? new Map<string, Entry>();
     const files = mergeFiles(filesOf(base), filesOf(ours), filesOf(theirs));
     if (files !== undefined) return this.#writeTree(files);

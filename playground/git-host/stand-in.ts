@@ -161,6 +161,10 @@ function defaultFaults(): GitHostFaults {
     ownedByPerson: false,
     loseAnswer: 0,
     mostEntries: 100_000,
+    movesApprovals: false,
+    staleBranchReads: 0,
+    restrictsBranches: false,
+    noActivity: false,
   };
 }
 

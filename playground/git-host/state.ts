@@ -51,6 +51,14 @@ export interface Review {
   readonly at: number;
 }
 
+/** An entry in the repository's activity log. A commit is absent if the branch didn't exist. */
+export interface BranchUpdate {
+  readonly branch: string;
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+  readonly at: number;
+}
+
 export interface CommitStatus {
   readonly id: number;
   readonly context: string;
@@ -87,6 +95,14 @@ export interface GitHostFaults extends CommonFaults {
   loseAnswer: number;
   /** The maximum number of tree entries in one response. */
   mostEntries: number;
+  /** Every approval names the pull request's current head, as can happen on GitHub after a push. */
+  movesApprovals: boolean;
+  /** The number of upcoming reads that return 404 for an existing branch other than `main`, as if it were new. */
+  staleBranchReads: number;
+  /** A ruleset forbids creating and updating branches. */
+  restrictsBranches: boolean;
+  /** The activity endpoint doesn't exist, as on old versions of GitHub Enterprise Server. */
+  noActivity: boolean;
 }
 
 /** A repository with its pull requests and commit statuses. */
@@ -96,6 +112,8 @@ export interface RepositoryState {
   readonly git: Repository;
   readonly pulls: Map<number, PullRequest>;
   readonly statuses: Map<string, CommitStatus[]>;
+  /** Oldest first. */
+  readonly activity: BranchUpdate[];
   /** The status contexts that must succeed before a merge into the base branch. */
   readonly required: Set<string>;
   /** The ruleset rules of the base branch. Only the merge queue rule has an effect. */
@@ -121,6 +139,7 @@ export function newRepositoryState(
     ...given,
     pulls: new Map(),
     statuses: new Map(),
+    activity: [],
     required: new Set(),
     rules: [],
     next: () => ++last,

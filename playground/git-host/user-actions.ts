@@ -1,5 +1,6 @@
 /** Simulates the actions that users perform manually on the mock Git host. */
 
+import { reviewTime } from './activity.ts';
 import type { MergeMethod } from './pull-lifecycle.ts';
 import { close, merge, open, syncPullsWithBranch } from './pull-lifecycle.ts';
 import type { GitHostState, PullRequest, Review } from './state.ts';
@@ -15,6 +16,8 @@ export interface GitHostUser {
   dismiss(number: number, by: string): void;
   merge(number: number, method?: MergeMethod): Promise<string>;
   close(number: number): void;
+  /** Merges the base branch into a pull request's branch, like the "Update branch" button. */
+  updateBranch(number: number): Promise<void>;
   /** Opens a pull request from a branch to the base branch, and returns its number. */
   open(branch: string, title: string): Promise<number>;
   /** Commits to a branch, creating it from the base branch if needed. A null value deletes the file. */
@@ -46,7 +49,7 @@ export function userActions(state: GitHostState, login: string): GitHostUser {
         by: login,
         state: verdicts[verdict],
         commit: pull.head,
-        at: state.now(),
+        at: reviewTime(state, pull.branch),
       };
       pull.reviews.push(review);
       pull.updatedAt = state.now();
@@ -76,6 +79,7 @@ export function userActions(state: GitHostState, login: string): GitHostUser {
       return pull.merged?.commit ?? '';
     },
     close: (number) => close(state, pullOf(number)),
+    updateBranch: (number) => updateBranch(state, pullOf(number), login),
     async open(branch, title) {
       const opened = open(state, { branch, base: 'main', title, body: '' }, login);
       if (typeof opened === 'string') throw new Error(opened);
@@ -89,6 +93,21 @@ export function userActions(state: GitHostState, login: string): GitHostUser {
       state.changed();
     },
   };
+}
+
+async function updateBranch(
+  state: GitHostState,
+  { branch, base, head }: PullRequest,
+  author: string,
+): Promise<void> {
+  const { git } = state;
+  const onto = headOf(state, base) ?? '';
+  const tree = await git.mergeTree(head, onto);
+  const message = `Merge branch '${base}' into ${branch}\n`;
+  const commit =
+    tree === undefined ? undefined : git.makeCommit({ tree, parents: [head, onto], message, author });
+  if (commit === undefined || !git.moveBranch(branch, commit, head)) throw new Error('merge conflict');
+  syncPullsWithBranch(state, branch);
 }
 
 interface Push {

@@ -198,7 +198,10 @@ export interface Review {
   readonly by: string;
   /** A review can be `dismissed` by its author or by someone with permission. */
   readonly verdict: 'approved' | 'changes-requested' | 'commented' | 'dismissed';
-  /** The reviewed commit; absent if the host no longer knows it. */
+  /**
+   * The reviewed commit, or one with identical changes. Absent if the host no longer knows it, or if an approval can't
+   * be confirmed for the commit that the host names.
+   */
   readonly commit?: CommitId;
   /** ISO 8601. */
   readonly at: string;

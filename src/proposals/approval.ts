@@ -195,8 +195,12 @@ function pendingReason(attributed: readonly AttributedReview[], head: CommitId):
   if (accepted.some(({ review }) => review.commit === head)) {
     return 'waits for a second of two people: it was asked for from a terminal';
   }
-  if (outdated !== undefined)
-    return `waits: ${outdated.review.by} approved an earlier commit, not ${head.slice(0, 8)}`;
+  if (outdated !== undefined) {
+    const { by, commit } = outdated.review;
+    return commit === undefined
+      ? `needs a new approval: the bot can’t confirm that ${by} reviewed commit ${head.slice(0, 8)}`
+      : `waits: ${by} approved an earlier commit, not ${head.slice(0, 8)}`;
+  }
   if (refused !== undefined) return `waits for somebody other than who asked: ${refused.account.reason}`;
   return 'waits for the approval of two people: it was asked for from a terminal';
 }

@@ -6,6 +6,10 @@ import { connectGit } from '../../src/clients/git/connect.ts';
 import { Transport } from '../../src/clients/http.ts';
 import { systemClock } from '../../src/core/clock.ts';
 import { BranchName, RepoPath, RepositoryName } from '../../src/core/git-names.ts';
+import { silentLog } from '../../src/core/log.ts';
+import { CommitId } from '../../src/core/names.ts';
+import { createChecks } from '../../src/install-checks.ts';
+import { gitPermissions } from '../../src/ports/git-permissions.ts';
 import type { ContractForge, Token } from '../contract/forge/contract-forge.ts';
 import { runForgeContract } from '../contract/forge/run-contract.ts';
 import { makeBareRepository } from '../servers/bare-repository.ts';
@@ -27,7 +31,10 @@ const base = BranchName.parse('main');
 /** More than Gitea has in one page of a tree. */
 const many = Array.from({ length: 1_200 }, (_, index) => `file-${index}.yaml`);
 
-function connect(token: Token, transport?: Pick<Transport, 'send' | 'close'>): GitAdapter {
+function connect(
+  token: Token | { readonly token: string },
+  transport?: Pick<Transport, 'send' | 'close'>,
+): GitAdapter {
   return connectGit({
     host: 'gitea',
     address: gitea.address,
@@ -35,7 +42,7 @@ function connect(token: Token, transport?: Pick<Transport, 'send' | 'close'>): G
     base,
     label: 'chatelaine',
     people: new Map(),
-    auth: { kind: 'token', read: () => tokens[token] },
+    auth: { kind: 'token', read: () => (typeof token === 'string' ? tokens[token] : token.token) },
     clock: systemClock,
     version: '0',
     ...(transport === undefined ? {} : { transport }),
@@ -58,7 +65,8 @@ describe.skipIf(missing !== false)('a real Gitea', () => {
     const narrow = await gitea.narrow(gitea.bot, ['read:repository', 'read:user', 'read:issue']);
     const unlabelled = await gitea.narrow(gitea.bot, ['write:repository', 'read:user', 'read:issue']);
     tokens = {
-      bot: gitea.bot.token,
+      // The contract runs with exactly the scopes that `init` asks for.
+      bot: (await gitea.narrow(gitea.bot, gitPermissions.gitea)).token,
       unlabelled: unlabelled.token,
       reader: narrow.token,
       owner: gitea.admin.token,
@@ -81,6 +89,57 @@ describe.skipIf(missing !== false)('a real Gitea', () => {
       [trees],
       [`${trees}&page=2`],
     ]);
+  });
+
+  describe('the token scopes that init asks for', () => {
+    const call = { signal: new AbortController().signal, requestId: 'r-scopes' };
+    async function check(scopes: readonly string[]) {
+      const { token } = await gitea.narrow(gitea.bot, scopes);
+      const checks = createChecks({ clock: systemClock, log: silentLog, version: '0', signal: call.signal });
+      const remote = {
+        host: 'gitea',
+        address: gitea.address,
+        repository: RepositoryName.parse(repository.path),
+        base,
+      } as const;
+      return checks.git(remote, { token: () => token }, call);
+    }
+
+    test('are accepted', async () => {
+      expect(await check(gitPermissions.gitea)).toEqual({ answer: { canProtect: true } });
+    });
+
+    test.each(gitPermissions.gitea)('are rejected without %s, and the error names it', async (scope) => {
+      const readOnly = scope.startsWith('write:') ? [scope.replace('write:', 'read:')] : [];
+      const result = await check([...gitPermissions.gitea.filter((each) => each !== scope), ...readOnly]);
+      // The first sentence has the missing scope. The advice after it lists them all.
+      expect('wrong' in result && result.wrong.split('. ')[0]?.match(/(?:read|write):[a-z]+/g)).toEqual([
+        scope,
+      ]);
+    });
+  });
+
+  test('checks ancestry on versions that can’t compare commits', async () => {
+    const real = new Transport();
+    const { gitHost, close } = connect('bot', {
+      send: (request) =>
+        real.send({
+          ...request,
+          url: request.url.replace(/\/compare\/.*/, '/compare/missing...missing-too'),
+        }),
+      close: () => real.close(),
+    });
+    const call = { signal: new AbortController().signal, requestId: 'r-ancestry' };
+    const parent = (await gitHost.head(base, call)) ?? expect.fail('no base');
+    const files = [{ path: RepoPath.parse('apps/ancestry.yaml'), text: 'x: 1\n' }];
+    const branch = BranchName.parse('chatelaine/old-ancestry');
+    const { commit } = await gitHost.commit({ branch, parent, message: 'x\n', files }, call);
+    const unknown = CommitId.parse('1'.repeat(40));
+    expect(await gitHost.isDescendant({ ancestor: parent, of: commit }, call)).toBe(true);
+    expect(await gitHost.isDescendant({ ancestor: commit, of: parent }, call)).toBe(false);
+    expect(await gitHost.isDescendant({ ancestor: unknown, of: commit }, call)).toBe(false);
+    expect(await gitHost.isDescendant({ ancestor: parent, of: unknown }, call)).toBe(false);
+    await close();
   });
 
   runForgeContract('Gitea', (): ContractForge => {

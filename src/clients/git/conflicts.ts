@@ -34,6 +34,15 @@ export function branchMoved(host: HostClient, { branch }: Change): ChatelaineErr
   );
 }
 
+/** The host refused to create or update the branch, although nobody else has changed it. */
+export function branchBlocked(host: HostClient, { branch }: Change): ChatelaineError {
+  return gitHostError(host.describe({ path: '', doing: `committing to ${branch}` }), {
+    code: 'forge-denied',
+    wrong: `the Git host refused to create or update the branch ${branch}`,
+    next: `Check the repository’s rulesets and branch protection: the bot must be allowed to create and update \`${ownBranchPrefix}**\`. Also check that there is no branch named \`${ownBranchPrefix.slice(0, -1)}\`.`,
+  });
+}
+
 export function nothingToCommit(host: HostClient, { branch, parent }: Change): ChatelaineError {
   return conflict(
     host,

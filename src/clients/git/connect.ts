@@ -10,7 +10,7 @@ import { Transport } from '../http.ts';
 import type { Connection } from './dialect.ts';
 import { createGitDoctorCheck } from './doctor.ts';
 import { createGitHost } from './git-host.ts';
-import { giteaDialect } from './gitea.ts';
+import { giteaDialect, giteaScope } from './gitea.ts';
 import { githubDialect } from './github.ts';
 import { appCredential, InstallationToken } from './github-app.ts';
 import { tokenIdentity } from './github-token.ts';
@@ -80,14 +80,15 @@ export function connectGit(options: GitOptions): GitAdapter {
 type ApiAccess = Pick<HostClientOptions, 'api' | 'transport'>;
 
 /**
- * The API of github.com has its own hostname. On GitHub Enterprise Server and Gitea, the API is a path under the web
- * URL.
+ * On github.com and GHE.com, the API has its own hostname. On GitHub Enterprise Server and Gitea, it is a path under
+ * the web URL.
  */
 function apiAddress({ host, address }: GitOptions): string {
   const plain = trimEndSlashes(address);
   if (host === 'gitea') return `${plain.replace(/\/api\/v1$/, '')}/api/v1`;
-  if (/^https:\/\/(?:www\.|api\.)?github\.com$/.test(plain)) return 'https://api.github.com';
-  return `${plain.replace(/\/api\/v3$/, '')}/api/v3`;
+  const web = plain.replace(/\/api\/v3$/, '');
+  const cloud = /^https:\/\/(?:www\.|api\.)?(github\.com|[a-z0-9-]+\.ghe\.com)$/i.exec(web)?.[1];
+  return cloud === undefined ? `${web}/api/v3` : `https://api.${cloud}`;
 }
 
 function connectGithub(options: GitOptions, access: ApiAccess): Connection {
@@ -111,7 +112,7 @@ function connectGithub(options: GitOptions, access: ApiAccess): Connection {
 function createHost(
   options: GitOptions,
   access: ApiAccess,
-  more: Pick<HostClientOptions, 'headers' | 'credential'>,
+  more: Pick<HostClientOptions, 'headers' | 'credential' | 'permissionOf'>,
 ): HostClient {
   const { repository, version, clock, deadlineMs } = options;
   return new HostClient({
@@ -131,6 +132,7 @@ function connectGitea(options: GitOptions, access: ApiAccess): Connection {
   const host = createHost(options, access, {
     headers: { accept: 'application/json' },
     credential: staticToken('token', read),
+    permissionOf: giteaScope,
   });
   return { host, dialect: giteaDialect(host) };
 }

@@ -4,7 +4,7 @@ import type { Call } from '../../core/call.ts';
 import type { ChatelaineError } from '../../core/errors.ts';
 import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
-import type { Ancestry, Change, Committed, RepositoryInfo } from '../../ports/git-host.ts';
+import type { Ancestry, Change, Committed, RepositoryInfo, Review } from '../../ports/git-host.ts';
 import type { PageSize } from './pagination.ts';
 import type { Request } from './request.ts';
 import { HostClient } from './request.ts';
@@ -47,11 +47,17 @@ export interface Dialect {
    * deleted.
    */
   readonly mergedHead: (pull: Pull, call: Call) => Promise<CommitId>;
+  /** Returns the reviews. An approval loses its `commit` if it may have been given for different changes. */
+  readonly confirmApprovals: (
+    reviews: readonly Review[],
+    readPull: () => Promise<Pull>,
+    call: Call,
+  ) => Promise<readonly Review[]>;
   /**
-   * Invalid requests that test the token's permissions without changing anything. The host rejects each as invalid if
-   * the token has the permission, and as forbidden otherwise.
+   * For each required permission, a request that tests it without changing anything. Writes are deliberately invalid:
+   * the host rejects them as invalid if the token has the permission, and as forbidden otherwise.
    */
-  readonly probes: readonly Request[];
+  readonly probes: Readonly<Record<string, Request>>;
   readonly protection: (base: BranchName, call: Call) => Promise<Protection>;
   readonly addLabels: (number: number, labels: readonly string[], call: Call) => Promise<void>;
   /** Whether the bot can add this label to a pull request: the label exists, or the token can create it. */

@@ -8,6 +8,7 @@ import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { GitHost, LoginsByPerson, RepositoryInfo } from '../../ports/git-host.ts';
 import { approvalContext } from '../../ports/git-host.ts';
+import { describeGitPermissions, gitPermissions, labelPermission } from '../../ports/git-permissions.ts';
 import type { Dialect } from './dialect.ts';
 import type { HostClient } from './request.ts';
 import type { WebhookDoctorOptions } from './webhook-doctor.ts';
@@ -87,13 +88,13 @@ async function inspectPermissions(
   // An archived repository rejects every write, so the probes would reveal nothing about the token.
   if (archived) return adminFindings;
   const refused = await Promise.all(
-    dialect.probes.map(async (probe) =>
-      (await host.isForbidden(probe, call)) ? probe.permission : undefined,
+    Object.entries(dialect.probes).map(async ([permission, probe]) =>
+      (await host.isForbidden(probe, call)) ? permission : undefined,
     ),
   );
   const missing = refused.filter((permission) => permission !== undefined);
   if (missing.length === 0) {
-    const permissions = dialect.probes.map(({ permission }) => permission).join(', ');
+    const permissions = gitPermissions[dialect.host].join(', ');
     return [
       findings.ok('the token may propose', permissions),
       ...(await inspectLabel(options, url, call)),
@@ -106,7 +107,7 @@ async function inspectPermissions(
       ? findings.error(
           'the token lacks rights that a proposal needs',
           missing.join(', '),
-          'Give the token or the app these rights on this one repository; the guide lists all.',
+          `Grant these permissions for this repository: ${describeGitPermissions(dialect.host)}.`,
         )
       : findings.fromError('error', problem),
     ...adminFindings,
@@ -124,7 +125,7 @@ async function inspectLabel(
     findings.warning(
       `proposals get no label: the repository has no “${label}”, and the token may not create it`,
       'they work without it',
-      ['Create it at ', { code: `${url}/labels` }, ', or give the token Issues: write.'],
+      ['Create it at ', { code: `${url}/labels` }, `, or grant the permission ${labelPermission}.`],
     ),
   ];
 }

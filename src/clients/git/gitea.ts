@@ -3,7 +3,8 @@
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { CommitId } from '../../core/names.ts';
-import type { Change, Committed, FileChange } from '../../ports/git-host.ts';
+import type { Ancestry, Change, Committed, FileChange } from '../../ports/git-host.ts';
+import type { GitPermission } from '../../ports/git-permissions.ts';
 import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
 import { unexpectedResponseError } from './errors.ts';
@@ -15,13 +16,27 @@ import { Account, Sha } from './schemas.ts';
 
 const Branch = z.object({ commit: z.object({ id: CommitId }) });
 
-const readScope = 'read:repository';
-
 const Comparison = z.object({ total_commits: z.int() });
 
-const writeScope = 'write:repository';
-
 const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
+
+const accountRequest: Request = { path: '/user', of: 'api', doing: 'asking who the bot is' };
+
+const probes: Record<GitPermission<'gitea'>, Request> = {
+  'write:repository': {
+    ...probe,
+    path: '/branches',
+    body: { new_branch_name: 'chatelaine/doctor', old_ref_name: '0'.repeat(40) },
+  },
+  'write:issue': { ...probe, path: '/labels', body: { name: '', color: '' } },
+  'read:user': accountRequest,
+};
+
+/** Returns the token scope that a request needs. Gitea derives the scope from the path and the method. */
+export function giteaScope({ method = 'GET', path }: Request): string {
+  if (path === accountRequest.path) return 'read:user';
+  return `${method === 'GET' ? 'read' : 'write'}:${/^\/(?:issues|labels)\b/.test(path) ? 'issue' : 'repository'}`;
+}
 
 /** When a ref is requested by its full name, Gitea returns one object instead of a list. */
 const PullRef = z.object({ ref: z.string(), object: z.object({ sha: CommitId }) });
@@ -37,38 +52,21 @@ const pageSize: PageSize = { parameter: 'limit', max: 50 };
 export function giteaDialect(host: HostClient): Dialect {
   return {
     host: 'gitea',
-    async bot(call) {
-      const request = {
-        path: '/user',
-        of: 'api',
-        doing: 'asking who the bot is',
-        permission: 'read:user',
-      } as const;
-      return (await host.read(Account, request, call)).login;
-    },
+    bot: async (call) => (await host.read(Account, accountRequest, call)).login,
     // A token can't read its own scopes.
     permissions: async () => ({}),
     tokenProblem: async () => undefined,
     pageSize,
     async head(branch, call) {
       const request = { path: `/branches/${encodePath(branch)}`, doing: `looking at the branch ${branch}` };
-      return (await host.find(Branch, { ...request, permission: readScope }, call))?.commit.id;
+      return (await host.find(Branch, request, call))?.commit.id;
     },
-    async isDescendant({ ancestor, of }, call) {
-      if (ancestor === of) return true;
-      // Count the commits that only `ancestor` has. There are none if `of` contains it.
-      const path = `/compare/${of}...${ancestor}`;
-      const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
-      return (await host.find(Comparison, { path, doing, permission: readScope }, call))?.total_commits === 0;
-    },
+    isDescendant: (commits, call) => isDescendant(host, commits, call),
     commit: (change, head, call) => createGiteaCommit(host, change, head, call),
     async deleteBranch(branch, call) {
       const path = `/branches/${encodePath(branch)}`;
       const doing = `deleting the branch ${branch}`;
-      await host.send(
-        { method: 'DELETE', path, doing, permission: writeScope, allowedStatuses: [404] },
-        call,
-      );
+      await host.send({ method: 'DELETE', path, doing, allowedStatuses: [404] }, call);
     },
     branchQuery: (_branch, bot) => `&poster=${encodeURIComponent(bot)}`,
     anyAuthorQuery: () => '&sort=recentupdate',
@@ -83,28 +81,21 @@ export function giteaDialect(host: HostClient): Dialect {
       const request = {
         path: `/git/${ref}`,
         doing: `looking up what was merged of proposal ${number}`,
-        permission: readScope,
       };
       const found = await host.read(z.union([PullRef, z.array(PullRef)]), request, call);
       const exact = [found].flat().find((each) => each.ref === ref);
       if (exact !== undefined) return exact.object.sha;
       throw unexpectedResponseError(host.describe(request), { status: 200 });
     },
-    probes: [
-      {
-        ...probe,
-        path: '/branches',
-        body: { new_branch_name: 'chatelaine/doctor', old_ref_name: '0'.repeat(40) },
-        permission: writeScope,
-      },
-      { ...probe, path: '/labels', body: { name: '', color: '' }, permission: 'write:issue' },
-    ],
+    // Gitea never changes the commit of a review.
+    confirmApprovals: async (reviews) => reviews,
+    probes,
     async protection(base, call) {
       const request = {
         path: `/branches/${encodePath(base)}`,
         doing: `looking at the protection of ${base}`,
       };
-      const protection = await host.find(BranchProtection, { ...request, permission: readScope }, call);
+      const protection = await host.find(BranchProtection, request, call);
       if (protection === undefined) return {};
       const {
         enable_status_check: checks,
@@ -119,7 +110,19 @@ export function giteaDialect(host: HostClient): Dialect {
   };
 }
 
-const permission = 'write:repository';
+/** Looks for commits that only `ancestor` has. There are none if `of` contains it. */
+async function isDescendant(host: HostClient, { ancestor, of }: Ancestry, call: Call): Promise<boolean> {
+  if (ancestor === of) return true;
+  const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
+  const compared = await host.find(Comparison, { path: `/compare/${of}...${ancestor}`, doing }, call);
+  if (compared !== undefined) return compared.total_commits === 0;
+  // Gitea 1.22 and older Forgejo versions only compare branches and tags, and return 404 for commits.
+  const brief = 'stat=false&verification=false&files=false';
+  if ((await host.find(Sha, { path: `/git/commits/${of}?${brief}`, doing }, call)) === undefined)
+    return false;
+  const path = `/commits?sha=${ancestor}&not=${of}&limit=1&${brief}`;
+  return (await host.find(z.array(Sha), { path, doing }, call))?.length === 0;
+}
 
 const CreatedCommit = z.object({ commit: z.object({ ...Sha.shape, parents: z.array(Sha) }) });
 
@@ -144,7 +147,6 @@ export async function createGiteaCommit(
     path: '/contents',
     body: { branch, message: change.message, files: needed.map(toOperation) },
     doing: `committing to ${branch}`,
-    permission,
     allowedStatuses: [404, 409, 422],
   };
   const response = await host.send(request, call);
@@ -174,7 +176,6 @@ async function checkExistingCommit(
   const request: Request = {
     path: `/git/commits/${head}?stat=false&verification=false&files=true`,
     doing: `reading commit ${head.slice(0, 8)}`,
-    permission: 'read:repository',
   };
   const { parents, files } = await host.read(Commit, request, call);
   const onParent = parents.length === 1 && parents[0]?.sha === change.parent;
@@ -207,7 +208,6 @@ function compareFiles(
       const request: Request = {
         path: `/contents/${encodePath(file.path)}?ref=${at}`,
         doing: `reading ${file.path}`,
-        permission: 'read:repository',
         skipCache: true,
       };
       const existing = await host.find(z.union([z.array(z.unknown()), Blob]), request, call);
@@ -232,7 +232,7 @@ async function createBranch(host: HostClient, change: Change, call: Call): Promi
   const body = { new_branch_name: branch, old_ref_name: parent };
   const doing = `making the branch ${branch}`;
   const response = await host.send(
-    { method: 'POST', path: '/branches', body, doing, permission, allowedStatuses: [409] },
+    { method: 'POST', path: '/branches', body, doing, allowedStatuses: [409] },
     call,
   );
   if (response.status >= 400) throw branchMoved(host, change);
@@ -257,17 +257,15 @@ async function addLabels(
   call: Call,
 ): Promise<void> {
   const doing = `labelling proposal ${number}`;
-  const permission = 'write:issue';
-  const list = { request: { path: '/labels', doing, permission: 'read:issue' }, size: pageSize };
+  const list = { request: { path: '/labels', doing }, size: pageSize };
   const existing = await listPages(host, Label, list, call);
   const labels: number[] = [];
   for (const name of names) {
     const known = existing.find((each) => each.name === name);
     const body = { name, color: '#6f42c1', description: 'Proposed by Chatelaine' };
-    const created =
-      known ?? (await host.read(Label, { method: 'POST', path: '/labels', body, doing, permission }, call));
+    const created = known ?? (await host.read(Label, { method: 'POST', path: '/labels', body, doing }, call));
     labels.push(created.id);
   }
   const path = `/issues/${number}/labels`;
-  await host.send({ method: 'POST', path, body: { labels }, doing, permission }, call);
+  await host.send({ method: 'POST', path, body: { labels }, doing }, call);
 }

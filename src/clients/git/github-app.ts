@@ -11,6 +11,7 @@ import { abortReason } from '../http.ts';
 import { gitHostError } from './errors.ts';
 import type { Identity } from './github.ts';
 import type { Credential, HostClient, Request } from './request.ts';
+import { tokenPattern } from './request.ts';
 
 export interface AppIdentity {
   readonly appId: string;
@@ -116,7 +117,7 @@ export class InstallationToken implements Credential {
 }
 
 export const Token = z.object({
-  token: z.string().regex(/^[\x21-\x7e]{1,500}$/),
+  token: z.string().regex(tokenPattern),
   expires_at: z.iso.datetime({ offset: true }),
   permissions: z.record(z.string(), z.string()).optional(),
 });

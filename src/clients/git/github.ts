@@ -6,8 +6,11 @@ import { isKnownError } from '../../core/errors.ts';
 import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change, Committed } from '../../ports/git-host.ts';
-import { branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
+import type { GitPermission } from '../../ports/git-permissions.ts';
+import { branchBlocked, branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
+import { createApprovalCheck } from './github-approvals.ts';
+import { waitForBranch } from './new-branch.ts';
 import type { PageSize } from './pagination.ts';
 import { listPages } from './pagination.ts';
 import type { HostClient, Request } from './request.ts';
@@ -29,6 +32,20 @@ const probe = { method: 'POST', doing: 'looking at the rights of the token' } as
 
 const zeroId = '0'.repeat(40);
 
+const probes: Record<GitPermission<'github'>, Request> = {
+  'Contents: write': {
+    ...probe,
+    path: '/git/refs',
+    body: { ref: 'refs/heads/chatelaine/doctor', sha: zeroId },
+  },
+  'Pull requests: write': {
+    ...probe,
+    path: '/pulls',
+    body: { title: 'doctor', head: 'chatelaine/doctor', base: 'none' },
+  },
+  'Commit statuses: write': { ...probe, path: `/statuses/${zeroId}`, body: { state: 'pending' } },
+};
+
 export const Branch = z.object({
   protection: z
     .object({ required_status_checks: z.object({ contexts: z.array(z.string()) }).nullish() })
@@ -48,13 +65,7 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     host: 'github',
     ...identity,
     pageSize,
-    async head(branch, call) {
-      const request = {
-        path: `/git/ref/heads/${encodePath(branch)}`,
-        doing: `looking at the branch ${branch}`,
-      };
-      return (await host.find(Ref, { ...request, permission: 'Contents: read' }, call))?.object.sha;
-    },
+    head: (branch, call) => readHead(host, branch, call),
     async isDescendant({ ancestor, of }, call) {
       const path = `/compare/${ancestor}...${of}?per_page=1`;
       const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
@@ -75,26 +86,8 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     anyAuthorQuery: (branch) => headQuery(host, branch),
     branchName: (pull) => pull.head.ref,
     mergedHead: async (pull) => pull.head.sha,
-    probes: [
-      {
-        ...probe,
-        path: '/git/refs',
-        body: { ref: 'refs/heads/chatelaine/doctor', sha: zeroId },
-        permission: writeContents,
-      },
-      {
-        ...probe,
-        path: '/pulls',
-        body: { title: 'doctor', head: 'chatelaine/doctor', base: 'none' },
-        permission: writePullRequests,
-      },
-      {
-        ...probe,
-        path: `/statuses/${zeroId}`,
-        body: { state: 'pending' },
-        permission: 'Commit statuses: write',
-      },
-    ],
+    confirmApprovals: createApprovalCheck(host),
+    probes,
     async protection(base, call) {
       const doing = `looking at the protection of ${base}`;
       const branch = await host.find(Branch, { path: `/branches/${encodePath(base)}`, doing }, call);
@@ -120,6 +113,15 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
       return !(await host.isForbidden({ ...probe, path: '/labels', body: { name: '' } }, call));
     },
   };
+}
+
+async function readHead(host: HostClient, branch: BranchName, call: Call): Promise<CommitId | undefined> {
+  const request: Request = {
+    path: `/git/ref/heads/${encodePath(branch)}`,
+    doing: `looking at the branch ${branch}`,
+    permission: 'Contents: read',
+  };
+  return (await host.find(Ref, request, call))?.object.sha;
 }
 
 /** Returns undefined on GitHub Enterprise Server versions that don't support rulesets. */
@@ -182,9 +184,11 @@ export async function createGithubCommit(
           doing,
         };
   const response = await host.send({ ...moveBranch, permission, allowedStatuses: [409, 422] }, call);
-  // Someone else, possibly this bot, updated the branch first. The next attempt checks that commit.
-  if (response.status >= 400) throw branchMoved(host, change);
-  return { commit: created.sha, created: true };
+  if (response.status < 400) return { commit: created.sha, created: true };
+  // GitHub returns 422 both if someone else updated the branch first and if a rule forbids the update. In the second
+  // case, the branch is unchanged.
+  const current = await waitForBranch(host.clock, () => readHead(host, branch, call), call);
+  throw response.status === 422 && current === head ? branchBlocked(host, change) : branchMoved(host, change);
 }
 
 function commitRequest(commit: CommitId): Request {

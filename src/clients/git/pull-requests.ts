@@ -9,6 +9,7 @@ import type { GitHost, NewProposal, Proposal, Review, Tristate } from '../../por
 import { nothingToPropose } from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
 import { gitHostError, responseError, unexpectedResponseError } from './errors.ts';
+import { waitForBranch } from './new-branch.ts';
 import type { PageSize } from './pagination.ts';
 import { listPages } from './pagination.ts';
 import type { HostClient, Request } from './request.ts';
@@ -106,7 +107,10 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
    * checked before opening a pull request, because the hosts' own errors aren't machine-readable.
    */
   const assertNotEmpty = async (branch: BranchName, call: Call): Promise<void> => {
-    const [branchHead, baseHead] = await Promise.all([context.head(branch, call), context.head(base, call)]);
+    const [branchHead, baseHead] = await Promise.all([
+      waitForBranch(host.clock, () => context.head(branch, call), call),
+      context.head(base, call),
+    ]);
     if (branchHead === undefined || baseHead === undefined) {
       throw gitHostError(host.describe(openRequest(branch, {})), {
         code: 'forge-missing',
@@ -195,10 +199,11 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
       // A review on an unread page could withdraw an approval.
       const all = await listPages(host, RawReview, { ...pages, mustBeComplete: true }, call);
-      return all
+      const reviews = all
         .toSorted((a, b) => a.id - b.id)
         .flatMap((each) => toReview(each) ?? [])
         .toSorted((a, b) => Date.parse(a.at) - Date.parse(b.at));
+      return dialect.confirmApprovals(reviews, () => getPull(number, call), call);
     },
     async commentedApprovals(number, call) {
       const request: Request = {

@@ -25,6 +25,8 @@ export interface HostClientOptions {
   readonly headers: Readonly<Record<string, string>>;
   readonly version: string;
   readonly credential: Credential;
+  /** Names the permission that a request needs. Default: the request's `permission`, which uses GitHub's names. */
+  readonly permissionOf?: (request: Request) => string;
   readonly transport: Pick<Transport, 'send'>;
   readonly clock: Clock;
   /** The timeout for one request, including its retries. Only tests override the default of 15 seconds. */
@@ -38,6 +40,12 @@ export interface Credential {
   /** Discards a token that the host rejected. Returns false if there is no way to get a different one. */
   invalidate(): boolean;
 }
+
+/**
+ * Tokens are opaque, and hosts change their format: a GitHub installation token has over 500 characters. So this only
+ * checks that a token fits in an HTTP header. Threat: header injection through a line break.
+ */
+export const tokenPattern = /^[\x21-\x7e]{1,8192}$/;
 
 const defaultTimeoutMs = 15_000;
 
@@ -110,7 +118,9 @@ export class HostClient {
   }
 
   /** Describes a request for use in error messages. */
-  describe({ method = 'GET', doing, permission = 'Metadata: read' }: Request): RequestInfo {
+  describe(request: Request): RequestInfo {
+    const { method = 'GET', doing } = request;
+    const permission = this.#options.permissionOf?.(request) ?? request.permission ?? 'Metadata: read';
     return { doing: `${doing} (${this.repository})`, permission, writes: method !== 'GET' };
   }
 

@@ -83,7 +83,7 @@ export const Pull = z.object({
     label: z.string().nullish(),
     repo: z.object({ full_name: z.string() }).nullish(),
   }),
-  base: z.object({ ref: z.string() }),
+  base: z.object({ ref: z.string(), sha: CommitId.nullish().catch(undefined) }),
 });
 
 export type Pull = z.infer<typeof Pull>;

@@ -2,6 +2,7 @@
 
 import { ChatelaineError } from '../../core/errors.ts';
 import type { Credential } from './request.ts';
+import { tokenPattern } from './request.ts';
 
 /**
  * A token from a file or environment variable. It is read for every request, so it can be replaced without restarting
@@ -11,8 +12,7 @@ export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Cre
   return {
     async authorization() {
       const token = readToken(read);
-      // Threat: header injection through a line break in the token.
-      if (/^[\x21-\x7e]{1,500}$/.test(token)) return `${scheme} ${token}`;
+      if (tokenPattern.test(token)) return `${scheme} ${token}`;
       throw unreadable('it is empty, or holds something that no token does');
     },
     invalidate: () => false,

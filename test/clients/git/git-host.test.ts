@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { GitHostStandIn } from '../../../playground/git-host/stand-in.ts';
 import { startGitHost } from '../../../playground/git-host/stand-in.ts';
 import type { Received } from '../../../playground/http-stand-in.ts';
@@ -138,6 +138,43 @@ test('the error of a rate limit says when it ends', async () => {
     retryAt: now + 120_000,
   });
   standIn.faults.limitedUntil = 0;
+});
+
+describe('a new branch', () => {
+  async function prepare(name: string) {
+    const gitHost = connect();
+    const parent = (await gitHost.head(base, call)) ?? expect.fail('no base');
+    const files = [{ path: RepoPath.parse(`apps/${name}.yaml`), text: 'x: 1\n' }];
+    return {
+      gitHost,
+      change: { branch: BranchName.parse(`chatelaine/${name}`), parent, message: 'x\n', files },
+    };
+  }
+
+  test('gets its pull request although GitHub briefly returns 404 for it', async () => {
+    const { gitHost, change } = await prepare('stale');
+    await gitHost.commit(change, call);
+    standIn.faults.staleBranchReads = 2;
+    const opened = await gitHost.openProposal({ branch: change.branch, title: 't', body: '' }, call);
+    expect(opened.state).toBe('open');
+  });
+
+  test('is not a conflict if the commit is repeated during that time', async () => {
+    const { gitHost, change } = await prepare('repeated');
+    const { commit } = await gitHost.commit(change, call);
+    standIn.faults.staleBranchReads = 3;
+    expect(await gitHost.commit(change, call)).toEqual({ commit, created: false });
+  });
+
+  test('that a ruleset forbids is reported as such, not as someone else’s change', async () => {
+    const { gitHost, change } = await prepare('forbidden');
+    standIn.faults.restrictsBranches = true;
+    onTestFinished(() => void (standIn.faults.restrictsBranches = false));
+    await expect(gitHost.commit(change, call)).rejects.toMatchObject({
+      code: 'forge-denied',
+      next: expect.stringContaining('rulesets'),
+    });
+  });
 });
 
 describe('a GitHub app', () => {

@@ -6,6 +6,17 @@ import { BranchName, RepositoryName } from '../../../src/core/git-names.ts';
 
 const call = { signal: new AbortController().signal, requestId: 'r' };
 
+const pull = {
+  number: 1,
+  html_url: 'https://host/1',
+  title: 't',
+  state: 'open',
+  created_at: 'then',
+  updated_at: 'then',
+  head: { ref: 'chatelaine/x', sha: 'a'.repeat(40) },
+  base: { ref: 'main' },
+};
+
 /** A pull request with an approval, then this many comments, then a request for changes. */
 async function hostWithReviews(comments: number) {
   const states = ['APPROVED', ...Array.from({ length: comments }, () => 'COMMENTED'), 'CHANGES_REQUESTED'];
@@ -17,6 +28,8 @@ async function hostWithReviews(comments: number) {
     submitted_at: new Date(index * 1000).toISOString(),
   }));
   const server = await startHttpStandIn('host', ({ url }) => {
+    if (url.endsWith('/pulls/1')) return { status: 200, body: pull };
+    if (url.includes('/activity')) return { status: 200, body: [] };
     const query = new URL(url, 'http://host').searchParams;
     const [page, size] = [Number(query.get('page')), Number(query.get('per_page'))];
     return { status: 200, body: reviews.slice((page - 1) * size, page * size) };

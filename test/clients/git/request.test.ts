@@ -252,3 +252,20 @@ test('a proposal that is merged while Gitea answers is merged, not closed', asyn
   );
   expect(await gitHost.proposal(1, call)).toMatchObject({ state: 'merged', mergeCommit: commit });
 });
+
+test('a token of over 500 characters is sent unchanged', async () => {
+  const long = `ghs_1_${'a'.repeat(600)}.b.c`;
+  const { gitHost, asked } = await world(() => ref, { auth: { kind: 'token', read: () => long } });
+  await gitHost.head(main, call);
+  expect(asked[0]?.headers['authorization']).toBe(`Bearer ${long}`);
+});
+
+test.each([
+  ['https://acme.ghe.com', 'https://api.acme.ghe.com'],
+  ['https://api.acme.ghe.com/', 'https://api.acme.ghe.com'],
+  ['https://acme.ghe.com/api/v3', 'https://api.acme.ghe.com'],
+  ['https://acme.ghe.com.example.org', 'https://acme.ghe.com.example.org/api/v3'],
+])('the API of %s is at %s', async (address, api) => {
+  const { gitHost } = await world(() => ref, { address });
+  expect(gitHost.identity).toBe(`${api}/owner/cluster`);
+});

@@ -1,0 +1,39 @@
+/** The activity log of the mock Git host, which records when each branch was updated. */
+
+import type { Reply } from '../http-stand-in.ts';
+import type { GitHostRequest } from './request.ts';
+import { notFound, pageOf, time } from './request.ts';
+import type { GitHostState, RepositoryState } from './state.ts';
+import { headOf } from './state.ts';
+
+/** GitHub reports whole seconds. A simulated user takes this long between a push and a review, so their order shows. */
+const reactionMs = 1_000;
+
+/** Records that a branch has just been created, updated or deleted. */
+export function recordUpdate(state: RepositoryState, branch: string): void {
+  const previous = state.activity.findLast((each) => each.branch === branch);
+  const open = [...state.pulls.values()].filter((pull) => pull.branch === branch && pull.state === 'open');
+  const afterReviews = open.flatMap(({ reviews }) => reviews.map(({ at }) => at + reactionMs));
+  const at = Math.max(state.now(), previous?.at ?? 0, ...afterReviews);
+  state.activity.push({ branch, before: previous?.after, after: headOf(state, branch), at });
+}
+
+/** Returns the time of a review that is submitted now. */
+export function reviewTime(state: RepositoryState, branch: string): number {
+  const previous = state.activity.findLast((each) => each.branch === branch);
+  return previous?.before === undefined ? state.now() : Math.max(state.now(), previous.at + reactionMs);
+}
+
+export function listActivity({ activity, faults }: GitHostState, { query }: GitHostRequest): Reply {
+  if (faults.noActivity) return notFound;
+  const none = '0'.repeat(40);
+  const entries = activity
+    .map(({ branch, before = none, after = none, at }) => ({
+      ref: `refs/heads/${branch}`,
+      before,
+      after,
+      timestamp: time(at),
+    }))
+    .filter(({ ref }) => ref === (query.get('ref') ?? ref));
+  return { status: 200, body: pageOf(entries.toReversed(), query) };
+}

@@ -88,12 +88,15 @@ jobs:
         env:
           IMAGE: ${{ steps.names.outputs.image }}@${{ steps.image.outputs.digest }}
           CHART: ${{ steps.names.outputs.charts }}/chatelaine@${{ steps.chart.outputs.digest }}
+      # In a private repository, attestations require GitHub Enterprise Cloud. Set the variable ATTEST_PRIVATE to true if you have it.
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: ${{ !github.event.repository.private || vars.ATTEST_PRIVATE == 'true' }}
         with:
           subject-name: ${{ steps.names.outputs.image }}
           subject-digest: ${{ steps.image.outputs.digest }}
           push-to-registry: true
       - uses: actions/attest-build-provenance@a2bbfa25375fe432b6a289bc6b6cd05ecd0c4c32 # v4.1.0
+        if: ${{ !github.event.repository.private || vars.ATTEST_PRIVATE == 'true' }}
         with:
           subject-name: ${{ steps.names.outputs.charts }}/chatelaine
           subject-digest: ${{ steps.chart.outputs.digest }}

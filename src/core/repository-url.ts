@@ -31,5 +31,15 @@ function repositoryKey(address: string): string | undefined {
 /** Git hosts ignore case, trailing slashes and a `.git` suffix. */
 function normalised(host: string, path: string): string {
   const trimmed = trimSlashes(path).replace(/\.git$/, '');
-  return `${host}/${trimmed}`.toLowerCase();
+  return `${webHostname(host)}/${trimmed}`.toLowerCase();
+}
+
+/** Returns the hostname of a Git host's website. GitHub offers SSH on port 443 at `ssh.github.com`. */
+export function webHostname(hostname: string): string {
+  return hostname.toLowerCase().replace(/^(?:ssh|www)\.github\.com$/, 'github.com');
+}
+
+/** Whether GitHub operates this host: github.com, or GitHub Enterprise Cloud with data residency. */
+export function isGithubCloud(hostname: string): boolean {
+  return /(?:^|\.)github\.com$|\.ghe\.com$/i.test(hostname);
 }

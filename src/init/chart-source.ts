@@ -16,12 +16,13 @@ export function chartSource(chart: Chart, interval: unknown) {
   const isPublished = url.startsWith('oci://');
   const kind = isPublished ? 'OCIRepository' : 'GitRepository';
   const mediaType = 'application/vnd.cncf.helm.chart.content.v1.tar+gzip';
+  const verification = signatureVerification(chart);
   const spec = isPublished
     ? {
         layerSelector: { mediaType, operation: 'copy' },
         ref: { tag: version },
         url,
-        ...signatureVerification(chart),
+        ...verification,
       }
     : { ignore: '/*\n!/manifests\n', ref: { branch: 'main' }, url };
   const fromFolder = {
@@ -31,6 +32,10 @@ export function chartSource(chart: Chart, interval: unknown) {
   };
   return {
     kind,
+    purpose:
+      'verify' in verification
+        ? 'the chart source (verifying its signature requires Flux 2.8 or later)'
+        : 'the chart source',
     manifest: {
       apiVersion: 'source.toolkit.fluxcd.io/v1',
       kind,
@@ -56,7 +61,8 @@ export function imageValue({ image }: Chart): object {
 function signatureVerification({ url }: Chart): object {
   const owner = /^oci:\/\/ghcr\.io\/([A-Za-z0-9-]{1,39})\/charts\/chatelaine$/.exec(url)?.[1];
   if (owner === undefined) return {};
-  const subject = String.raw`^https://github\.com/${owner}/chatelaine/\.github/workflows/release\.yaml@refs/tags/v.+$`;
+  // The registry URL is lowercase, but the signing certificate has the owner's name as it is capitalised on GitHub.
+  const subject = String.raw`^https://github\.com/(?i:${owner}/chatelaine)/\.github/workflows/release\.yaml@refs/tags/v.+$`;
   const issuer = String.raw`^https://token\.actions\.githubusercontent\.com$`;
   return { verify: { provider: 'cosign', matchOIDCIdentity: [{ issuer, subject }] } };
 }

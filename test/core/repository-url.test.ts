@@ -10,6 +10,7 @@ describe('addresses of the same repository', () => {
     ['https://GitHub.com/Robin/home-ops/', true],
     ['https://token@github.com/robin/home-ops', true],
     ['ssh://git@github.com:22/robin/home-ops', true],
+    ['ssh://git@ssh.github.com:443/robin/home-ops.git', true],
     ['https://github.com:8443/robin/home-ops', false],
     ['https://github.com/robin/home-ops-2', false],
     ['https://evil.example/github.com/robin/home-ops', false],

@@ -184,6 +184,7 @@ test.each<[what: string, values: object, said: RegExp]>([
     { config: { kubernetes: { namespace: 'other' } } },
     /leave it out/,
   ],
+  ['more pods than Socket Mode can serve', { replicas: 6 }, /at most 5 with Socket Mode/],
   ['a page without its address', { page: { ingress: { enabled: true } } }, /web\.page/],
   ['alerts on metrics that are not served', { metrics: { rules: { enabled: true } } }, /web\.metrics/],
   [
@@ -199,6 +200,20 @@ test.each<[what: string, values: object, said: RegExp]>([
 ])('helm refuses %s', async (_, values, said) => {
   await expect(renderChart({ name: 'chatelaine', namespace: 'chatelaine', values })).rejects.toThrow(said);
 });
+
+test.each([
+  ['socket', 4, { maxUnavailable: 0 }],
+  ['socket', 5, { maxSurge: 0, maxUnavailable: 1 }],
+  ['http', 6, { maxUnavailable: 0 }],
+])(
+  'an upgrade in %s mode with %i pods stays within the Slack connection limit',
+  async (mode, replicas, rollingUpdate) => {
+    const values = { replicas, config: { slack: { mode } } };
+    const text = await renderChart({ name: 'chatelaine', namespace: 'chatelaine', values });
+    const objects = parseAllDocuments(text).map((document) => document.toJS());
+    expect(objects.find((each) => each?.kind === 'Deployment')?.spec.strategy).toEqual({ rollingUpdate });
+  },
+);
 
 test('Prometheus finds the port of the metrics, and may reach it', async () => {
   const [, values = {}] = Object.values(cases);

@@ -57,3 +57,11 @@ test('a release names its own image by the digest, its own chart and its own run
   const signer = 'https://github.com/Ada/bots/.github/workflows/release.yaml@refs/tags/v1.2.0';
   expect(signer).toMatch(new RegExp(spec.verify.matchOIDCIdentity[0].subject));
 });
+
+test('the release workflow skips attestations in a private repository, where they would fail', () => {
+  const file = join(import.meta.dirname, '../../.github/workflows/release.yaml');
+  const { steps } = parse(readFileSync(file, 'utf8')).jobs.publish;
+  const attestations = steps.filter(({ uses = '' }) => uses.startsWith('actions/attest'));
+  expect(attestations).toHaveLength(2);
+  for (const step of attestations) expect(step.if).toContain('!github.event.repository.private');
+});

@@ -1,3 +1,7 @@
+{{- $socketPods := ternary (int .Values.replicas) 0 (eq (dig "slack" "mode" "socket" .Values.config) "socket") -}}
+{{- if gt $socketPods 5 -}}
+{{- fail "replicas must be at most 5 with Socket Mode: each pod opens two connections, and Slack allows ten. Lower replicas, or set config.slack.mode to http." -}}
+{{- end -}}
 {{- $config := include "chatelaine.config" . | fromYaml -}}
 {{- $secret := .Values.existingSecret | default (printf "%s-tokens" (include "chatelaine.fullname" .)) -}}
 apiVersion: apps/v1
@@ -15,7 +19,13 @@ spec:
       {{- include "chatelaine.selector" . | nindent 6 }}
   strategy:
     rollingUpdate:
+      {{- if eq $socketPods 5 }}
+      # Five pods use all ten Socket Mode connections, so an old pod must stop before a new one can connect.
+      maxSurge: 0
+      maxUnavailable: 1
+      {{- else }}
       maxUnavailable: 0
+      {{- end }}
   template:
     metadata:
       labels:

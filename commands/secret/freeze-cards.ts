@@ -17,8 +17,11 @@ export function uncheckedCard(done: Card, scope: FreezeScope): Card {
   return {
     ...done,
     state: 'warning',
-    title: `The freeze is saved, but whether anything matches ${scope} can’t be checked now`,
-    lines: ['If it is misspelled, nothing is frozen. To be sure, freeze everything.', ...(done.lines ?? [])],
+    title: `Saved the freeze, but can’t check whether ${scope} matches anything`,
+    lines: [
+      'If the scope is misspelled, nothing is frozen. To be safe, freeze everything.',
+      ...(done.lines ?? []),
+    ],
     actions: [freezeEverything, ...(done.actions ?? [])],
   };
 }
@@ -32,8 +35,8 @@ export function nothingCoveredCard(scope: FreezeScope): Card {
     state: 'failure',
     title: `Nothing was frozen: nothing matches ${scope}`,
     lines: [
-      'A scope is a namespace, a secret as namespace/name, a path in Vault, or a pattern of them.',
-      ['To stop every write: ', { command: '/secret freeze --reason TEXT' }],
+      'Use a namespace, a secret (namespace/name), a Vault path or a pattern as the scope.',
+      ['To block all changes, run ', { command: '/secret freeze --reason TEXT' }],
     ],
     actions: [freezeEverything],
   };
@@ -49,15 +52,20 @@ export function frozenCard(
     state: 'success',
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
-      `${covered === undefined ? '' : `That covers ${covered}. `}Reason: ${quoted(reason)}.`,
+      `${covered === undefined ? '' : `The freeze covers ${covered}. `}Reason: ${quoted(reason)}.`,
       may.text === ''
-        ? 'Nobody may thaw this: add a grant with the right thaw to the configuration.'
-        : [...formatWords(may.text, may.mentions), ' may thaw it: ', { command: `/${thawCommand(scope)}` }],
+        ? 'No one can lift this freeze. Add a grant with the thaw permission to the configuration.'
+        : [
+            'It can be lifted by ',
+            ...formatWords(may.text, may.mentions),
+            ' with ',
+            { command: `/${thawCommand(scope)}` },
+          ],
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     details: [
-      'Work that runs stops before its next effect, within about a second, and its card says how far it came.',
-      'Alerts, and the proof of what was done, go on. So does what External Secrets does by itself.',
+      'Running operations stop before their next change, within about a second, and report which steps they completed.',
+      'Alerts and verification continue, and External Secrets keeps syncing.',
     ],
   };
 }
@@ -65,15 +73,15 @@ export function frozenCard(
 export function alreadyFrozenCard({ clock }: CommandContext, freeze: Freeze): Card {
   return {
     state: 'success',
-    title: `${describeWritesFirst(freeze.scope)} were frozen already`,
-    lines: [freezeLine(freeze, clock.now()), 'That freeze stays as it is, with its own reason.'],
+    title: `${describeWritesFirst(freeze.scope)} are already frozen`,
+    lines: [freezeLine(freeze, clock.now()), 'The existing freeze and its reason were kept.'],
   };
 }
 
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'warning',
-    title: 'All secret changes are frozen already: their record can’t be read',
+    title: 'All secret changes are already frozen: the freeze record can’t be read',
     lines: [
       `This freeze was not recorded, because the Lease ${rejected.lease.name} ${rejected.reason}.`,
       formatWords(unreadableRemedy(rejected)),
@@ -84,10 +92,8 @@ export function unreadableCard(rejected: RejectedRecord): Card {
 export function tooManyFreezesCard(): Card {
   return {
     state: 'failure',
-    title: `Nothing was frozen: there are ${maxFreezes} freezes already`,
-    lines: [
-      ['Thaw one of them, then freeze everything instead: ', { command: '/secret freeze --reason TEXT' }],
-    ],
+    title: `Nothing was frozen: the limit of ${maxFreezes} freezes has been reached`,
+    lines: [['Thaw one of them, then freeze everything with ', { command: '/secret freeze --reason TEXT' }]],
     actions: [{ label: 'Show freezes', command: 'vault status' }],
   };
 }

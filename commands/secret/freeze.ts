@@ -95,7 +95,7 @@ async function coveredBy(
     // An open pull request may concern a secret that doesn't exist yet.
     const { readable, rejected } = await scanProposals(gitops, call);
     const proposals = readable.filter(({ record }) => blocks(scope, touchedByProposal(record)));
-    if (proposals.length > 0) return count(proposals.length, 'proposal');
+    if (proposals.length > 0) return count(proposals.length, 'pull request');
     const list = await certificates.list(call);
     const all = list.state === 'installed' ? list.certificates : [];
     const matching = all.filter((each) => blocks(scope, [each.namespace, formatObjectName(each)]));

@@ -33,7 +33,7 @@ export function clearedCard(rejected: RejectedRecord): Card {
     state: 'warning',
     title: 'All secret changes are allowed again',
     lines: [
-      'Lifted an unsigned record of freezes. If you still need one of them, freeze it again.',
+      'Cleared an unsigned freeze record. If you still need any of its freezes, create them again.',
       ...unsignedFreezeLines(rejected),
     ],
     details: [
@@ -46,7 +46,7 @@ export function clearedCard(rejected: RejectedRecord): Card {
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
-    title: 'Nothing was thawed: the record of freezes can’t be read',
+    title: 'Nothing was thawed: the freeze record can’t be read',
     lines: [
       `The Lease ${rejected.lease.name} ${rejected.reason}, so all secret changes stay frozen.`,
       formatWords(unreadableRemedy(rejected)),
@@ -59,7 +59,7 @@ export function noFreezeCard(context: CommandContext, scope: FreezeScope, all: r
   const lines = [...others.map((each) => freezeLine(each, context.clock.now())), ...hiddenLines];
   return {
     state: 'failure',
-    title: `Nothing was thawed: there is no freeze of ${nameOf(scope)}`,
+    title: `Nothing was thawed: no freeze has the scope ${nameOf(scope)}`,
     lines: all.length === 0 ? ['Nothing is frozen.'] : lines,
     actions: others.map((each) => ({
       label: `Thaw ${nameOf(each.scope)}`,
@@ -78,15 +78,17 @@ export function thawedCard(context: CommandContext, { freeze, at }: Thawed, froz
     title:
       overlapping === undefined
         ? `${describeWritesFirst(freeze.scope)} are allowed again`
-        : `The freeze of ${nameOf(freeze.scope)} has ended, but ${describeWrites(overlapping.scope)} are still frozen`,
+        : `Lifted the freeze on ${nameOf(freeze.scope)}, but ${describeWrites(overlapping.scope)} are still frozen`,
     lines: [
       ...others.map((each) => freezeLine(each, context.clock.now())),
       ...hiddenLines,
-      'If the freeze stopped a command of yours, run that again.',
+      'If the freeze stopped one of your commands, run it again.',
     ],
     ...(overlapping === undefined
       ? {}
-      : { actions: [{ label: 'Thaw that, too', command: thawCommand(overlapping.scope) }] }),
+      : {
+          actions: [{ label: `Thaw ${nameOf(overlapping.scope)}`, command: thawCommand(overlapping.scope) }],
+        }),
     details: [[`Frozen for ${lasted} by `, { person: freeze.by }, `: ${quoted(freeze.reason)}.`]],
   };
 }

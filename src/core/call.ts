@@ -20,8 +20,8 @@ export function withDeadline(
         code: 'deadline-passed',
         doing,
         wrong: `it took longer than ${Math.round(milliseconds / 1000)} s`,
-        state: 'What was done until then stays as it is.',
-        next: say`Look at ${suggest('/secret status')} for where things are now.`,
+        state: 'Changes made before the timeout were not rolled back.',
+        next: say`Run ${suggest('/secret status')} to check the current state.`,
         outcomeUnknown: true,
       }),
     );

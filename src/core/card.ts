@@ -109,6 +109,8 @@ export interface Action {
 export interface Link {
   readonly label: string;
   readonly url: string;
+  /** Set for a one-time link, so that its message can be replaced after use. The ID doesn't open the link. */
+  readonly linkId?: string;
 }
 
 /** Renders text without markup: people as @name, and times as ISO 8601. */

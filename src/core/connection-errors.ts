@@ -3,13 +3,13 @@
 /** Descriptions of the error codes for a failed connection attempt. Each is worded to follow the server's name. */
 const connectErrors: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'refused the connection',
-  ENOTFOUND: 'has a name that is not known',
-  EAI_AGAIN: 'has a name that could not be looked up',
-  EHOSTUNREACH: 'can not be reached from here',
-  ENETUNREACH: 'can not be reached from here',
-  EACCES: 'can not be reached from here',
-  UND_ERR_CONNECT_TIMEOUT: 'did not take the connection in time',
-  ERR_SSL_WRONG_VERSION_NUMBER: 'does not speak TLS at this address',
+  ENOTFOUND: 'has an unknown host name',
+  EAI_AGAIN: 'has a host name that couldn’t be resolved',
+  EHOSTUNREACH: 'is unreachable',
+  ENETUNREACH: 'is unreachable',
+  EACCES: 'is unreachable',
+  UND_ERR_CONNECT_TIMEOUT: 'didn’t accept the connection in time',
+  ERR_SSL_WRONG_VERSION_NUMBER: 'doesn’t use TLS at this address',
 };
 
 /** These codes can also end an open connection, if the route is lost. */
@@ -52,9 +52,9 @@ function codeOf(error: unknown): string | undefined {
 }
 
 function describeCode(code: string | undefined): string {
-  if (code === undefined) return 'gave no answer in time';
+  if (code === undefined) return 'didn’t respond in time';
   const known = connectErrors[code];
   if (known !== undefined) return known;
-  if (certificateCode.test(code)) return `has a certificate that is not trusted (${code})`;
-  return code.endsWith('_TIMEOUT') ? 'gave no answer in time' : 'cut the connection without an answer';
+  if (certificateCode.test(code)) return `has an untrusted certificate (${code})`;
+  return code.endsWith('_TIMEOUT') ? 'didn’t respond in time' : 'closed the connection without responding';
 }

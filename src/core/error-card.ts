@@ -46,9 +46,9 @@ export function internalError(doing: string): ChatelaineError {
   return new ChatelaineError({
     code: 'internal',
     doing,
-    wrong: 'Chatelaine ran into a bug of its own',
-    state: 'How far it got is on the card or in the log.',
-    next: 'Search the log for the request id: its line names the step.',
+    wrong: 'Chatelaine hit an internal error',
+    state: 'Some steps may have completed.',
+    next: 'Search the log for the request ID to see which step failed.',
     outcomeUnknown: true,
   });
 }

@@ -16,15 +16,15 @@ import { validatedString } from './names.ts';
 
 const gitNameSegment = /^[A-Za-z0-9._@+=~-]+$/;
 
-const invalidCharacter = "has a character that isn't allowed (letters, digits and . _ @ + = ~ - are)";
+const invalidCharacter = 'can only contain letters, digits and . _ @ + = ~ -';
 
 function filePathProblem(path: string): string | undefined {
   if (path === '') return 'is empty';
   if (path.length > 512) return 'is longer than 512 characters';
   const parts = path.split('/');
   if (parts.includes('')) return 'has an empty segment';
-  if (path.includes('..') || parts.includes('.')) return 'has a segment of dots, or two dots in a row';
-  if (parts.some((part) => part.toLowerCase() === '.git')) return 'is in .git, which is Git’s own';
+  if (path.includes('..') || parts.includes('.')) return 'has a . segment, or two dots in a row';
+  if (parts.some((part) => part.toLowerCase() === '.git')) return 'is inside the .git directory';
   return parts.every((part) => gitNameSegment.test(part)) ? undefined : invalidCharacter;
 }
 
@@ -34,12 +34,12 @@ function branchProblem(name: string): string | undefined {
   const parts = name.split('/');
   if (parts.includes('') || name.includes('..')) return 'has an empty segment, or two dots in a row';
   if (parts.some((part) => /^[.-]|\.$|\.lock$/i.test(part))) {
-    return 'has a segment that begins with . or -, or ends with . or .lock';
+    return 'has a segment that starts with . or -, or ends with . or .lock';
   }
   if (!parts.every((part) => /^[A-Za-z0-9._+=-]+$/.test(part))) {
-    return "has a character that isn't allowed (letters, digits and . _ + = - are)";
+    return 'can only contain letters, digits and . _ + = -';
   }
-  return /^[0-9a-f]{40,64}$/.test(name) ? 'reads like the id of a commit' : undefined;
+  return /^[0-9a-f]{40,64}$/.test(name) ? 'looks like a commit hash' : undefined;
 }
 
 /** A file or directory, relative to the repository root: `kubernetes/apps/media/kustomization.yaml`, `.sops.yaml`. */
@@ -60,9 +60,7 @@ const repository = /^[A-Za-z0-9_.-]{1,100}$/;
 export const RepositoryName = validatedString((text) => {
   const [first = '', second = '', ...more] = text.split('/');
   const isValid = more.length === 0 && owner.test(first) && repository.test(second);
-  return isValid && !text.includes('..') && second !== '.'
-    ? undefined
-    : 'must be owner/name, as the host has it';
+  return isValid && !text.includes('..') && second !== '.' ? undefined : 'must have the form owner/name';
 }).brand<'RepositoryName'>();
 
 export type RepositoryName = z.infer<typeof RepositoryName>;
@@ -70,7 +68,7 @@ export type RepositoryName = z.infer<typeof RepositoryName>;
 /** An account on the Git host; a GitHub app is `name[bot]`. Hosts ignore its case. */
 export const GitLogin = z
   .string()
-  .regex(/^[A-Za-z0-9_](?:[A-Za-z0-9._-]{0,99})(?:\[bot\])?$/, 'is not the name of an account')
+  .regex(/^[A-Za-z0-9_](?:[A-Za-z0-9._-]{0,99})(?:\[bot\])?$/, 'is not a valid account name')
   .brand<'ForgeLogin'>();
 
 export type GitLogin = z.infer<typeof GitLogin>;

@@ -48,7 +48,7 @@ function pathProblem(path: string): string | undefined {
   if (path.includes('..')) return 'has two dots in a row';
   if (segments.some((part) => part.length > 128)) return 'has a segment longer than 128 characters';
   if (!segments.every((part) => vaultPathSegment.test(part))) {
-    return "has a character that isn't allowed (letters, digits and . _ @ + = ~ - are)";
+    return 'can only contain letters, digits and . _ @ + = ~ -';
   }
   return undefined;
 }
@@ -76,7 +76,7 @@ const lowerSubdomain = /^[a-z0-9](?:[a-z0-9-]*[a-z0-9])?(?:\.[a-z0-9](?:[a-z0-9-
 export const Namespace = pattern(
   lowerLabel,
   63,
-  'may hold lower-case letters, digits and -, and must begin and end with a letter or digit',
+  'can only contain lowercase letters, digits and -, and must start and end with a letter or digit',
 ).brand<'Namespace'>();
 export type Namespace = z.infer<typeof Namespace>;
 
@@ -84,7 +84,7 @@ export type Namespace = z.infer<typeof Namespace>;
 export const ResourceName = pattern(
   lowerSubdomain,
   253,
-  'may hold lower-case letters, digits, - and ., and must begin and end with a letter or digit',
+  'can only contain lowercase letters, digits, - and ., and must start and end with a letter or digit',
 ).brand<'ResourceName'>();
 export type ResourceName = z.infer<typeof ResourceName>;
 
@@ -100,7 +100,7 @@ export type VaultMount = z.infer<typeof VaultMount>;
 export const RoleName = pattern(
   /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_])?$/,
   128,
-  'may hold letters, digits and . _ -, and must begin and end with a letter, a digit or _',
+  'can only contain letters, digits and . _ -, and must start and end with a letter, a digit or _',
 ).brand<'RoleName'>();
 export type RoleName = z.infer<typeof RoleName>;
 
@@ -111,13 +111,13 @@ export const PropertyName = pattern(
   // A leading dot is common (`.dockerconfigjson`); dots alone are not a name.
   /^(?:\.?[A-Za-z0-9_])[A-Za-z0-9._-]*$/,
   253,
-  'may hold letters, digits and . _ -, and must begin with a letter, a digit, _ or a dot before one of them',
+  'can only contain letters, digits and . _ -, and must start with a letter, a digit or _ (optionally after a dot)',
 ).brand<'PropertyName'>();
 export type PropertyName = z.infer<typeof PropertyName>;
 
 /** The full hash of a Git commit, SHA-1 or SHA-256. */
 export const CommitId = validatedString((text) =>
-  /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/.test(text) ? undefined : 'is not the whole hash of a commit',
+  /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/.test(text) ? undefined : 'is not a full commit hash',
 ).brand<'CommitId'>();
 export type CommitId = z.infer<typeof CommitId>;
 

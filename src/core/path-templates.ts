@@ -16,13 +16,13 @@ function templateProblem(template: string): string | undefined {
   const segments = template.split('/');
   if (template.length > 256) return 'is longer than 256 characters';
   if (template.includes('..') || segments.some((each) => each === '' || each === '.')) {
-    return 'has an empty segment, or one of dots';
+    return 'has an empty segment, a . segment, or two dots in a row';
   }
   if (!segments.every((each) => templateSegment.test(each))) {
-    return "has a character that isn't allowed (letters, digits, . _ @ + = ~ -, {namespace} and {app} are)";
+    return 'can only contain letters, digits, . _ @ + = ~ -, {namespace} and {app}';
   }
-  if (segments.some((each) => /^\.git/i.test(each))) return 'is in a folder of Git’s own, or of its host’s';
-  if (!template.includes('{app}')) return 'must hold {app}: else every secret has the same file';
+  if (segments.some((each) => /^\.git/i.test(each))) return 'is inside a directory that starts with .git';
+  if (!template.includes('{app}')) return 'must contain {app}, so that each secret gets its own file';
   return /\.ya?ml$/.test(template) ? undefined : 'must end with .yaml or .yml';
 }
 
@@ -42,7 +42,7 @@ export const SecretPathTemplate = z
   .string()
   .refine(
     (text) => text.includes('{app}') && VaultPath.safeParse(fillTemplate(text, 'a', 'b')).success,
-    'must be a path of Vault with {app} in it: else every secret has the same path',
+    'must be a Vault path that contains {app}, so that each secret gets its own path',
   )
   .brand<'SecretPathTemplate'>();
 

@@ -67,7 +67,7 @@ export function listActivity(
         at: new Date(each.at).toISOString(),
         by: undefined,
         system: 'Vault',
-        what: `set a new password for the database user ${each.user} of ${preferredReader(each)}`,
+        what: `set a new password for database user ${each.user} in ${preferredReader(each)}`,
       })),
     ...others,
     ...proposals
@@ -94,6 +94,6 @@ export function listActivity(
 }
 
 export function activityLine({ at, by, system, what }: ActivityEntry): Text {
-  const who = by === undefined ? [system ?? 'somebody'] : mentionActor(by);
+  const who = by === undefined ? [system ?? 'someone'] : mentionActor(by);
   return [{ time: at }, ' ', ...who, ` ${what}`];
 }

@@ -43,7 +43,7 @@ function describeIssue(command: Command, key: string, issue: z.core.$ZodIssue): 
   if (issue.code === 'custom') return issue.message;
   if (field.kind === 'choice') return `must be one of ${field.choices.join(', ')}`;
   if (field.kind === 'number') return `must be a whole number${rangeOf(field)}`;
-  return field.kind === 'flag' ? 'is yes or no' : describeSize(field, issue);
+  return field.kind === 'flag' ? 'must be yes or no' : describeSize(field, issue);
 }
 
 function rangeOf({ min, max }: FormField): string {
@@ -53,8 +53,10 @@ function rangeOf({ min, max }: FormField): string {
 
 function describeSize({ isList }: FormField, issue: z.core.$ZodIssue): string {
   if (issue.code === 'too_big')
-    return isList ? `are more than ${issue.maximum}` : `is longer than ${issue.maximum} characters`;
-  return isList ? 'are missing' : 'is empty';
+    return isList
+      ? `can have at most ${issue.maximum} entries`
+      : `is longer than ${issue.maximum} characters`;
+  return isList ? 'must have at least one entry' : 'is empty';
 }
 
 /** Finds arguments that don't apply, and missing ones that the others require. */
@@ -71,7 +73,7 @@ function checkApplicability(
     const isGiven = rawArgs[field.key] !== undefined;
     if (isGiven && applicability.kind === 'not-applicable')
       problems[field.key] =
-        `has no meaning where ${naming(applicability.because)} is ${String(applicability.is)}`;
+        `can’t be used when ${naming(applicability.because)} is ${String(applicability.is)}`;
     else if (!isGiven && field.requiredIfApplicable && applicability.kind === 'fits') missing.push(field.key);
   }
   return { problems, missing };

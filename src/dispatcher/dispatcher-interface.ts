@@ -6,6 +6,7 @@ import type { CommandNames } from '../core/command-names.ts';
 import type { ErrorCode } from '../core/errors.ts';
 import type { Actor } from '../core/names.ts';
 import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
+import type { LinkState } from '../secrets/value-request.ts';
 import type { Command } from './command.ts';
 import type { RawArguments } from './raw-arguments.ts';
 
@@ -45,6 +46,8 @@ export interface Dispatcher {
   choices(request: ChoicesRequest): Promise<readonly Choice[]>;
   /** Returns the only secret that a text names, such as `media/sonarr`, if the actor may see it. */
   secretNamedIn(text: string, actor: Actor): string | undefined;
+  /** Whether a one-time link still works. Throws if its Lease can't be read. */
+  linkState(linkId: string, call: Call): Promise<LinkState>;
   readonly homes: Homes;
 }
 

@@ -80,6 +80,7 @@ export function createDispatcher(options: DispatchOptions): Dispatcher {
       refuseFormIfForbidden(options, actor, resolveArguments(parseOptions, command, rawArgs, actor)),
     choices: (request) => findChoices(request, secretsFor(request.actor), options.vault),
     secretNamedIn: (text, actor) => findNamedSecret(text, secretsFor(actor)),
+    linkState: async (linkId, call) => (await options.valueRequests?.stateOf(linkId, call)) ?? 'expired',
     homes: new HomePages({ ...options, rotations, secretsFor }),
     async receive({ command, rawArgs, actor, replyTo, deliveryId }) {
       const id = requestIdOf(deliveryId);
@@ -239,9 +240,9 @@ export function notStartedError({ name }: Command): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
     doing: `running /${name}`,
-    wrong: 'Slack could not be told in time that it begins',
+    wrong: 'Chatelaine couldn’t acknowledge the request to Slack in time',
     state: 'Nothing changed.',
-    next: 'Ask again.',
+    next: 'Try again.',
   });
 }
 
@@ -283,9 +284,9 @@ function assertHumanIfRequired({ command, rawArgs, actor }: DispatchRequest): vo
   throw new ChatelaineError({
     code: 'not-permitted',
     doing: `running /${command.name}`,
-    wrong: 'this takes a person: an agent can’t do it for them',
+    wrong: 'a person has to run this command, not an agent',
     state: 'Nothing changed.',
-    next: say`Ask yours to type ${suggest(typedCommand(command, rawArgs))} in Slack, or without the slash in a terminal.`,
+    next: say`Ask the user to run ${suggest(typedCommand(command, rawArgs))} in Slack, or without the slash in a terminal.`,
   });
 }
 
@@ -297,7 +298,7 @@ function argsOf(command: Command, { rawArgs }: DispatchRequest): unknown {
     doing: `reading the arguments of /${command.name}`,
     wrong: describeProblems(problems, missing),
     state: 'Nothing changed.',
-    next: say`${suggest(`/${command.name} --help`)} shows what it takes.`,
+    next: say`For its arguments, run ${suggest(`/${command.name} --help`)}.`,
   });
 }
 

@@ -75,7 +75,7 @@ function candidateButtons(
   if (candidates.length === 0) return undefined;
   if (isKnownError(error, 'no-such-secret')) {
     // A spelling suggestion never runs a command that changes something.
-    const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Look at '];
+    const [name, label] = isReadOnly(command) ? [command.name, ''] : ['secret status', 'Show '];
     const likely = candidates.slice(0, maxChoices);
     return likely.map((each) => ({ label: `${label}${each}`, command: `${name} ${each}` }));
   }

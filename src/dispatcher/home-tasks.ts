@@ -16,7 +16,7 @@ export function reviewTask(
   const what = `${changeWords[change]} ${proposalSubject(progress)}`;
   return [
     {
-      text: [`${does} pull request #${proposal.number}, to ${what}.`, ...by],
+      text: [`${does} pull request #${proposal.number} to ${what}.`, ...by],
       link: { label: `${does} #${proposal.number}`, url: proposal.url },
     },
   ];
@@ -24,7 +24,7 @@ export function reviewTask(
 
 export function overdueTask(each: OverdueRotation): Task {
   const target = preferredReader(each);
-  const subject = each.property === undefined ? target : `${each.property} of ${target}`;
+  const subject = each.property === undefined ? target : `${each.property} in ${target}`;
   return {
     text: [`Rotate ${subject}: overdue since `, { time: each.due }, '.'],
     action: { label: `Rotate ${target}`, command: `secret rotate ${target} ${each.property ?? ''}`.trim() },
@@ -39,7 +39,7 @@ export interface Task {
 }
 
 const changeWords = {
-  new: 'make',
+  new: 'create',
   add: 'add',
   adopt: 'adopt',
   overlap: 'change',

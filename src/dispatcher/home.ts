@@ -116,8 +116,8 @@ export class HomePages implements Homes {
       {
         state: isEmpty ? (notes.length === 0 ? 'success' : 'info') : 'waiting',
         title: isEmpty
-          ? 'Nothing waits for you'
-          : `${count(tasks.length, 'thing')} ${plural(tasks.length, 'waits', 'wait')} for you`,
+          ? 'Nothing needs your attention'
+          : `${count(tasks.length, 'task')} ${plural(tasks.length, 'needs', 'need')} your attention`,
         lines: [
           ...tasks.slice(0, maxTasks).map(({ text }) => text),
           ...(more > 0 ? [`And ${more} more.`] : []),
@@ -157,7 +157,7 @@ export class HomePages implements Homes {
     const { target } = record.progress;
     return [
       {
-        text: `Enter ${missing.replaceAll(' ', ', ')} of ${target}: only a person has it.`,
+        text: `Enter a value for ${missing.replaceAll(' ', ', ')} in ${target}.`,
         action: { label: `Enter ${target}`, command: `secret set ${target} ${missing}`, style: 'primary' },
       },
     ];
@@ -172,7 +172,7 @@ export class HomePages implements Homes {
     if (['done', 'skipped'].includes(progress.approval?.state ?? ''))
       return isOwn ? reviewTask(progress, 'Merge') : [];
     const mayApprove = !isOwn && this.#options.gitops?.people.has(actor.id) === true;
-    return mayApprove ? reviewTask(progress, 'Approve', [' Asked by ', { person: requester }, '.']) : [];
+    return mayApprove ? reviewTask(progress, 'Approve', [' Requested by ', { person: requester }, '.']) : [];
   }
 
   /** Lists the overdue rotations that the user may perform. `note` explains why the list may be incomplete. */
@@ -192,8 +192,8 @@ export class HomePages implements Homes {
         return scopes.some((scope) => permissions.allows(actor, 'rotate', { namespace, ...scope }));
       });
     if (own.length > maxSecretsToRead)
-      return { tasks: [], note: ['Overdue rotations: ', { command: '/secret list --overdue' }] };
-    const unknown = { tasks: [], note: 'Whether rotations are overdue isn’t known.' };
+      return { tasks: [], note: ['To list overdue rotations, run ', { command: '/secret list --overdue' }] };
+    const unknown = { tasks: [], note: 'Couldn’t check for overdue rotations.' };
     // A sealed Vault still reports its status, but its secrets can't be read.
     if (describeOutage(await this.#replicas()) !== undefined)
       return own.length === 0 ? { tasks: [] } : unknown;
@@ -201,7 +201,7 @@ export class HomePages implements Homes {
       const { overdue, unreadable } = await within(
         call,
         readTimeoutMs,
-        'looking what is overdue',
+        'checking for overdue rotations',
         (limited) => rotations.overdue(own, limited),
       );
       return { tasks: overdue.map(overdueTask), note: unreadable > 0 ? unknown.note : undefined };
@@ -232,7 +232,7 @@ export class HomePages implements Homes {
         actions:
           failing.length === 1
             ? [{ label: 'Status', command: `secret status ${first.title}` }]
-            : [{ label: 'All that fail', command: 'secret list --failing' }],
+            : [{ label: 'List failing secrets', command: 'secret list --failing' }],
       },
     ];
   }
@@ -244,7 +244,7 @@ export class HomePages implements Homes {
     const isReadable =
       visible.length <= maxSecretsToRead && describeOutage(await this.#replicas()) === undefined;
     const [written, proposals, frozen] = await Promise.all([
-      within(call, readTimeoutMs, 'looking who did what', (limited) =>
+      within(call, readTimeoutMs, 'reading recent changes', (limited) =>
         rotations.latest(isReadable ? visible : [], limited),
       ),
       this.#proposals(),
@@ -264,9 +264,9 @@ export class HomePages implements Homes {
         title: 'Latest changes',
         lines: [
           ...all.slice(0, maxLatest).map(activityLine),
-          ...(isComplete ? [] : ['New versions of some secrets are missing here.']),
+          ...(isComplete ? [] : ['This list may not include every new secret version.']),
         ],
-        actions: [{ label: 'All of the last 7 days', command: 'secret activity --since 7d' }],
+        actions: [{ label: 'Show the last 7 days', command: 'secret activity --since 7d' }],
       },
     ];
   }
@@ -283,7 +283,7 @@ export class HomePages implements Homes {
         {
           state: 'warning',
           title: 'All secret changes are frozen',
-          lines: ['Who froze them can’t be read.'],
+          lines: ['The freeze record can’t be read, so everything counts as frozen.'],
         },
       ];
     // Show the start time instead of a duration, which would change the page constantly.
@@ -327,7 +327,7 @@ function shareRead<T>(clock: Clock, read: (call: Call) => Promise<T>): SharedRea
       const call = { signal: new AbortController().signal, requestId: 'home' };
       last = {
         startedAt: clock.monotonic(),
-        answer: within(call, readTimeoutMs, 'looking how things are', read),
+        answer: within(call, readTimeoutMs, 'loading the Home tab', read),
       };
     }
     return last.answer;

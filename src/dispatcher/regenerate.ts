@@ -9,7 +9,7 @@ export function regenerateArgument(): z.ZodOptional<z.ZodBoolean> {
   return z.boolean().optional().meta({
     title: 'Regenerate',
     description:
-      'also replace the values that External Secrets generates on every sync; the old ones are lost',
+      'Also replace the values that External Secrets generates on every sync. The old values are lost',
     isAskedLater: true,
   });
 }

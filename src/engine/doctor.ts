@@ -71,12 +71,12 @@ export function createStoredRecordInspector(
 
 function unsignedFinding(unsigned: readonly Problem[] | undefined): Finding {
   if (unsigned === undefined)
-    return findings.ok('records in Leases are signed', 'each by a key of this installation');
+    return findings.ok('records in Leases are signed', 'all with this installation’s keys');
   return findings.error(
     'Leases hold records that this bot did not sign; they are not trusted, and a freeze among them stops every write',
     listSome(unsigned.map(({ lease }) => lease.name)),
     [
-      'An older version left them, a signing key was removed too early, or someone else can write Leases there. To review them, run ',
+      'An older release left them, a signing key was removed too early, or someone else can write Leases there. To review them, run ',
       { code: 'chatelaine migrate' },
       '.',
     ],

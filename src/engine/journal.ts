@@ -124,7 +124,7 @@ export class Journal {
   }
 
   stopRenewing(): void {
-    this.#renewal?.abort(new Error('it is kept no longer'));
+    this.#renewal?.abort(new Error('lease renewal stopped'));
   }
 
   async #renew(call: Call, signal: AbortSignal): Promise<void> {
@@ -254,7 +254,7 @@ export class Journal {
     if (read === undefined) return false;
     const { current } = read;
     if (current === undefined) throw this.#loseDeleted();
-    if (!this.#isOurs(current, wanted)) throw this.#lose('another replica has gone on with it');
+    if (!this.#isOurs(current, wanted)) throw this.#lose('another bot pod has taken over the operation');
     // The write counts as a success only if `renewTime` changed. A plain renewal changes nothing else, so equal
     // annotations don't show that it was stored, and other pods take over if the Lease stays the same.
     const isRenewed = current.renewTime !== this.#lease.renewTime;
@@ -299,11 +299,13 @@ export class Journal {
    */
   #loseDeleted(): ChatelaineError {
     this.#removed = this.#msSinceRenewal() <= this.#maxMsWithoutRenewal();
-    return this.#lose('somebody removed its journal');
+    return this.#lose('the operation’s journal was deleted');
   }
 
   #loseUnrenewed(): ChatelaineError {
-    return this.#lose(`it could not be renewed for ${Math.round(this.#msSinceRenewal())} ms`);
+    return this.#lose(
+      `the operation’s Lease couldn’t be renewed for ${Math.round(this.#msSinceRenewal())} ms`,
+    );
   }
 
   #lose(why: string): ChatelaineError {
@@ -312,8 +314,8 @@ export class Journal {
       code: 'lease-lost',
       doing: `holding ${this.#lease.name}`,
       wrong: why,
-      state: 'This replica does nothing more about it; another goes on from the journal.',
-      next: 'Nothing needs to be done.',
+      state: 'This bot pod has stopped working on the operation. Another pod resumes it from its journal.',
+      next: 'No action is needed.',
     });
     this.#lost.abort(error);
     return error;

@@ -60,7 +60,7 @@ export class Leadership {
   /** Describes why no leader can be elected, if that is the case. */
   problem(): string | undefined {
     if (this.#failedAt <= this.#answeredAt || this.role() === 'leader') return undefined;
-    const alone = this.role() === 'alone' ? '; this replica watches all the same' : '';
+    const alone = this.role() === 'alone' ? '; this pod runs the background tasks anyway' : '';
     return `no leader can be elected (${this.#failure})${alone}`;
   }
 

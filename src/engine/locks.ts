@@ -137,10 +137,10 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
     doing: lock.what,
     wrong:
       entry === undefined
-        ? 'somebody else is changing it right now'
-        : `@${entry.actor.name} is ${what} right now, since ${entry.startedAt}`,
+        ? 'another operation is changing it right now'
+        : `@${entry.actor.name} is already ${what} (started ${entry.startedAt})`,
     state: 'This request changed nothing.',
-    next: silent ?? 'Wait until that is done, then ask again if it is still needed.',
+    next: silent ?? 'Wait for that operation to finish, then try again if you still need to.',
   });
 }
 
@@ -151,7 +151,7 @@ function lockedError(lock: Lock, entry?: JournalEntry, silent?: string): Chatela
 function staleHolderHint(journal: Lease, clock: Clock): string | undefined {
   const silent = clock.now() - Date.parse(journal.renewTime);
   if (!(silent > 3000 * Math.max(journal.durationSeconds, 10))) return undefined;
-  return `Its replica has said nothing for ${describeDuration(silent)}. A bot that runs goes on with it by itself; while none does, start one, or as the last resort delete the Lease ${journal.name}.`;
+  return `The bot pod that runs that operation hasn’t reported for ${describeDuration(silent)}. Any running pod resumes it automatically. If no pod is running, start one. As a last resort, delete the Lease ${journal.name}.`;
 }
 
 /** Releases the locks that this operation holds, and no others. Safe to repeat. */

@@ -88,7 +88,7 @@ export function supervise(
       if (stop.signal.aborted) return;
       if (clock.monotonic() - began > stableAfterMs) retry = 0;
       const pause = backoff(restartBackoff, retry);
-      stopped.set(name, `${name} stopped (${why}), and begins anew within ${describeDuration(pause)}`);
+      stopped.set(name, `${name} stopped (${why}), and will restart within ${describeDuration(pause)}`);
       log.error({ name, reason: why, attempt, ms: pause }, 'a loop stopped');
       await clock.sleep(pause, stop.signal).catch(() => undefined);
       retry += 1;

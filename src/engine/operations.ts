@@ -52,12 +52,12 @@ export function createOperations(options: OperationsOptions): RunningOperations 
   function findOperation(kind: string): Operation {
     const found = kinds.get(kind);
     if (found !== undefined) return found;
-    throw unreadableJournal('this version does not know its kind');
+    throw unreadableJournal('this release doesn’t support that kind of operation');
   }
 
   function assertKnown(entry: JournalEntry): void {
     if (entry.kind === requestKind && options.answer === undefined)
-      throw unreadableJournal('this process answers no requests');
+      throw unreadableJournal('this process doesn’t handle requests');
     const reason = whyNotResumable(options.kinds, entry);
     if (reason !== undefined) throw unreadableJournal(`its journal ${reason}`);
   }
@@ -91,7 +91,7 @@ export function createOperations(options: OperationsOptions): RunningOperations 
     } catch (error) {
       if (!isKnownError(error, 'already-at-work')) throw error;
       const { code, doing, wrong, next } = error;
-      const state = 'This replica did nothing; what was done before it went on is on the card.';
+      const state = 'The operation was not resumed. Its message shows the steps that were completed.';
       await journal.save({ phase: 'ended', fault: { code, doing, wrong, state, next } }, call);
     }
   }
@@ -318,10 +318,10 @@ const startTimeoutMs = 15_000;
 function unreadableJournal(wrong: string): ChatelaineError {
   return new ChatelaineError({
     code: 'record-rejected',
-    doing: 'going on with an operation',
+    doing: 'resuming an operation',
     wrong,
-    state: 'It was left as it is.',
-    next: 'A replica of the version that began it goes on with it.',
+    state: 'The operation was left unchanged.',
+    next: 'A bot pod of the release that started it can resume it.',
   });
 }
 
@@ -339,7 +339,7 @@ function journalNotWritten(error: ChatelaineError): ChatelaineError {
     wrong,
     outcomeUnknown: isTransient(error),
     state: isTransient(error)
-      ? 'The request may have been saved all the same: then it starts by itself, and shows its card.'
+      ? 'The request may have been saved anyway. If so, it will start automatically and post its progress.'
       : 'Nothing was changed.',
     next: adviceOf(error),
   });
@@ -353,7 +353,7 @@ function journalNotRemoved(error: ChatelaineError): ChatelaineError {
     doing,
     wrong,
     state:
-      'Nothing was changed so far, but the request could not be withdrawn: it may still start, and then shows its card.',
+      'Nothing has changed so far, but the request couldn’t be cancelled. If it starts later, it will post its progress.',
     next: adviceOf(error),
     outcomeUnknown: true,
   });
@@ -380,10 +380,10 @@ function createEntry(request: StartRequest, startedAt: string): JournalEntry {
 function cardRefused({ title, requestId }: Card): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
-    doing: 'showing how this request ended',
-    wrong: 'Slack refused the card that says how it ended',
-    state: `It says: ${textWithCommands(title)}.`,
-    next: say`${suggest('/secret status')} shows where things stand. The log has the rest, by the request id ${requestId ?? ''}.`,
+    doing: 'posting the result',
+    wrong: 'Slack rejected the message with the result',
+    state: `The result was: ${textWithCommands(title)}.`,
+    next: say`Run ${suggest('/secret status')} to check the current state. For details, search the log for request ID ${requestId ?? ''}.`,
     outcomeUnknown: true,
   });
 }
@@ -392,9 +392,9 @@ function stoppingError(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'working',
-    wrong: 'this replica is shutting down',
-    state: 'What it began is saved.',
-    next: 'Another replica carries on, or this one when it is back.',
+    wrong: 'this bot pod is shutting down',
+    state: 'Its progress is saved.',
+    next: 'Another pod will resume the work, or this one after it restarts.',
     outcomeUnknown: true,
   });
 }

@@ -12,7 +12,7 @@ import { Freeze, Thawed } from './state.ts';
 export function unreadableCard(rejected: RejectedRecord): Card {
   return {
     state: 'failure',
-    title: 'All secret changes are frozen: the record of freezes can’t be read',
+    title: 'All secret changes are frozen: the freeze record can’t be read',
     lines: [`The Lease ${rejected.lease.name} ${rejected.reason}.`, formatWords(unreadableRemedy(rejected))],
     actions: rejected.problem === 'unsigned' ? [{ label: 'Thaw', command: thawCommand(everything) }] : [],
   };
@@ -24,7 +24,7 @@ export function frozenCard({ scope, by, since, reason }: Freeze): Card {
     title: `${describeWritesFirst(scope)} are frozen`,
     lines: [
       `Reason: ${quoted(reason)}.`,
-      'The bot changes nothing there until it is thawed. External Secrets keeps syncing.',
+      'Chatelaine won’t change these secrets until someone thaws them. External Secrets keeps syncing.',
     ],
     actions: [{ label: 'Thaw', command: thawCommand(scope) }],
     askedBy: by,
@@ -38,7 +38,7 @@ export function thawedCard(thawed: Thawed | undefined): Card {
     return {
       state: 'success',
       title: 'This freeze has ended',
-      lines: ['Who ended it is not known any more.'],
+      lines: ['There is no longer a record of who ended it.'],
     };
   }
   const { freeze, by, at } = thawed;

@@ -31,7 +31,7 @@ export function frozenError(
   const isUnreadable = 'rejected' in freeze;
   return new ChatelaineError({
     code: 'frozen',
-    doing: 'asking whether writes are frozen',
+    doing: 'checking for a freeze',
     wrong: isUnreadable ? describeUnreadable(freeze.rejected) : describeFreeze(freeze),
     state: 'Nothing was changed.',
     next: isUnreadable
@@ -53,7 +53,7 @@ function nextStep(freeze: Freeze, permitted: Message): Message {
   const command = thawCommand(freeze.scope);
   const thaw =
     permitted.text === ''
-      ? 'Nobody may thaw it: no grant in the configuration has the right `thaw`. Whoever maintains it can add one.'
-      : say`${permitted} may thaw it: ${commandExample(`/${command}`)}`;
+      ? 'No grant gives the `thaw` permission for it. Ask an admin to add one to the configuration.'
+      : say`It can be lifted by ${permitted} with ${commandExample(`/${command}`)}`;
   return say`Ask @${freeze.by.name} whether the freeze is still needed. ${thaw}`;
 }

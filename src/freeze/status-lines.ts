@@ -28,7 +28,7 @@ export async function freezeLines(
     return [...visible.map((freeze) => freezeLine(freeze, now)), ...hiddenLines];
   } catch (error) {
     if (!isKnownError(error)) throw error;
-    return [`Whether writes are frozen is not known: ${error.wrong}. Until it is, nothing is written.`];
+    return [`Can’t check for freezes: ${error.wrong}. All changes are blocked until this check works again.`];
   }
 }
 

@@ -100,7 +100,7 @@ export class Freezes {
   async #fetch(): Promise<FreezeStatus> {
     const call = { signal: new AbortController().signal, requestId: 'freeze' };
     try {
-      this.#known = await within(call, readTimeoutMs, 'asking whether writes are frozen', async (limited) =>
+      this.#known = await within(call, readTimeoutMs, 'checking for a freeze', async (limited) =>
         statusOf(await this.#records.get(limited)),
       );
       return this.#known;
@@ -130,9 +130,9 @@ export class Freezes {
     throw new ChatelaineError({
       code: 'kubernetes-conflict',
       doing,
-      wrong: `others changed the freezes ${maxTries} times in the meantime`,
+      wrong: `other requests changed the freezes during all ${maxTries} attempts`,
       state: 'Nothing changed.',
-      next: say`${suggest('/vault status')} shows what is frozen. Then ask again.`,
+      next: say`Run ${suggest('/vault status')} to see the current freezes, then try again.`,
     });
   }
 }
@@ -162,9 +162,9 @@ function statusOf(stored: ReadRecord<FreezeState> | undefined): FreezeStatus {
 function readError({ code, wrong }: ChatelaineError): ChatelaineError {
   return new ChatelaineError({
     code,
-    doing: 'asking whether writes are frozen',
+    doing: 'checking for a freeze',
     wrong,
-    state: 'Whether writes are frozen can’t be checked, so nothing was changed.',
-    next: say`Ask again once the API server answers. ${suggest('/vault doctor')} says what is wrong.`,
+    state: 'Chatelaine can’t check for freezes, so nothing was changed.',
+    next: say`Try again when the Kubernetes API server is responding. To diagnose the problem, run ${suggest('/vault doctor')}.`,
   });
 }

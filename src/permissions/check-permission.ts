@@ -28,13 +28,15 @@ export function permissionsFrom(grants: readonly Grant[], ports: ReaderPorts): P
       if (allows(actor, permission, scope)) return;
       // If the actor has the permission in the namespace, explain why the grant doesn't cover the path.
       const near = rules.find((rule) => appliesTo(rule.grant, actor) && gives(rule, permission, scope));
-      const reason = near && `: ${near.grant.key} ${whyNotCovered(near, permission, scope, ports)}`;
+      const reason =
+        near && `Your grant (${near.grant.key}) ${whyNotCovered(near, permission, scope, ports)}.`;
+      const missing = scope.role === undefined ? scope.path : credentialsPath(scope.role);
+      const remedy = near && `Ask an admin to add ${missing} to its \`paths\`.`;
       throw notPermittedError(
         permission,
-        `${describeScope(scope)}${reason ?? ''}`,
+        describeScope(scope),
         rules.filter((rule) => covers(rule, permission, scope)).map(({ grant }) => grant),
-        near?.grant.paths &&
-          `Nobody may yet: whoever maintains the configuration can add ${scope.role === undefined ? scope.path : credentialsPath(scope.role)} to \`paths\` of ${near.grant.key}.`,
+        { reason, remedy },
       );
     },
     requireForFreeze(actor, permission, scope) {
@@ -79,16 +81,14 @@ function whyNotCovered(
   const { path, role } = scope;
   if (path === undefined && role === undefined) return undefined;
   if (rule.paths !== undefined)
-    return matchesGrantPaths(rule, scope)
-      ? undefined
-      : 'has this right here, but its `paths` leave this one out';
+    return matchesGrantPaths(rule, scope) ? undefined : 'covers this namespace, but not this path';
   if (!writePermissions.has(permission)) return undefined;
   const readers =
     role === undefined
       ? ports.secretSync.possibleReadersOf(path as VaultPath)
       : ports.secretSync.readersOfRole(role);
   const reason = whyNotExclusive(rule.namespaces, readers, ports);
-  return reason && `names no paths, and ${reason}`;
+  return reason && `has no \`paths\`, so it only covers ${reason}`;
 }
 
 /**
@@ -111,7 +111,8 @@ function matchesGrantPaths({ grant, paths = [] }: Rule, { path, role }: Scope): 
 const writePermissions: ReadonlySet<Permission> = new Set(['rotate', 'set', 'policy']);
 
 /**
- * Returns why a path isn't exclusive to these namespaces, or undefined if it is. A path is exclusive if no other
+ * Returns the condition that a path fails, or undefined if it is exclusive to these namespaces.
+ * A path is exclusive if no other
  * namespace reads it, and Flux applies all its ExternalSecrets from the reviewed repository, through a source outside
  * these namespaces.
  *
@@ -123,14 +124,12 @@ function whyNotExclusive(
   ports: ReaderPorts,
 ): string | undefined {
   if (!readers.every(({ namespace }) => inScope(namespaces, namespace)))
-    return 'other namespaces read this one, too';
+    return 'paths that no other namespace reads';
   const isApproved = (reader: ObjectName): boolean =>
     ports.deployer
       .reviewedSources(ports.secretSync.definingObjects(reader))
       .some((source) => !inScope(namespaces, source));
-  return readers.length > 0 && readers.every(isApproved)
-    ? undefined
-    : 'what reads this one was not applied by Flux from Git';
+  return readers.length > 0 && readers.every(isApproved) ? undefined : 'secrets that Flux deploys from Git';
 }
 
 /** Whether a grant for these namespaces, without paths, lets people write to this path. */

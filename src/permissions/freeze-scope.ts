@@ -32,10 +32,10 @@ function scopeProblem(text: string): string | undefined {
   const segments = text.split('/');
   if (segments.includes('')) return 'has an empty segment';
   if (text.includes('..')) return 'has two dots in a row';
-  if (text.includes('***')) return 'has more than two stars in a row';
+  if (text.includes('***')) return 'has more than two asterisks in a row';
   if ((text.match(/\*+/g) ?? []).length > maxWildcards) return `has more than ${maxWildcards} wildcards`;
   if (!segments.every((part) => segment.test(part)))
-    return "has a character that isn't allowed (letters, digits, * and . _ @ + = ~ - are)";
+    return 'can only contain letters, digits, * and . _ @ + = ~ -';
   return undefined;
 }
 

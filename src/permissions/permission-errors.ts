@@ -1,45 +1,48 @@
-/** Words the error for a missing permission, including whom to ask. */
+/** Builds the error for a missing permission, including whom to ask. */
 
 import { ChatelaineError } from '../core/errors.ts';
 import type { Wording } from '../core/message.ts';
 import { joinMessages, mention, say } from '../core/message.ts';
-import { plural } from '../core/text.ts';
 import type { Grant, Permission, Scope } from './permissions.ts';
 
 const verbs: Record<Permission, string> = {
-  read: 'look at secrets',
-  rotate: 'rotate',
+  read: 'view secrets',
+  rotate: 'rotate secrets',
   set: 'enter values',
-  sync: 'sync',
+  sync: 'sync secrets',
   policy: 'change policies',
-  inspect: 'inspect the installation',
+  inspect: 'check the installation',
   freeze: 'freeze',
   thaw: 'thaw',
   snapshot: 'take snapshots',
-  confirm: 'confirm what recovery needs',
-  propose: 'propose secrets in Git',
+  confirm: 'confirm recovery checks',
+  propose: 'open pull requests for secrets',
   remove: 'remove secrets',
-  lease: 'ask for access',
+  lease: 'request temporary access',
 };
 
 export function notPermittedError(
   permission: Permission,
   where: string,
   grants: readonly Grant[],
-  remedy = `Nobody may: no grant in the configuration has the right \`${permission}\` here. Whoever maintains it can add one.`,
+  {
+    reason = '',
+    remedy = `No grant gives the \`${permission}\` permission here. Ask an admin to add one to the configuration.`,
+  }: { readonly reason?: string | undefined; readonly remedy?: string | undefined } = {},
 ): ChatelaineError {
   const grantsToPeople = withPeople(grants);
   const names = namesOf(grantsToPeople);
-  const rules = plural(grantsToPeople.length, 'The rule:', 'The rules:');
+  const rules = grantsToPeople.map(({ key }) => key).join(', ');
+  const advice =
+    grants.length === 0
+      ? remedy
+      : say`Ask ${names.length > 1 ? 'one of ' : ''}${joinMessages(names, ', ')} (see ${rules} in the configuration).`;
   return new ChatelaineError({
     code: 'not-permitted',
-    doing: 'checking your right',
-    wrong: `you may not ${verbs[permission]}${where}`,
+    doing: 'checking your permissions',
+    wrong: `you don’t have permission to ${verbs[permission]}${where}`,
     state: 'Nothing was read or changed.',
-    next:
-      grants.length === 0
-        ? remedy
-        : say`Ask ${names.length > 1 ? 'one of ' : ''}${joinMessages(names, ', ')}. ${rules} ${grantsToPeople.map(({ key }) => key).join(', ')} in the configuration.`,
+    next: reason === '' ? advice : say`${reason} ${advice}`,
   });
 }
 
@@ -62,13 +65,13 @@ function isPerson(name: string): boolean {
 function describeName(name: string): Wording {
   if (name === '*') return 'the full members of the workspace';
   if (name === 'agent') return 'coding agents';
-  return name === 'terminal' ? 'those who may use the terminal' : mention(name);
+  return name === 'terminal' ? 'anyone with terminal access' : mention(name);
 }
 
 export function describeScope({ namespace, path, role }: Scope): string {
   return [
     ...(namespace === undefined ? [] : [` in ${namespace}`]),
-    ...(role === undefined ? [] : [` the password of Vault’s role ${role.name}`]),
-    ...(path === undefined ? [] : [` at the path ${path}`]),
+    ...(role === undefined ? [] : [` (Vault role ${role.name})`]),
+    ...(path === undefined ? [] : [` (path ${path})`]),
   ].join('');
 }

@@ -61,7 +61,7 @@ async function findCertificate(
     doing: `looking for ${quote(target)}`,
     wrong: `${named.length} certificates have that name`,
     state: 'Nothing changed.',
-    next: `Say which one: ${candidates.slice(0, 5).join(', ')}.`,
+    next: `Specify one of: ${candidates.slice(0, 5).join(', ')}.`,
     candidates,
   });
 }

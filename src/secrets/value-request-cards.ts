@@ -4,25 +4,21 @@ import type { Card } from '../core/card.ts';
 import type { ValueLink, ValueSubject } from './value-request.ts';
 
 /** The card with the one-time link. Show it only to the person who is asked for the value. */
-export function valueLinkCard(subject: ValueSubject, { url, expires, check }: ValueLink): Card {
+export function valueLinkCard(subject: ValueSubject, { id, url, expires, check }: ValueLink): Card {
   return {
     state: 'info',
     title: `Enter ${subject.what}`,
     fields: [{ label: 'Written to', value: subject.where }, ...subject.fields],
     lines: [
       [
-        'Enter it on the one-time page, which is for you alone and works once, until ',
+        'Enter the value on the one-time page. Don’t share the link. It works once, and expires ',
         { time: expires },
         '.',
       ],
-      [
-        'The page shows the code ',
-        { code: check },
-        '. If it shows another one or none, it isn’t ours: close it.',
-      ],
+      ['Check that the page shows the code ', { code: check }, '. If it doesn’t, close the page.'],
       ...subject.warnings,
-      'Nothing changed yet. Never paste the value here.',
+      'Nothing changes until you submit the page. Never paste the value into a message.',
     ],
-    links: [{ label: 'Open the one-time page', url }],
+    links: [{ label: 'Open the one-time page', url, linkId: id }],
   };
 }

@@ -12,7 +12,11 @@ export interface ValueRequests {
    * show it only to that person, and never store it. Not safe to repeat: each call creates another link.
    */
   ask(request: ValueRequest, call: Call): Promise<ValueLink>;
+  /** Looks up a link by its ID. A link without a usable record counts as expired, because its page won't open. */
+  stateOf(linkId: string, call: Call): Promise<LinkState>;
 }
+
+export type LinkState = 'open' | 'used' | 'expired';
 
 export interface ValueRequest {
   /** Selects the handler of the values. */
@@ -42,6 +46,8 @@ export interface ValueSubject {
 }
 
 export interface ValueLink {
+  /** Names the link's record. Unlike the URL, it is not a credential. */
+  readonly id: string;
   readonly url: string;
   /** ISO 8601 */
   readonly expires: string;

@@ -14,6 +14,7 @@ import { isFirstDelivery } from './context.ts';
 import { createDeliveryId } from './deduplicate.ts';
 import type { BlockActions, FormView } from './payloads.ts';
 import { parseFieldKey } from './read-form.ts';
+import { removeLinkAfterUse } from './remove-used-link.ts';
 import { detailsAction, formActionPrefix, linkActionPrefix, renderDetails, unpackDetails } from './render.ts';
 import { reportErrors } from './reply.ts';
 
@@ -39,6 +40,11 @@ export async function answerAction(
     await updateForm(context, payload.view, action.action_id);
   } else if (action.action_id.startsWith(linkActionPrefix)) {
     await acknowledger.acknowledge();
+    void removeLinkAfterUse(context, {
+      linkId: action.value,
+      user: payload.user.id,
+      responseUrl: payload.response_url,
+    });
   } else if (action.value !== undefined) {
     const opensForm = action.action_id.startsWith(formActionPrefix);
     const interaction = { ...interactionFromAction(payload, deliveryId), acknowledger, opensForm };

@@ -216,7 +216,7 @@ function buttonBlocks({ actions = [], links = [] }: Card, details: string | unde
   const elements = [...shown, ...(details === undefined ? [] : [detailsButton(details)])];
   return [
     ...(elements.length === 0 ? [] : [{ type: 'actions', elements } satisfies ActionsBlock]),
-    ...(left === 0 ? [] : [context(`${ellipsis} ${left} more than fit`)]),
+    ...(left === 0 ? [] : [context(`${ellipsis} ${left} more not shown`)]),
   ];
 }
 
@@ -241,7 +241,7 @@ function button({ label, command, style, opensForm = false }: Action, index: num
 export const linkActionPrefix = 'link:';
 
 /** Accepts only HTTP and HTTPS links. Threat: a URL that runs a script (`javascript:`). */
-function linkButton({ label, url }: Link, index: number): Button[] {
+function linkButton({ label, url, linkId }: Link, index: number): Button[] {
   const parsed = URL.canParse(url) ? new URL(url) : undefined;
   if (parsed === undefined || !['http:', 'https:'].includes(parsed.protocol) || parsed.href.length > 3_000)
     return [];
@@ -252,6 +252,7 @@ function linkButton({ label, url }: Link, index: number): Button[] {
       action_id: `${linkActionPrefix}${index}`,
       text: { type: 'plain_text', text: text === '' ? parsed.hostname.slice(0, 75) : text, emoji: false },
       url: parsed.href,
+      ...(linkId === undefined ? {} : { value: linkId }),
     },
   ];
 }

@@ -58,16 +58,16 @@ for (const input of document.querySelectorAll('input[data-line]')) {
   const field = input.dataset.line;
   input.addEventListener('paste', (event) => {
     const text = event.clipboardData ? event.clipboardData.getData('text') : '';
-    notes.set(field, /[\\r\\n]/.test(text) ? 'The line breaks of what was pasted are not in this field. If they belong to the value, use several lines below.' : '');
+    notes.set(field, /[\\r\\n]/.test(text) ? 'This field dropped the line breaks in the pasted text. To keep them, use the multi-line field below.' : '');
   });
   input.addEventListener('input', () => {
-    const spaces = /^\\s|\\s$/.test(input.value) ? ' It begins or ends with a space, which is written too.' : '';
+    const spaces = /^\\s|\\s$/.test(input.value) ? ' The value starts or ends with a space, which will be saved too.' : '';
     if (input.value === '') notes.delete(field);
     note(field, ((notes.get(field) || '') + spaces).trim());
   });
 }
 function tellBreak(field, ends) {
-  note(field, ends ? 'It ends with a line break: say below whether that belongs to the value.' : '');
+  note(field, ends ? 'The value ends with a line break. Choose below whether to keep it.' : '');
 }
 for (const area of document.querySelectorAll('textarea[data-lines]')) {
   area.addEventListener('input', () => tellBreak(area.dataset.lines, area.value.endsWith('\\n')));

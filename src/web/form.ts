@@ -79,11 +79,14 @@ async function readField(data: FormData, index: number): Promise<FieldResult> {
   const upload = file instanceof File && (file.name !== '' || file.size > 0) ? file : undefined;
   const inputs = [line !== '', lines !== '', upload !== undefined].filter(Boolean).length;
   if (inputs === 0) return { problem: 'is empty' };
-  if (inputs > 1) return { problem: 'was given in more than one way: use one of them' };
+  if (inputs > 1) return { problem: 'was entered in more than one field. Use only one' };
   if (line !== '') return { text: line };
   const text = upload === undefined ? lines : await readFileText(upload);
   if (text === undefined)
-    return { problem: 'is a file that is no UTF-8 text: give it in base64, if its reader decodes that' };
+    return {
+      problem:
+        'is not a UTF-8 text file. For binary data, enter it as base64 and decode it in the ExternalSecret',
+    };
   return applyLineBreakChoice(text, toText(data.get(`end-${index}`)));
 }
 
@@ -107,17 +110,17 @@ async function readFileText(file: File): Promise<string | undefined> {
 function applyLineBreakChoice(text: string, end: string): FieldResult {
   if (!text.endsWith('\n') || end === 'keep') return { text };
   if (end === 'remove') return { text: text.replace(/\r?\n$/, '') };
-  return { problem: 'ends with a line break: say below whether it belongs to the value, and give it again' };
+  return { problem: 'ends with a line break. Choose below whether to keep it, and enter the value again' };
 }
 
 function findProblem(text: string): string | undefined {
   if (text === '') return 'is empty';
   if (Buffer.byteLength(text) > maxValueBytes) return `is longer than ${maxValueBytes / 1024} KiB`;
-  if (isUnsealShare(text)) return looksLike('an unseal share', 'have new shares made');
-  if (containsAgeIdentity(text)) return looksLike('the private key of an age recipient', 'make a new key');
+  if (isUnsealShare(text)) return looksLike('an unseal key', 'rekey Vault');
+  if (containsAgeIdentity(text)) return looksLike('an age private key', 'generate a new key');
   return undefined;
 }
 
 function looksLike(what: string, remedy: string): string {
-  return `looks like ${what}, which Chatelaine never takes. It was not kept, logged or written, and did not pass Slack; but it left your machine for this server: treat it as exposed if others can listen on that way, and then ${remedy}`;
+  return `looks like ${what}, which Chatelaine never accepts. It was not stored, logged or sent to Slack, but your browser did send it to this server. If anyone could have intercepted that connection, ${remedy}`;
 }

@@ -24,26 +24,26 @@ export function renderForm({ token, found, problems, now }: FormView): string {
   const minutes = Math.max(1, Math.ceil((Date.parse(expires) - now) / 60_000));
   return renderDocument(
     `Enter ${subject.what}`,
-    html`<p class="who">Chatelaine, for @${actor.name} alone</p>
+    html`<p class="who">Chatelaine · only for @${actor.name}</p>
 <h1>Enter ${subject.what}</h1>
-<p>Code of this page: <strong class="check">${check}</strong>. The message with the link shows the same; if it doesn’t, close this page.</p>
-${problems.size === 0 ? html`` : html`<div class="box wrong" role="alert" tabindex="-1" data-focus><p><strong>Nothing was written, and nothing of what you gave was kept.</strong> Give every value again.</p></div>`}
+<p>Verification code: <strong class="check">${check}</strong>. If the message with the link shows a different code, close this page.</p>
+${problems.size === 0 ? html`` : html`<div class="box wrong" role="alert" tabindex="-1" data-focus><p><strong>Nothing was written, and your input was discarded.</strong> Enter all values again.</p></div>`}
 <dl>
-<dt>Written to</dt><dd><code>${subject.where}</code>, ${isFile ? 'encrypted for the cluster' : fields.length === 1 ? 'this property alone' : 'these properties alone'}</dd>
-<dt>Asked by</dt><dd>@${actor.name}, request ${request.requestId}</dd>
+<dt>Written to</dt><dd><code>${subject.where}</code>, ${isFile ? 'encrypted for the cluster' : fields.length === 1 ? 'this key only' : 'these keys only'}</dd>
+<dt>Requested by</dt><dd>@${actor.name}, request ${request.requestId}</dd>
 ${subject.fields.map(
   ({ label, value }) => html`<dt>${label}</dt><dd>${value}</dd>
 `,
-)}<dt>Good for</dt><dd>${String(minutes)} more min, until ${expires.slice(11, 16)} UTC, and once</dd>
+)}<dt>Link</dt><dd>Single use. Expires in ${String(minutes)} min, at ${expires.slice(11, 16)} UTC</dd>
 </dl>
 ${subject.warnings.map(
   (warning) => html`<p class="box warn">${warning}</p>
 `,
 )}<form method="post" action="/value/${token}" enctype="multipart/form-data" autocomplete="off">
 ${fields.map((name, index) => renderField(name, index, problems.get(name)))}
-<button type="submit">${isFile ? 'Encrypt and propose' : 'Write to Vault'}</button>
+<button type="submit">${isFile ? 'Encrypt and open pull request' : 'Write to Vault'}</button>
 <p id="sending" class="hint" role="status" aria-live="polite"></p>
-<p class="hint">Nothing is written before you press it. The value goes ${isFile ? 'into the encrypted file' : 'to Vault'} and nowhere else: not to Slack, not into a log.</p>
+<p class="hint">Nothing is written until you submit this form. The value is stored only in ${isFile ? 'the encrypted file' : 'Vault'}. It is never sent to Slack or logged.</p>
 </form>`,
   );
 }
@@ -97,20 +97,20 @@ function renderField(name: PropertyName, index: number, problem: string | undefi
   const described = problem === undefined ? `hint-${at} note-${at}` : `problem-${at} hint-${at} note-${at}`;
   return html`<fieldset><legend>${name}</legend>
 ${problem === undefined ? html`` : html`<p class="problem" id="problem-${at}">${name} ${problem}.</p>`}
-<label for="line-${at}">Value of ${name}, one line</label>
+<label for="line-${at}">Value of ${name}</label>
 <div class="row"><input id="line-${at}" name="line-${at}" type="password" autocomplete="off" autocapitalize="off" spellcheck="false" data-line="${at}" aria-describedby="${described}"${problem === undefined ? html`` : html` aria-invalid="true"`}>
 <button type="button" hidden data-shows="line-${at}" aria-pressed="false" aria-label="Show the value of ${name}">Show</button></div>
-<p class="hint" id="hint-${at}">Written exactly as given: no space is taken away.</p>
+<p class="hint" id="hint-${at}">Saved exactly as entered, including spaces.</p>
 <p class="note" id="note-${at}" role="status" aria-live="polite"></p>
-<details${problem === undefined ? html`` : html` open`}><summary>Several lines, or a file</summary>
-<label for="lines-${at}">Several lines of ${name}</label>
+<details${problem === undefined ? html`` : html` open`}><summary>Enter multiple lines or upload a file</summary>
+<label for="lines-${at}">Multi-line value of ${name}</label>
 <textarea id="lines-${at}" name="lines-${at}" rows="5" autocomplete="off" autocapitalize="off" spellcheck="false" data-lines="${at}" aria-describedby="clear-${at}"></textarea>
-<p class="hint" id="clear-${at}">In clear while you type: mind who sees your screen. Line breaks are written as LF.</p>
-<label for="file-${at}">A file with ${name}: its bytes are written as they are</label>
+<p class="hint" id="clear-${at}">This field is not masked, so check who can see your screen. Line breaks are saved as LF.</p>
+<label for="file-${at}">File that contains ${name} (saved unchanged)</label>
 <input id="file-${at}" name="file-${at}" type="file" data-file="${at}">
-<fieldset><legend>If that ends with a line break</legend>
-<label><input type="radio" name="end-${at}" value="remove"> leave that one out</label>
-<label><input type="radio" name="end-${at}" value="keep"> it belongs to the value</label></fieldset>
+<fieldset><legend>If the value ends with a line break</legend>
+<label><input type="radio" name="end-${at}" value="remove"> Remove it</label>
+<label><input type="radio" name="end-${at}" value="keep"> Keep it</label></fieldset>
 </details></fieldset>
 `;
 }
@@ -121,87 +121,83 @@ export function renderOutcome({ state, title, lines }: ValueOutcome): string {
   return renderMessage({ title: `${mark} ${title}`, lines, kind: state });
 }
 
-const askAgain = 'Ask for a new link with the same command.';
+const askAgain = 'To get a new link, run the command again.';
 
-const nothingWritten = 'Nothing was written, and nothing of what you gave was kept.';
+const nothingWritten = 'Nothing was written, and your input was discarded.';
 
 /** The texts of all pages without a form. */
 export const pageTexts = {
-  usedUp: `The link is used up. ${askAgain}`,
+  usedUp: `This link no longer works. ${askAgain}`,
   unsure: (requestId: string): ValueOutcome => ({
     state: 'unknown',
-    title: 'Whether it was written is not known',
+    title: 'Can’t tell whether the value was written',
     lines: [
-      `That is a fault of Chatelaine itself; the log has more by the request id ${requestId}.`,
+      `An internal error occurred. For details, search the Chatelaine log for request ID ${requestId}.`,
       `Run ${commandExample('/secret status')} before you enter the value again.`,
     ],
   }),
   pages: {
     nothing: {
-      title: 'There is nothing here',
-      lines: ['One-time pages are reached by the link that Chatelaine gives.'],
+      title: 'Page not found',
+      lines: ['To enter a value, open the one-time link that Chatelaine sent you.'],
     },
     unknown: {
-      title: 'This link is not known',
-      lines: ['It may have been cut on its way, or is long over. Nothing was written.', askAgain],
+      title: 'This link is not valid',
+      lines: ['It may be incomplete, or it may have expired. Nothing was written.', askAgain],
     },
     used: {
-      title: 'This link was used already',
+      title: 'This link has already been used',
       lines: [
-        'A link works once. If you used it, the card where you asked tells what became of it.',
-        'If it was not you, somebody else had the link: rotate what it was for, or set it again.',
+        'Each link works only once. If you used it, the result is shown where you ran the command.',
+        'If you didn’t use it, someone else had the link. Rotate the secret, or set the value again.',
       ],
     },
     expired: {
-      title: 'This link is over',
-      lines: ['It worked for ten minutes. Nothing was written with it.', askAgain],
+      title: 'This link has expired',
+      lines: ['Links expire after ten minutes. Nothing was written.', askAgain],
     },
     many: {
-      title: 'Too many links that are not known',
-      lines: ['Try yours again in a minute. Nothing was written.'],
+      title: 'Too many invalid links',
+      lines: ['Check your link, and try again in a minute. Nothing was written.'],
     },
     elsewhere: {
-      title: 'This form was not sent by our page',
-      lines: [nothingWritten, 'Open the link itself, and send the form from there.'],
+      title: 'This form was submitted from another site',
+      lines: [nothingWritten, 'Open the one-time link, and submit the form there.'],
     },
     broken: {
-      title: 'This form could not be read',
-      lines: [nothingWritten, 'Open the link again, and give it once more.'],
+      title: 'Couldn’t read the form',
+      lines: [nothingWritten, 'Open the link, and enter the value again.'],
     },
     large: {
-      title: 'That is too much',
-      lines: [nothingWritten, 'A value has 256 KiB at most, and all together 1 MiB.'],
+      title: 'The values are too large',
+      lines: [nothingWritten, 'The limit is 256 KiB per value, and 1 MiB in total.'],
     },
     busy: {
-      title: 'Too many forms are coming in',
-      lines: [nothingWritten, 'Try it again in a minute: the link still works.'],
+      title: 'The server is busy',
+      lines: [nothingWritten, 'Try again in a minute. The link still works.'],
     },
     away: {
-      title: 'This can’t be looked up now',
-      lines: [
-        'The API server, where requests are kept, does not answer this replica.',
-        nothingWritten,
-        'Try it again in a minute.',
-      ],
+      title: 'Can’t check this link right now',
+      lines: ['The Kubernetes API server isn’t responding.', nothingWritten, 'Try again in a minute.'],
     },
     unsupported: {
-      title: 'This replica doesn’t know what this was asked for',
+      title: 'This bot pod doesn’t support this link',
       lines: [
-        'Another version of Chatelaine made the link, as during an upgrade.',
+        'A different version of Chatelaine created the link. An upgrade may be in progress.',
         nothingWritten,
-        'Try it again in a minute: the link still works.',
+        'Try again in a minute. The link still works.',
       ],
     },
     unspent: {
-      title: 'The link could not be used up',
+      title: 'Couldn’t mark the link as used',
       lines: [
-        'The API server, where requests are kept, does not answer.',
+        'The Kubernetes API server isn’t responding.',
         nothingWritten,
-        `Try it again in a minute. If the link is said to be used then, that was this try: ${askAgain}`,
+        `Try again in a minute. If the link then shows as used, this attempt used it. ${askAgain}`,
       ],
     },
     failed: {
-      title: 'A fault of Chatelaine itself',
+      title: 'Internal error',
       lines: [`Run ${commandExample('/secret status')} before you enter the value again.`],
     },
   },

@@ -27,7 +27,7 @@ export function listen(
           doing: `serving ${what} on port ${port}`,
           wrong: 'the port can’t be used',
           state: 'Chatelaine did not start.',
-          next: `Choose another one with ${key}.`,
+          next: `Set ${key} to a free port.`,
         }),
       ),
     );

@@ -13,7 +13,7 @@ import type { Clock } from '../core/clock.ts';
 import { PropertyName, StoredActor } from '../core/names.ts';
 import { isFromTerminal } from '../engine/record-signature.ts';
 import type { RecordKind, RecordStore, Records, StoredRecord } from '../engine/records.ts';
-import type { ValueRequest, ValueRequests } from '../secrets/value-request.ts';
+import type { LinkState, ValueRequest, ValueRequests } from '../secrets/value-request.ts';
 
 export interface RequestStoreOptions {
   readonly records: RecordStore;
@@ -37,7 +37,7 @@ export interface FoundRequest {
   readonly request: ValueRequest;
   readonly check: string;
   readonly expires: string;
-  readonly state: 'open' | 'used' | 'expired';
+  readonly state: LinkState;
 }
 
 const linkLifetimeMs = 10 * 60_000;
@@ -99,18 +99,27 @@ export function createRequestStore({
       const hash = hashToken(token);
       const expires = new Date(clock.now() + linkLifetimeMs).toISOString();
       await requests.keep(StoredRequest.parse({ ...request, hash, expires, spent: false }), call);
-      return { url: `${publicUrl.replace(/\/$/, '')}/value/${token}`, expires, check: checkCode(token) };
+      return {
+        id: requestId(hash),
+        url: `${publicUrl.replace(/\/$/, '')}/value/${token}`,
+        expires,
+        check: checkCode(token),
+      };
+    },
+    async stateOf(linkId, call) {
+      const stored = /^[0-9a-f]{32}$/.test(linkId) ? await requests.get(call, linkId) : undefined;
+      return stored?.record === undefined ? 'expired' : linkState(stored.record, clock);
     },
     async find(token, call) {
       const found = await load(token, call);
       if (found === undefined) return undefined;
-      const { hash: _, spent, expires, ...request } = found.record;
-      const state = spent ? 'used' : isExpired(found.record, clock) ? 'expired' : 'open';
+      const { hash: _, spent: _spent, expires, ...request } = found.record;
+      const state = linkState(found.record, clock);
       return { request: toRequest(request), check: checkCode(token), expires, state };
     },
     async spend(token, call) {
       const found = await load(token, call);
-      if (found === undefined || found.record.spent || isExpired(found.record, clock)) return false;
+      if (found === undefined || linkState(found.record, clock) !== 'open') return false;
       return (await requests.change(found, { ...found.record, spent: true }, call)) !== undefined;
     },
   };
@@ -190,8 +199,9 @@ function checkCode(token: string): string {
   return `${text.slice(0, 3)}-${text.slice(3)}`;
 }
 
-function isExpired({ expires }: StoredRequest, clock: Clock): boolean {
-  return clock.now() >= Date.parse(expires);
+function linkState({ spent, expires }: StoredRequest, clock: Clock): LinkState {
+  if (spent) return 'used';
+  return clock.now() >= Date.parse(expires) ? 'expired' : 'open';
 }
 
 function toRequest({ subject, ...rest }: Omit<StoredRequest, 'hash' | 'spent' | 'expires'>): ValueRequest {

@@ -50,7 +50,9 @@ async function refused(line: string, as?: string): Promise<string> {
   expect(card.text).toMatch(
     /was not|can’t be|There is no command|never closed|the most|Only full members|may not/,
   );
-  expect(card.state, card.text).toBe(/Only full members|You may not/.test(card.text) ? 'failure' : 'info');
+  expect(card.state, card.text).toBe(
+    /Only full members|You don’t have permission/.test(card.text) ? 'failure' : 'info',
+  );
   expect(card.entry.ephemeral).toBe(true);
   expect(card.text).not.toMatch(/\bat .*\.[jt]s:\d+|\[object |undefined|NaN|Zod|Error:/);
   return card.text;
@@ -199,9 +201,9 @@ describe('wrong arguments', () => {
       '/secret rotate media/jellyfin --location maybe',
       '--location must be one of vault-only, shared, external',
     ],
-    ['/secret rotate media/jellyfin ../other', 'Properties may hold letters, digits and . ˍ -'],
+    ['/secret rotate media/jellyfin ../other', 'Properties can only contain letters, digits and . ˍ -'],
     ['/secret rotate media/jellyfin --target home/plex', 'there is no flag “--target”'],
-    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Properties are more than 50'],
+    [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Properties can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 words'],
     ['/secret rotate media/jellyfin --reason "open', 'A quote (") is never closed'],
     ['/secret list media home', '“home” is one word too many'],
@@ -301,7 +303,7 @@ describe('who is no member', () => {
 
   test('a member without a grant is told whom to ask', async () => {
     const text = await refused('/secret rotate media/jellyfin', people.viewer);
-    expect(text).toContain('You may not rotate');
+    expect(text).toContain('You don’t have permission to rotate secrets');
     expect(text).toContain('Ask one of @platform-admins, @media-team');
   });
 

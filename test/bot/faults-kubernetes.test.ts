@@ -69,7 +69,7 @@ describe('Kubernetes', () => {
       world,
       'unread',
       'Can’t tell whether /secret rotate succeeded',
-      'The request may have been saved all the same',
+      'The request may have been saved anyway',
       'Check that the API server is up',
     );
     await expectCard(
@@ -105,7 +105,7 @@ describe('Kubernetes', () => {
       'unread',
       'Can’t tell whether /secret rotate succeeded',
       '(HTTP 500)',
-      'The request may have been saved all the same',
+      'The request may have been saved anyway',
     );
   });
 
@@ -217,7 +217,7 @@ test('a bot that has not seen the cluster yet says so, and changes nothing', asy
       const card = await ask(early, `/secret ${command}`);
       expect(card.state).toBe('failure');
       expect(card.text).toContain(`Can’t tell whether /secret ${command.split(' ')[0]} succeeded`);
-      expect(card.text).toContain('then it starts by itself, and shows its card');
+      expect(card.text).toContain('it will start automatically and post its progress');
       assertReadable(card);
     }
     for (const command of ['list', 'status media/jellyfin', 'uses plex']) {

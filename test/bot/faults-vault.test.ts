@@ -88,7 +88,7 @@ describe('Vault', () => {
     await expectNothingChanged(
       world,
       'calm',
-      'Vault cut the connection without an answer',
+      'Vault closed the connection without responding',
       'Nothing changed.',
       '/vault status shows the replicas.',
     );

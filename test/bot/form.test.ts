@@ -90,7 +90,7 @@ test('what the form can not hold is refused at its field', async () => {
 
 test('somebody who may look only is refused at once, and gets no form', async () => {
   const { text } = await ask(world, '/secret rotate', { as: people.viewer });
-  expect(text).toContain('You may not rotate');
+  expect(text).toContain('You don’t have permission to rotate secrets');
   expect(world.slack.modal(people.viewer)).toBeUndefined();
 });
 

@@ -27,6 +27,6 @@ test('nobody renews one without the right, and nothing happens to it', async () 
   const before = revision();
   const { good, text } = await world.say('/secret rotate network/envoy-gateway', people.viewer);
   expect(good).toBe(false);
-  expect(text).toContain('may not rotate');
+  expect(text).toContain('don’t have permission to rotate');
   expect(revision()).toBe(before);
 });

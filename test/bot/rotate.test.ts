@@ -287,7 +287,7 @@ describe('asked twice', () => {
     const texts = all.map(({ text }) => text);
     expect(world.vault.read('media/contested')?.version).toBe(2);
     expect(texts.filter((text) => text.includes('Live as v2 in media/contested.')).length).toBeGreaterThan(0);
-    const refused = texts.filter((text) => text.includes('is rotating media/contested right now, since'));
+    const refused = texts.filter((text) => text.includes('is already rotating media/contested (started'));
     expect(refused).toHaveLength(1);
     expect(refused[0]).toMatch(/^🔴 media\/contested was not rotated\. @(?:robin|ada) is rotating/);
     expect(first.text).toContain('contested');
@@ -309,10 +309,10 @@ describe('a button', () => {
 
     const before = world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations;
     const refused = await ask(world, '/secret sync home/homarr', { as: people.viewer });
-    expect(refused.text).toContain('🔴 You may not sync');
+    expect(refused.text).toContain('🔴 You don’t have permission to sync secrets');
     expect(refused.text).toContain('Nothing was read or changed.');
     expect(refused.text).toContain('Ask one of @platform-admins, @media-team');
-    expect(refused.text).toContain('The rules: grants[0], grants[1]');
+    expect(refused.text).toContain('(see grants[0], grants[1]');
     expect(world.kubernetes.object('ExternalSecret', 'home', 'homarr')?.metadata.annotations).toEqual(before);
   });
 
@@ -329,7 +329,7 @@ test('who has the right elsewhere is told where not, and whom to ask', async () 
   const card = await ask(world, '/secret rotate security/oauth2-proxy cookie-secret', {
     as: people.requester,
   });
-  expect(card.text).toContain('🔴 You may not rotate in security');
+  expect(card.text).toContain('🔴 You don’t have permission to rotate secrets in security');
   expect(card.text).toContain('Ask @platform-admins');
   expect(card.entry.ephemeral).toBe(true);
   expect(world.vault.read('security/oauth2-proxy')).toEqual(before);

@@ -152,7 +152,7 @@ describe.concurrent('a configuration that is wrong', () => {
       'line 1: slack.botToken must be `file: /path` or `env: NAME`, and never the secret itself',
       'line 2: vault.address must not have a name or password in it',
       'line 2: vault.auth must be `kubernetes:',
-      'line 3: kubernetes.namespace may hold lower-case letters',
+      'line 3: kubernetes.namespace can only contain lowercase letters',
       'line 4: grants[0].may[0]',
       'line 5: limits.pauseSeconds',
       'the file has unknown keys: (a key that is no word)',

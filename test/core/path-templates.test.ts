@@ -11,14 +11,14 @@ describe('a path template', () => {
 
   test.each([
     ['apps/{app}', 'must end with .yaml or .yml'],
-    ['apps/secret.yaml', 'must hold {app}: else every secret has the same file'],
-    ['../{app}.yaml', 'has an empty segment, or one of dots'],
-    ['/apps/{app}.yaml', 'has an empty segment, or one of dots'],
-    ['./{app}.yaml', 'has an empty segment, or one of dots'],
-    ['.github/workflows/{app}.yaml', 'is in a folder of Git’s own, or of its host’s'],
-    ['apps/.GIT/{app}.yaml', 'is in a folder of Git’s own, or of its host’s'],
-    ['apps/{name}/{app}.yaml', "has a character that isn't allowed"],
-    ['apps/{app}?ref=main.yaml', "has a character that isn't allowed"],
+    ['apps/secret.yaml', 'must contain {app}'],
+    ['../{app}.yaml', 'has an empty segment, a . segment'],
+    ['/apps/{app}.yaml', 'has an empty segment, a . segment'],
+    ['./{app}.yaml', 'has an empty segment, a . segment'],
+    ['.github/workflows/{app}.yaml', 'is inside a directory that starts with .git'],
+    ['apps/.GIT/{app}.yaml', 'is inside a directory that starts with .git'],
+    ['apps/{name}/{app}.yaml', 'can only contain'],
+    ['apps/{app}?ref=main.yaml', 'can only contain'],
     [`${'a'.repeat(250)}/{app}.yaml`, 'is longer than 256 characters'],
   ])('%s is rejected', (text, problem) => {
     const result = PathTemplate.safeParse(text);

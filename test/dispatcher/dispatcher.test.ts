@@ -113,7 +113,7 @@ describe('the dispatcher', () => {
     });
     const rawArgs = { count: 'many' };
     const { card } = await dispatcherOf(command).run(requestFor(command, { actor: stranger, rawArgs }));
-    expect(card?.title).toBe('You may not look at secrets');
+    expect(card?.title).toBe('You don’t have permission to view secrets');
     expect(plainText(card?.lines?.[1] ?? '')).toContain(admin.id);
     expect(ran).toBe(false);
   });
@@ -266,7 +266,7 @@ describe('the audit record', () => {
     house.vault.fails.set('metadata', Object.assign(new TypeError(canary), { code: 'ECONNRESET' }));
     const card = await house.ask('secret rotate media/jellyfin');
     expect(card.title).toBe('Can’t tell whether `/secret rotate` succeeded');
-    expect(plainText(card.lines?.[0] ?? '')).toContain('Chatelaine ran into a bug of its own.');
+    expect(plainText(card.lines?.[0] ?? '')).toContain('Chatelaine hit an internal error.');
     expect(house.log.at(-1)).toMatchObject({
       level: 'error',
       code: 'internal',

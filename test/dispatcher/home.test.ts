@@ -21,7 +21,7 @@ describe('a person’s own page', () => {
   test('has a button for each thing that they may do, and says that all is well', async () => {
     const house = openHouse();
     const [mine, vault] = await pageOf(house, mediaPerson);
-    expect(mine?.title).toBe('Nothing waits for you');
+    expect(mine?.title).toBe('Nothing needs your attention');
     expect(mine && commandsOf(mine)).toEqual(['secret rotate']);
     expect(vault?.title).toBe('Vault is healthy');
     const [hers] = await pageOf(house, admin);
@@ -52,13 +52,13 @@ describe('a person’s own page', () => {
     const house = openProposingHouse();
     await house.ask('secret new media/jellyseerr api-key --category application');
     const [hers] = await pageOf(house, mediaPerson);
-    expect(hers?.title).toBe('1 thing waits for you');
+    expect(hers?.title).toBe('1 task needs your attention');
     expect(hers?.lines?.map(plainText)).toEqual([
-      'Approve pull request #1, to make api-key of media/jellyseerr. Asked by @robin.',
+      'Approve pull request #1 to create api-key of media/jellyseerr. Requested by @robin.',
     ]);
     expect(hers?.links?.map(({ label }) => label)).toEqual(['Approve #1']);
-    expect(titles(await pageOf(house, admin))[0]).toBe('Nothing waits for you');
-    expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing waits for you');
+    expect(titles(await pageOf(house, admin))[0]).toBe('Nothing needs your attention');
+    expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing needs your attention');
   });
 
   test('has the rotations that are overdue, for those who may do them', async () => {
@@ -70,7 +70,7 @@ describe('a person’s own page', () => {
     house.vault.put('media/jellyfin', { 'api-key': 'x' }, custom);
     const [hers] = await pageOf(house, mediaPerson);
     expect(hers && commandsOf(hers)[0]).toBe('secret rotate media/jellyfin api-key');
-    expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing waits for you');
+    expect(titles(await pageOf(house, syncPerson))[0]).toBe('Nothing needs your attention');
   });
 
   test('ends with the last ten changes that they may see, and who made them', async () => {
@@ -81,7 +81,7 @@ describe('a person’s own page', () => {
     const rotated = Date.now();
     await vi.waitUntil(() => Date.now() > rotated, { interval: 1 });
     house.vault.overwrite('home/sonarr', { token: 'by hand' });
-    expect((await latestOf(admin))[0]).toMatch(/ somebody wrote v8 of home\/sonarr$/);
+    expect((await latestOf(admin))[0]).toMatch(/ someone wrote v8 of home\/sonarr$/);
     expect((await latestOf(mediaPerson))[0]).toContain(`${mediaPerson.id} wrote v8 of media/jellyfin`);
     expect((await latestOf(mediaPerson)).join('\n')).not.toContain('home/sonarr');
     await house.ask('secret freeze media --reason audit');
@@ -92,7 +92,7 @@ describe('a person’s own page', () => {
     const house = openHouse();
     house.vault.replicas = async () => [{ name: 'vault-0', address: 'a', state: 'sealed' }];
     const latest = (await pageOf(house, admin)).at(-1);
-    expect(latest?.lines).toEqual(['New versions of some secrets are missing here.']);
+    expect(latest?.lines).toEqual(['This list may not include every new secret version.']);
   });
 
   test('opens while the record of open pages can’t be read, and leaves that record alone', async () => {

@@ -79,9 +79,9 @@ describe('parsing words', () => {
     ['secret rotate media/jellyfin --length -1', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --length 12.5', '--length must be a whole number from 1 to 1024'],
     ['secret rotate media/jellyfin --kind emoji', '--kind must be one of password, hex,'],
-    ['secret rotate media/jellyfin ../x', 'Properties may hold letters, digits'],
+    ['secret rotate media/jellyfin ../x', 'Properties can only contain letters, digits'],
     ['secret list media home', '“home” is one word too many'],
-    ['secret list Media', 'Namespace may hold lower-case letters'],
+    ['secret list Media', 'Namespace can only contain lowercase letters'],
     ['secret status media/jellyfin extra', '“extra” is one word too many'],
     ['vault status now', '“now” is one word too many'],
     [`secret status ${'x '.repeat(300)}`, 'more than 200 words'],
@@ -148,7 +148,7 @@ describe('parsing words', () => {
       properties: ['key'],
     };
     expect(dispatcher.parseFields(fresh, rawArgs, admin)).toMatchObject({
-      problems: { properties: 'has no meaning where Category is certificate' },
+      problems: { properties: 'can’t be used when Category is certificate' },
     });
   });
 
@@ -198,7 +198,10 @@ describe('parsing words', () => {
 
   test('asks nobody for more who may not do it anyway', () => {
     const parsed = house.read('secret rotate', stranger);
-    expect(parsed).toMatchObject({ kind: 'answer', card: { title: 'You may not rotate' } });
+    expect(parsed).toMatchObject({
+      kind: 'answer',
+      card: { title: 'You don’t have permission to rotate secrets' },
+    });
   });
 });
 

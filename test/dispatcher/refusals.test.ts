@@ -37,7 +37,7 @@ describe('mentions', () => {
       code: 'frozen',
       wrong: 'secret changes have been frozen by @WILLIAMSON: “ask U0000000001 about `x`”',
       state: 'Nothing was changed.',
-      next: 'Ask @WILLIAMSON whether the freeze is still needed. U024BE7LH may thaw it: `/secret thaw`',
+      next: 'Ask @WILLIAMSON whether the freeze is still needed. It can be lifted by U024BE7LH with `/secret thaw`',
     };
     expect(markupIn(errorLines(stored))).toEqual([person('U024BE7LH'), { command: '/secret thaw' }]);
   });

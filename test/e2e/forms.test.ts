@@ -175,7 +175,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   expect(await own.locator('h1').textContent()).toBe('Enter api-key of media/jellyseerr');
   expect(await own.locator('.check').textContent()).toBe(code);
   expect(await own.locator('dl').textContent()).toContain('kv/media/jellyseerr');
-  await own.getByLabel('Value of api-key, one line').fill(typed);
+  await own.getByLabel('Value of api-key').fill(typed);
   await own.keyboard.press('Enter');
   await own.getByRole('heading', { name: 'api-key of media/jellyseerr was written as v1' }).waitFor();
   await page
@@ -224,7 +224,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   expect(await page.locator('dl').textContent()).toContain('kv/media/jellyfin');
   // In the order in which the Tab key goes: value, reveal, more ways, send.
   await page.keyboard.press('Tab');
-  const field = page.getByLabel('Value of api-key, one line');
+  const field = page.getByLabel('Value of api-key');
   expect(await page.locator(':focus').getAttribute('id')).toBe('line-0');
   await page.keyboard.type(`${typed} `);
   expect(await field.getAttribute('type')).toBe('password');
@@ -255,11 +255,11 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   expect(world.vault.read('media/jellyfin')?.data['api-key']).toBe(typed);
 
   await page.goBack();
-  await page.getByRole('heading', { name: 'This link was used already' }).waitFor();
+  await page.getByRole('heading', { name: 'This link has already been used' }).waitFor();
   await page.goto(url);
-  await page.getByRole('heading', { name: 'This link was used already' }).waitFor();
+  await page.getByRole('heading', { name: 'This link has already been used' }).waitFor();
   await page.reload();
-  await page.getByRole('heading', { name: 'This link was used already' }).waitFor();
+  await page.getByRole('heading', { name: 'This link has already been used' }).waitFor();
   expect(complaints.filter((each) => !/status of 410|favicon/.test(each))).toEqual([]);
 });
 
@@ -271,13 +271,13 @@ it('works without scripts, with several lines and the choice of the last line br
   await page.goto(url);
   expect(await page.getByRole('button', { name: /^Show/ }).count()).toBe(0);
   await page.locator('summary').click();
-  await page.getByLabel('Several lines of api-key').fill(`one ${typed}\ntwo\n`);
+  await page.getByLabel('Multi-line value of api-key').fill(`one ${typed}\ntwo\n`);
   await page.getByRole('button', { name: 'Write to Vault' }).click();
   await page.getByText('api-key ends with a line break').waitFor();
   expect(await page.content()).not.toContain(typed);
-  expect(await page.getByLabel('Several lines of api-key').inputValue()).toBe('');
-  await page.getByLabel('Several lines of api-key').fill(`one ${typed}\ntwo\n`);
-  await page.getByLabel('leave that one out').check();
+  expect(await page.getByLabel('Multi-line value of api-key').inputValue()).toBe('');
+  await page.getByLabel('Multi-line value of api-key').fill(`one ${typed}\ntwo\n`);
+  await page.getByLabel('Remove it').check();
   await page.getByRole('button', { name: 'Write to Vault' }).click();
   await page.getByRole('heading', { name: /was written as v\d+/ }).waitFor();
   expect(world.vault.read('media/jellyfin')?.data['api-key']).toBe(`one ${typed}\ntwo`);
@@ -287,16 +287,16 @@ it('says what a used, a made-up and a reloaded link is', async (context) => {
   const url = await link(context);
   const { page } = tab;
   await page.goto(`${url.slice(0, -43)}${'x'.repeat(43)}`);
-  await page.getByRole('heading', { name: 'This link is not known' }).waitFor();
+  await page.getByRole('heading', { name: 'This link is not valid' }).waitFor();
   // To look at it, and to reload it, uses nothing up.
   await page.goto(url);
   await page.reload();
-  await page.getByLabel('Value of api-key, one line').fill(typed);
+  await page.getByLabel('Value of api-key').fill(typed);
   await page.getByRole('button', { name: 'Write to Vault' }).click();
   await page.getByRole('heading', { name: /was written as v\d+/ }).waitFor();
   // Sent once more, as a browser does that reloads a form's answer.
   await page.reload();
-  await page.getByRole('heading', { name: 'This link was used already' }).waitFor();
+  await page.getByRole('heading', { name: 'This link has already been used' }).waitFor();
 });
 
 it('names every control, holds on a small screen, in the dark, and shows itself', async (context) => {
@@ -312,6 +312,6 @@ it('names every control, holds on a small screen, in the dark, and shows itself'
   expect(tab.complaints.slice(complaints)).toEqual([]);
   await page.setViewportSize({ width: 820, height: 960 });
   await page.emulateMedia({ colorScheme: 'light' });
-  await page.getByLabel('Value of secret-key, one line').fill('not a real value');
+  await page.getByLabel('Value of secret-key').fill('not a real value');
   await takePicture(page, 'one-time-page');
 });

@@ -169,7 +169,9 @@ describe('a journal that a replica can’t continue', () => {
       startRotation(replica(world, 'a', { leaseSeconds: 30, resumes: false })),
     ).rejects.toMatchObject({
       code: 'already-at-work',
-      next: expect.stringMatching(/^Its replica has said nothing for .* delete the Lease op-left\.$/),
+      next: expect.stringMatching(
+        /^The bot pod that runs that operation hasn’t reported for .* delete the Lease op-left\.$/,
+      ),
     });
   });
 

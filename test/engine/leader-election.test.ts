@@ -83,7 +83,7 @@ describe('a leader', () => {
     first.pass(0.2);
     await first.look();
     expect(first.role()).toBe('alone');
-    expect(first.leadership.problem()).toContain('this replica watches all the same');
+    expect(first.leadership.problem()).toContain('this pod runs the background tasks anyway');
     leases.away = false;
     await first.look();
     expect(first.role()).toBe('leader');

@@ -181,7 +181,7 @@ describe('somebody else', () => {
     const card = await startRotation(a);
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin is rotated, but not delivered');
-    expect(plainText(card?.lines?.[0] ?? '')).toContain('Somebody removed its journal');
+    expect(plainText(card?.lines?.[0] ?? '')).toContain('The operation’s journal was deleted');
     expect(world.lastCards()).toEqual([card]);
     expect([...world.leases.keys()]).toEqual([]);
   });

@@ -101,7 +101,7 @@ describe('freezes', () => {
     leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'the API server can’t be reached'));
     await expect(freezes.readRecent()).rejects.toMatchObject({
       code: 'kubernetes-unreachable',
-      doing: 'asking whether writes are frozen',
+      doing: 'checking for a freeze',
       state: expect.stringContaining('so nothing was changed'),
     });
     leases.get = get;

@@ -186,7 +186,7 @@ describe('an alert does not depend on what it alerts about', () => {
     const watch = world.startReplica('first', { graceMs: 300 });
     expect(world.messages).toEqual([]);
     await saying('vault-1 is sealed');
-    expect(watch.problems().join()).toContain('this replica watches all the same');
+    expect(watch.problems().join()).toContain('this pod runs the background tasks anyway');
   });
 
   test('two messages that replicas posted without knowing of each other become one', async () => {

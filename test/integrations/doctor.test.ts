@@ -186,7 +186,7 @@ describe('the inspection of the cluster reports', () => {
     [
       'an API server that is down',
       ({ standIn }) => void (standIn.faults.down = true),
-      'error: Kubernetes: the API server cut the connection without an answer',
+      'error: Kubernetes: the API server closed the connection without responding',
     ],
   ])('%s', async (_what, damage, wanted) => {
     expect(await problemsAfter('Kubernetes', damage)).toContain(wanted);

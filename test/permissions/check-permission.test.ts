@@ -120,26 +120,26 @@ describe('permissions', () => {
     ]);
     const refusal = refusalOf(() => permissions.require(mediaPerson, 'rotate', scope));
     expect(refusal.code).toBe('not-permitted');
-    expect(refusal.wrong).toBe('you may not rotate in media at the path media/jellyfin');
+    expect(refusal.wrong).toBe('you don’t have permission to rotate secrets in media (path media/jellyfin)');
     expect(refusal.state).toBe('Nothing was read or changed.');
-    expect(refusal.next).toBe('Ask @platform-admins. The rule: grants[1] in the configuration.');
+    expect(refusal.next).toBe('Ask @platform-admins (see grants[1] in the configuration).');
   });
 
   test('a refusal names the grant whose paths leave this one out', () => {
     const permissions = permissionsOf([grant(0, admin.id, ['propose'], ['*'], ['home/**'])]);
     const refusal = refusalOf(() => permissions.require(admin, 'propose', scope));
     expect(refusal.wrong).toBe(
-      'you may not propose secrets in Git in media at the path media/jellyfin: grants[0] has this right here, but its `paths` leave this one out',
+      'you don’t have permission to open pull requests for secrets in media (path media/jellyfin)',
     );
     expect(refusal.next).toBe(
-      'Nobody may yet: whoever maintains the configuration can add media/jellyfin to `paths` of grants[0].',
+      'Your grant (grants[0]) covers this namespace, but not this path. Ask an admin to add media/jellyfin to its `paths`.',
     );
   });
 
   test('a refusal says if nobody has the right', () => {
     const refusal = refusalOf(() => permissionsOf([]).require(admin, 'policy', scope));
-    expect(refusal.wrong).toContain('you may not change policies');
-    expect(refusal.next).toContain('no grant in the configuration has the right `policy` here');
+    expect(refusal.wrong).toContain('you don’t have permission to change policies');
+    expect(refusal.next).toContain('No grant gives the `policy` permission here');
   });
 });
 
@@ -175,12 +175,12 @@ describe('a grant for a namespace that names no paths', () => {
   });
 
   test('a refusal says why', () => {
-    const wrongAt = (path: string) =>
-      refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).wrong;
-    expect(wrongAt('security/dex')).toBe(
-      'you may not rotate in media at the path security/dex: grants[0] names no paths, and other namespaces read this one, too',
+    const adviceAt = (path: string) =>
+      refusalOf(() => permissions.require(mediaPerson, 'rotate', inMedia(path))).next;
+    expect(adviceAt('security/dex')).toBe(
+      'Your grant (grants[0]) has no `paths`, so it only covers paths that no other namespace reads. Ask an admin to add security/dex to its `paths`.',
     );
-    expect(wrongAt('talos/root')).toContain('what reads this one was not applied by Flux from Git');
+    expect(adviceAt('talos/root')).toContain('only covers secrets that Flux deploys from Git');
   });
 
   test('a source in the same namespace proves nothing: whoever may write there made it', () => {

@@ -92,13 +92,14 @@ describe('find', () => {
   test('a path outside the grant is refused, though the namespace is in it', () => {
     expect(faultOf('media/gallery', mediaPerson)).toMatchObject({
       code: 'not-permitted',
-      wrong:
-        'you may not look at secrets in media at the path shared/smtp: grants[1] has this right here, but its `paths` leave this one out',
+      wrong: 'you don’t have permission to view secrets in media (path shared/smtp)',
     });
   });
 
   test('a right does not imply others', () => {
-    expect(faultOf('media/jellyfin', mediaPerson, 'sync').wrong).toBe('you may not sync in media');
+    expect(faultOf('media/jellyfin', mediaPerson, 'sync').wrong).toBe(
+      'you don’t have permission to sync secrets in media',
+    );
     expect(faultOf('jellyfin', mediaPerson, 'policy').code).toBe('not-permitted');
   });
 

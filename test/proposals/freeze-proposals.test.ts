@@ -106,9 +106,7 @@ test('nothing starts while the freezes can’t be read, and that is reported', a
   // Otherwise freezes that were read a moment ago would still count.
   await expect(house.freezes.read()).rejects.toThrow();
   await house.gitHost.closeProposal(1);
-  await house.follow(() =>
-    house.problems().some((each) => each.includes('asking whether writes are frozen')),
-  );
+  await house.follow(() => house.problems().some((each) => each.includes('checking for a freeze')));
   expect(following(house)).toEqual([]);
   reach.fails = false;
   await house.follow(() => titleOf(house).endsWith('was not added'));

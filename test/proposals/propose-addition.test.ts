@@ -223,7 +223,9 @@ describe('a property that can’t be added is refused before anything is propose
     const house = openProposingHouse();
     await house.ask(ask);
     expect(JSON.stringify(await house.ask(ask, admin))).toContain('has proposed media/jellyfin already');
-    expect(JSON.stringify(await house.ask(ask, mediaPerson))).toContain('ou may not propose');
+    expect(JSON.stringify(await house.ask(ask, mediaPerson))).toContain(
+      'ou don’t have permission to open pull requests',
+    );
   });
 });
 

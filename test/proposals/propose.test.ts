@@ -390,17 +390,17 @@ describe('refused before anything is written:', () => {
     [
       'a property of a certificate',
       'secret new media/web tls.key --category certificate --dns web.example.org',
-      'Properties has no meaning where --category is certificate',
+      'Properties can’t be used when --category is certificate',
     ],
     [
       'a DNS name of an application',
       'secret new media/jellyseerr api-key --category application --dns web.example.org',
-      '--dns has no meaning where --category is application',
+      '--dns can’t be used when --category is application',
     ],
     [
       'an alphabet of what has none',
       'secret new media/jellyseerr api-key --category application --kind hex --alphabet symbols',
-      '--alphabet has no meaning where --kind is hex',
+      '--alphabet can’t be used when --kind is hex',
     ],
   ])('%s', async (_what, line, why) => {
     const house = openProposingHouse();
@@ -429,7 +429,7 @@ describe('refused before anything is written:', () => {
   test('somebody without the permission', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask, mediaPerson);
-    expect(JSON.stringify(card)).toContain('ou may not propose secrets in Git');
+    expect(JSON.stringify(card)).toContain('ou don’t have permission to open pull requests for secrets');
     expect(house.vault.writes).toEqual([]);
   });
 });

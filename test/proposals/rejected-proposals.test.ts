@@ -76,7 +76,7 @@ test('a rejected proposal blocks a second one for its secret while its pull requ
 test('a rejected proposal is not passed over in silence', async () => {
   const { house } = await proposed(unknownValue);
   expect(shownText(await house.ask('secret activity'))).toContain('1 stored record can’t be read');
-  expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('freeze is saved');
+  expect(shownText(await house.ask('secret freeze elsewhere --reason test'))).toContain('Saved the freeze');
 });
 
 test('a merged proposal is kept while the journal that would apply it can’t be read', async () => {

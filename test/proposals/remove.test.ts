@@ -289,5 +289,5 @@ describe('removing a property', () => {
 
 test('removing needs a separate permission', async () => {
   const card = await open().ask(ask, mediaPerson);
-  expect(JSON.stringify(card)).toContain('ou may not remove secrets');
+  expect(JSON.stringify(card)).toContain('ou don’t have permission to remove secrets');
 });

@@ -75,7 +75,7 @@ describe.each([
     applied(house);
     await house.follow(() => house.replies.size > 0);
     await house.operations.close();
-    expect(shownText(cardOf(house))).toMatch(/ou may not (?:propose|remove)/);
+    expect(shownText(cardOf(house))).toMatch(/ou don’t have permission to (?:open pull requests|remove)/);
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -139,7 +139,9 @@ test('what Git has already is written only for who may write there', async () =>
     'kubernetes/apps/media/jellyfin/app/externalsecret.yaml',
     `${readByName}${readByName.slice(readByName.indexOf('    - secretKey')).replaceAll('api-key', 'another-key')}`,
   );
-  expect(shownText(await house.ask(add, syncPerson))).toContain('You may not rotate');
+  expect(shownText(await house.ask(add, syncPerson))).toContain(
+    'You don’t have permission to rotate secrets',
+  );
   expect(house.vault.writes).toEqual([]);
 });
 

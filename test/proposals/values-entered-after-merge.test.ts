@@ -344,7 +344,7 @@ describe('a property that is not awaited', () => {
   test('needs the same permission as any value', async () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
-    expect(shownText(await house.ask(bring, mediaPerson))).toMatch(/may not enter values/);
+    expect(shownText(await house.ask(bring, mediaPerson))).toMatch(/permission to enter values/);
   });
 });
 

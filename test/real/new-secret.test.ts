@@ -273,7 +273,7 @@ test('a value that only a person has is asked for after the merge, and makes the
   expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is live/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);
-  expect(await bring(url, 'CANARY-again')).toContain('This link was used already');
+  expect(await bring(url, 'CANARY-again')).toContain('This link has already been used');
 });
 
 /** Gives a value on the page; answers what it says then. */

@@ -127,7 +127,7 @@ describe('two replicas on real servers', () => {
       await until(async () => refusals().length >= asked, { what: 'the refusal' });
     }
     expect(replicas.map(hasRefused)).toEqual([true, true]);
-    for (const text of refusals()) expect(text).toContain('right now, since');
+    for (const text of refusals()) expect(text).toContain('is already rotating');
     gate.resolve();
     const succeeded = (): boolean => answersSince(before).some((text) => text.startsWith('✅'));
     await until(async () => succeeded(), { what: 'the end' });

@@ -150,7 +150,7 @@ describe('the whole bot on real servers', () => {
   it('refuses who has no right, and changes nothing', async () => {
     const value = await secretValue(cluster().adminApi);
     expect(await say('/secret rotate media/jellyfin api-key', people.viewer)).toBe(false);
-    expect(said).toContain('You may not rotate');
+    expect(said).toContain('You don’t have permission to rotate secrets');
     expect(await secretValue(cluster().adminApi)).toBe(value);
   });
 

@@ -298,9 +298,11 @@ describe('the Home tab', () => {
       const before = slack.home(robin.user)?.hash;
       await leader.refreshHomes(call);
       expect(slack.home(robin.user)?.hash).toBe(before);
-      dispatcher.onHome = () => [{ state: 'waiting', title: '1 thing waits for you' }];
+      dispatcher.onHome = () => [{ state: 'waiting', title: '1 task needs your attention' }];
       await leader.refreshHomes(call);
-      expect(JSON.stringify(slack.home(robin.user)?.definition.blocks)).toContain('1 thing waits for you');
+      expect(JSON.stringify(slack.home(robin.user)?.definition.blocks)).toContain(
+        '1 task needs your attention',
+      );
     } finally {
       await leader.close();
     }

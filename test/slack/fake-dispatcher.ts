@@ -101,6 +101,7 @@ export function fakeDispatcher(): FakeDispatcher {
       return fake.onRun(request);
     },
     choices: (request) => fake.onChoices(request),
+    linkState: async () => 'open',
     secretNamedIn: (text) => /\bmedia\/[a-z]+\b/.exec(text)?.[0],
     homes: {
       cards: async (actor) => fake.onHome(actor),

@@ -56,9 +56,7 @@ test('neither tokens nor typed text appear in logs, errors or output, and no ans
   };
   await slack.say({ ...robin, text: `/secret list ${typed}` });
   await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 2, 'the fault');
-  expect(visibleMessages(slack, robin.user, robin.channel)[1]).toContain(
-    'Chatelaine ran into a bug of its own',
-  );
+  expect(visibleMessages(slack, robin.user, robin.channel)[1]).toContain('Chatelaine hit an internal error');
 
   for (const failing of ['invalid_auth', 'not_in_channel', 'internal_error']) {
     slack.faults.failing['chat.postMessage'] = failing;

@@ -139,7 +139,7 @@ describe('renderCard', () => {
         { label: 'ok', command: 'secret list' },
       ],
     });
-    expect(JSON.stringify(message.blocks)).toContain('… 1 more than fit');
+    expect(JSON.stringify(message.blocks)).toContain('… 1 more not shown');
     expect(JSON.stringify(message.blocks)).toContain('"value":"secret list"');
   });
 });

@@ -135,7 +135,7 @@ describe('a tool', () => {
       grants: [grant(8, 'terminal', permissionNames, ['*']), grant(9, '*', permissionNames, ['*'])],
     });
     const answer = await connect(house).call('secret_rotate', { target: 'media/jellyfin' });
-    expect(answer.structuredContent.title).toMatch(/^You may not rotate/);
+    expect(answer.structuredContent.title).toMatch(/^You don’t have permission to rotate/);
     expect(house.messages).toEqual([]);
   });
 });
@@ -163,7 +163,7 @@ describe('what takes a person', () => {
     const house = houseWithAgent();
     const { isError, content } = await connect(house).call(name, args);
     expect(isError).toBe(true);
-    expect(content[0].text).toContain(`Ask yours to type ${typed} in Slack`);
+    expect(content[0].text).toContain(`Ask the user to run ${typed} in Slack`);
     expect(content[0].text).not.toMatch(/https?:/);
     expect(house.leases.stored.size).toBe(0);
   });

@@ -152,7 +152,7 @@ describe('chatelaine doctor', () => {
     try {
       const { code, text } = await run(await configured());
       expect(text).toContain('✗ Vault: no replica is active');
-      expect(text).toContain('✗ Kubernetes: the API server cut the connection without an answer');
+      expect(text).toContain('✗ Kubernetes: the API server closed the connection without responding');
       expect(text).toContain('Slack 4');
       expect(code).toBe(exitCodes.failed);
     } finally {
@@ -192,7 +192,7 @@ describe('/vault doctor', () => {
       );
       expect(wrong.text).toContain('helm get manifest chatelaine -n chatelaine | kubectl apply -f -');
       expect((await bot.say('/vault doctor', people.viewer)).text).toContain(
-        'You may not inspect the installation',
+        'You don’t have permission to check the installation',
       );
     } finally {
       await bot.close();

@@ -138,7 +138,7 @@ describe('opening the page', () => {
     now += 10 * 60_000;
     const over = await fetch(at(path));
     expect(over.status).toBe(410);
-    expect(await over.text()).toContain('This link is over');
+    expect(await over.text()).toContain('This link has expired');
     expect((await send(path, both)).status).toBe(410);
     expect(entered).toEqual([]);
   });
@@ -204,7 +204,7 @@ describe('submitting the form', () => {
     const path = url.slice(publicUrl.length);
     const response = await send(path, both);
     expect(response.status).toBe(503);
-    expect(await response.text()).toContain('Another version of Chatelaine made the link');
+    expect(await response.text()).toContain('A different version of Chatelaine created the link');
     expect((await fetch(at(path))).status).toBe(200);
   });
 
@@ -233,22 +233,22 @@ describe('submitting the form', () => {
 
   test.each([
     ['nothing', { 'line-0': '', 'line-1': canary }, 'api-key is empty'],
-    ['two ways', { ...both, 'lines-0': canary }, 'more than one way'],
+    ['two ways', { ...both, 'lines-0': canary }, 'more than one field'],
     [
       'a file of bytes',
       { 'file-0': new File([new Uint8Array([255, 254])], 'a'), 'line-1': canary },
-      'no UTF-8 text',
+      'not a UTF-8 text file',
     ],
     ['too much', { 'line-0': 'x'.repeat(300_000), 'line-1': canary }, 'longer than 256 KiB'],
     [
       'an unseal share',
       { 'line-0': 'Cm9cYJQMlvKZ2o0xVvH6uTq8EbD4sWnR1gLhXyPzAtQk', 'line-1': canary },
-      'looks like an unseal share',
+      'looks like an unseal key',
     ],
     [
       'an age identity',
       { 'line-0': `AGE-SECRET-KEY-1${'Q'.repeat(58)}`, 'line-1': canary },
-      'private key of an age',
+      'age private key',
     ],
   ])('refuses %s with a reason, and doesn’t use the link up', async (_, fields, words) => {
     const path = await link();
@@ -284,13 +284,13 @@ describe('submitting the form', () => {
     const text = await response.text();
     expect(response.status).toBe(409);
     expect(text).toContain('Not written: Vault is sealed');
-    expect(text).toContain('The link is used up.');
+    expect(text).toContain('This link no longer works.');
   });
 
   test('hides internal errors from the page', async () => {
     answer = () => Promise.reject(new Error(`body was ${canary}`));
     const text = await (await send(await link(), both)).text();
-    expect(text).toContain('Whether it was written is not known');
+    expect(text).toContain('Can’t tell whether the value was written');
     expect(text).not.toContain(canary);
   });
 
@@ -366,7 +366,7 @@ test('the page for a file in Git says that values are encrypted, and doesn’t m
   const { url } = await store.ask({ ...asked, subject: { ...asked.subject, into: 'git' } }, call);
   const text = await (await fetch(at(url.slice(publicUrl.length)))).text();
   expect(text).toContain('encrypted for the cluster');
-  expect(text).toContain('<button type="submit">Encrypt and propose</button>');
+  expect(text).toContain('<button type="submit">Encrypt and open pull request</button>');
   expect(text).not.toContain('Vault');
   expect(await (await fetch(at(await link()))).text()).toContain(
     '<button type="submit">Write to Vault</button>',

@@ -145,7 +145,7 @@ describe('the Git host’s inspector', () => {
         gitHost.faults.down = true;
         return {};
       },
-      ['error: the Git host cut the connection without an answer'],
+      ['error: the Git host closed the connection without responding'],
     ],
     [
       'an unknown token',

@@ -92,7 +92,7 @@ describe('the Git host', () => {
     const silent = await world(() => ({ take: () => undefined }), { deadlineMs: 50 });
     expect(await faultOf(silent.gitHost.head(main, call))).toMatchObject({
       code: 'forge-unreachable',
-      wrong: 'the Git host gave no answer in time',
+      wrong: 'the Git host didn’t respond in time',
     });
     const stopped = new AbortController();
     const waiting = silent.gitHost.head(main, { ...call, signal: stopped.signal });

@@ -72,7 +72,7 @@ describe('the cache', () => {
     cluster.standIn.faults.down = true;
     const late = await cluster.connect();
     await until(
-      () => late.cluster.health().problems.some((each) => each.includes('cut the connection')),
+      () => late.cluster.health().problems.some((each) => each.includes('closed the connection')),
       'words',
     );
     expect(late.cluster.health().ready).toBe(false);

@@ -62,7 +62,7 @@ describe('a Vault that is', () => {
     world = await openWorld({ vault: { address: 'http://vault.invalid:8200' } });
     const fault = await faultOf(read(), 'vault-unreachable');
     expect(fault.wrong).toMatch(
-      /^Vault has a name that (?:is not known|could not be looked up); nothing was sent$/,
+      /^Vault has (?:an unknown host name|a host name that couldn’t be resolved); nothing was sent$/,
     );
   });
 });
@@ -104,7 +104,7 @@ describe('a lost answer', () => {
     const fault = faultOf(ask(), code);
     await eventually(() => world.received.length).toBe(before + 1);
     clock.advance(10_000);
-    expect(await fault).toMatchObject({ wrong: 'Vault gave no answer in time', state });
+    expect(await fault).toMatchObject({ wrong: 'Vault didn’t respond in time', state });
   });
 
   test("isn't waited for when the caller's signal is aborted", async () => {

@@ -102,7 +102,7 @@ test('replicas that hang, are unreachable or aren’t Vault don’t delay the ot
   await eventually(() => clock.sleeping).toBe(1);
   clock.advance(2_000);
   expect(await asking).toMatchObject([
-    { state: 'unreachable', why: 'gave no answer in time' },
+    { state: 'unreachable', why: 'didn’t respond in time' },
     { state: 'unreachable', why: "gave an answer that is not Vault's (HTTP 200)" },
     { state: 'uninitialised' },
     { state: 'unreachable', why: 'refused the connection' },

@@ -141,7 +141,7 @@ test.each<[string, (on: boolean) => void, RegExp]>([
     (on) => {
       world.standIn.faults.down = on;
     },
-    /^Vault cut the connection/,
+    /^Vault closed the connection/,
   ],
 ])('goes on trying while Vault is %s, and recovers by itself', async (_what, toggle, why) => {
   await open();
@@ -176,7 +176,7 @@ test('keeps a token whose renewal failed, and says why', async () => {
   await isAsleep();
   world.standIn.faults.down = true;
   clock.advance(10 * minute);
-  await eventually(() => world.adapter.vault.session().why).toMatch(/cut the connection/);
+  await eventually(() => world.adapter.vault.session().why).toMatch(/closed the connection/);
   expect(state()).toBe('logged-in');
   world.standIn.faults.down = false;
   await eventually(() => clock.untilNext()).toBe(1_000);

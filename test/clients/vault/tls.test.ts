@@ -69,14 +69,14 @@ test('trusts the configured authority, and reuses connections', async () => {
 test('refuses a certificate from an unknown authority', async () => {
   world = await openWorld({ vault: { address } });
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-unreachable');
-  expect(fault.wrong).toMatch(/^Vault has a certificate that is not trusted \([A-Z_]+\); nothing was sent$/);
+  expect(fault.wrong).toMatch(/^Vault has an untrusted certificate \([A-Z_]+\); nothing was sent$/);
   expect(world.received).toEqual([]);
 });
 
 test('refuses a certificate for another name', async () => {
   world = await openWorld({ vault: { address: `https://127.0.0.1:${port}`, caFile } });
   const fault = await faultOf(world.adapter.vault.metadata(jellyfin, call()), 'vault-unreachable');
-  expect(fault.wrong).toContain('a certificate that is not trusted');
+  expect(fault.wrong).toContain('an untrusted certificate');
   expect(world.received).toEqual([]);
 });
 

@@ -38,7 +38,7 @@ test('lists database password and certificate rotations, for those who may see t
   house.certificates.add(certificate('network/wildcard', { notBefore: backdated }));
   house.certificates.requestedAt = new Date().toISOString();
   const text = shownText(await house.ask('secret activity --since 10m'));
-  expect(text).toContain('Vault set a new password for the database user linkding of home/linkding');
+  expect(text).toContain('Vault set a new password for database user linkding in home/linkding');
   expect(text).toContain('cert-manager issued the certificate network/wildcard');
   expect(text).not.toContain('media/web');
   expect(text).toContain('Doesn’t show syncs');

@@ -13,7 +13,7 @@ describe('secret freeze and thaw', () => {
       state: 'success',
       title: 'All secret changes are frozen',
     });
-    expect(wordsOf(frozen)).toContain('@platform-admins may thaw it: /secret thaw');
+    expect(wordsOf(frozen)).toContain('It can be lifted by @platform-admins with /secret thaw');
     for (const line of [
       'secret rotate media/jellyfin',
       'secret sync media/jellyfin',
@@ -24,7 +24,7 @@ describe('secret freeze and thaw', () => {
       expect(wordsOf(card)).toMatch(
         /^\S.* was not .*\nAll secret changes have been frozen since \S+Z by @robin: “maintenance”/,
       );
-      expect(wordsOf(card)).toContain('@platform-admins may thaw it: /secret thaw');
+      expect(wordsOf(card)).toContain('It can be lifted by @platform-admins with /secret thaw');
     }
     expectUntouched(house);
     const thawed = await house.ask('secret thaw');
@@ -50,7 +50,7 @@ describe('secret freeze and thaw', () => {
     });
     expect((await house.ask('secret rotate media/jellyfin')).state).toBe('success');
     const frozen = await house.ask('secret freeze home --reason moving');
-    expect(wordsOf(frozen)).toMatch(/That covers \d+ secrets?\./);
+    expect(wordsOf(frozen)).toMatch(/The freeze covers \d+ secrets?\./);
   });
 
   test('warn if the scope can’t be checked, and keep the freeze', async () => {
@@ -67,7 +67,7 @@ describe('secret freeze and thaw', () => {
     const house = openHouse();
     house.cluster.add(externalSecret('home/blog', [], { [kind]: [{ mount: 'database', name: 'blog' }] }));
     expect(wordsOf(await house.ask('secret freeze database/** --reason moving'))).toContain(
-      'That covers 1 secret.',
+      'The freeze covers 1 secret.',
     );
   });
 
@@ -101,7 +101,7 @@ describe('secret freeze and thaw', () => {
       expect(wordsOf(await house.ask(line))).toContain('Frozen: secret changes in media/**, since ');
     }
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
-    expect(wordsOf(await house.ask('vault status'))).toContain('Whether writes are frozen is not known');
+    expect(wordsOf(await house.ask('vault status'))).toContain('Can’t check for freezes');
   });
 
   test('without the API server nothing is written, and the card says why', async () => {
@@ -109,13 +109,13 @@ describe('secret freeze and thaw', () => {
     house.leases.get = () => Promise.reject(fault('kubernetes-unreachable', 'it can’t be reached'));
     const card = await house.ask('secret policy media/sonarr token --location external');
     expect(wordsOf(card)).toContain('The policy of media/sonarr was not changed\nIt can’t be reached.');
-    expect(wordsOf(card)).toContain('can’t be checked, so nothing was changed');
+    expect(wordsOf(card)).toContain('can’t check for freezes, so nothing was changed');
     expectUntouched(house);
   });
 
   test.each<[string, Actor, string]>([
-    ['secret freeze --reason x', mediaPerson, 'You may not freeze'],
-    ['secret thaw', syncPerson, 'You may not thaw'],
+    ['secret freeze --reason x', mediaPerson, 'You don’t have permission to freeze'],
+    ['secret thaw', syncPerson, 'You don’t have permission to thaw'],
   ])('%s needs its own right', async (line, actor, title) => {
     const house = openHouse();
     expect((await house.ask(line, actor)).title).toBe(title);
@@ -123,8 +123,8 @@ describe('secret freeze and thaw', () => {
   });
 
   test.each([
-    ['media', '', 'The freeze of media has ended, but all secret changes are still frozen'],
-    ['', 'media', 'The freeze of everything has ended, but secret changes in media are still frozen'],
+    ['media', '', 'Lifted the freeze on media, but all secret changes are still frozen'],
+    ['', 'media', 'Lifted the freeze on everything, but secret changes in media are still frozen'],
     ['media', 'home', 'Secret changes in media are allowed again'],
   ])('a thaw of “%s” says whether “%s” is still frozen', async (scope, other, title) => {
     const house = openHouse();
@@ -154,7 +154,7 @@ describe('secret freeze and thaw', () => {
     const none = await house.ask('secret thaw');
     expect(none).toMatchObject({
       state: 'failure',
-      title: 'Nothing was thawed: there is no freeze of everything',
+      title: 'Nothing was thawed: no freeze has the scope everything',
     });
     expect(none.actions).toEqual([{ label: 'Thaw media', command: 'secret thaw media' }]);
     expect((await house.ask('secret thaw media')).state).toBe('success');

@@ -92,7 +92,7 @@ describe('secret leaked', () => {
       Begun TIME UTC, request ID. Reason: “laptop”
       • api-key of media/jellyfin: replaced by v8, the old ones worthless since TIME UTC
       Left to do:
-      • token of media/sonarr: Say whether only apps have it: /secret policy media/sonarr token --location vault-only. Ask @platform-admins. The rule: grants[0] in the configuration."
+      • token of media/sonarr: Say whether only apps have it: /secret policy media/sonarr token --location vault-only. Ask @platform-admins (see grants[0] in the configuration)."
     `);
   });
 

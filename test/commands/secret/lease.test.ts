@@ -314,7 +314,7 @@ describe('secret lease', () => {
     ['a path', 'secret lease database/creds/readonly --reason x', mediaPerson, 'database/readonly'],
     ['somebody unknown to Vault', asks, syncPerson, 'doesn’t say who you are in Vault'],
     ['a terminal', asks, shell, 'doesn’t tell who you are'],
-    ['nobody with the right', asks, stranger, 'You may not ask for access'],
+    ['nobody with the right', asks, stranger, 'You don’t have permission to request temporary access'],
   ])('asks nobody for %s', async (_what, line, who, words) => {
     const house = openLeasing();
     const card = await house.ask(line, who);

@@ -16,7 +16,7 @@ describe('secret list', () => {
     expect((await house.ask('secret list media')).title).toBe('All 3 secrets in media are Ready');
     expect((await house.ask('secret list --failing')).table?.rows).toHaveLength(1);
     const none = await house.ask('secret list media', stranger);
-    expect(none.title).toBe('You may not look at secrets');
+    expect(none.title).toBe('You don’t have permission to view secrets');
   });
 
   test('hides secrets that no grant covers', async () => {

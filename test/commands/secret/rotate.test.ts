@@ -289,10 +289,12 @@ describe('secret rotate', () => {
 
   test('without the right nothing is read or changed', async () => {
     const house = openHouse();
-    expect((await house.ask('secret rotate media/jellyfin', stranger)).title).toBe('You may not rotate');
+    expect((await house.ask('secret rotate media/jellyfin', stranger)).title).toBe(
+      'You don’t have permission to rotate secrets',
+    );
     const card = await house.ask('secret rotate home/paperless secret-key', mediaPerson);
-    expect(card.title).toBe('You may not rotate in home');
-    expect(wordsOf(card)).toContain('Ask @platform-admins. The rule: grants[0] in the configuration.');
+    expect(card.title).toBe('You don’t have permission to rotate secrets in home');
+    expect(wordsOf(card)).toContain('Ask @platform-admins (see grants[0] in the configuration).');
     expectUntouched(house);
   });
 

@@ -40,9 +40,9 @@ describe('secret set with the one-time page', () => {
       .replace(/[A-Z2-9]{3}-[A-Z2-9]{3}/, 'CHE-CKK');
     expect(text).toMatchInlineSnapshot(`
       "· Enter smtp-password of home/paperless
-        Enter it on the one-time page, which is for you alone and works once, until TIME.
-        The page shows the code CHE-CKK. If it shows another one or none, it isn’t ours: close it.
-        Nothing changed yet. Never paste the value here.
+        Enter the value on the one-time page. Don’t share the link. It works once, and expires TIME.
+        Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
+        Nothing changes until you submit the page. Never paste the value into a message.
         Written to   kv/home/paperless
         Read by      home/paperless, home/search
         Used by      no workload that could be seen
@@ -86,6 +86,16 @@ describe('secret set with the one-time page', () => {
     expect(house.vault.secrets.get('media/jellyfin')?.versions).toHaveLength(8);
   });
 
+  test('the ID on the link button tells whether the link was used, but doesn’t open it', async () => {
+    const house = openHouse({ page: true });
+    const { url = '', linkId = '' } = (await house.ask('secret set media/jellyfin api-key')).links?.[0] ?? {};
+    expect(await house.dispatcher.linkState(linkId, call)).toBe('open');
+    expect(await house.store.find(linkId, call)).toBeUndefined();
+    await bring(house, url);
+    expect(await house.dispatcher.linkState(linkId, call)).toBe('used');
+    expect(await house.dispatcher.linkState('../other', call)).toBe('expired');
+  });
+
   test('writes to no other path than the page said', async () => {
     const house = openHouse({ page: true });
     const url = await linkFor(house, 'secret set media/sonarr token');
@@ -110,7 +120,7 @@ describe('secret set with the one-time page', () => {
   test('needs its own right', async () => {
     const house = openHouse({ page: true });
     expect((await house.ask('secret set media/jellyfin api-key', mediaPerson)).title).toBe(
-      'You may not enter values',
+      'You don’t have permission to enter values',
     );
     expectUntouched(house);
   });

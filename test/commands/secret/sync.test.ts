@@ -162,7 +162,9 @@ describe('secret sync', () => {
 
   test('needs its own right', async () => {
     const house = openHouse();
-    expect((await house.ask('secret sync media/jellyfin', mediaPerson)).title).toBe('You may not sync');
+    expect((await house.ask('secret sync media/jellyfin', mediaPerson)).title).toBe(
+      'You don’t have permission to sync secrets',
+    );
     expectUntouched(house);
   });
 });

@@ -65,7 +65,7 @@ describe('vault doctor', () => {
     const house = openHouse({ inspectors: [finding(bad)] });
     for (const person of [mediaPerson, stranger]) {
       const card = await house.ask('vault doctor', person);
-      expect(card.title).toBe('You may not inspect the installation');
+      expect(card.title).toBe('You don’t have permission to check the installation');
       expect(JSON.stringify(card)).not.toContain('may read values');
     }
     expect((await house.ask('vault doctor', shell)).state).toBe('failure');

@@ -135,7 +135,7 @@ describe('vault confirm', () => {
 
   test('needs its own right, and only holders can confirm shares', async () => {
     expect((await openHouse().ask('vault confirm age-key', mediaPerson)).title).toBe(
-      'You may not confirm what recovery needs',
+      'You don’t have permission to confirm recovery checks',
     );
     const house = openHouse({ grants });
     expect(shownText(await house.ask('vault confirm shares', stranger))).toContain(

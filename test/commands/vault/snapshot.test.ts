@@ -93,7 +93,9 @@ describe('vault snapshot', () => {
 
   test('needs its own right', async () => {
     const { house, snapshots } = openWith();
-    expect((await house.ask('vault snapshot', mediaPerson)).title).toBe('You may not take snapshots');
+    expect((await house.ask('vault snapshot', mediaPerson)).title).toBe(
+      'You don’t have permission to take snapshots',
+    );
     expect(snapshots.asked).toEqual([]);
   });
 });

@@ -68,7 +68,7 @@ describe('the policy guard', () => {
     };
     expect(await why('DaemonSet')).toBe('there is no DaemonSet to test the admission policy on');
     standIn.faults.down = true;
-    expect(await why('ExternalSecret')).toMatch(/API server cut the connection without an answer/);
+    expect(await why('ExternalSecret')).toMatch(/API server closed the connection without responding/);
     standIn.faults.down = false;
     standIn.faults.denied = true;
     expect(await why('ExternalSecret')).toMatch(/may not patch externalsecrets in media/);

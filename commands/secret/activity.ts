@@ -2,15 +2,16 @@
 
 import { z } from 'zod';
 import type { Text } from '../../src/core/card.ts';
+import { ChatelaineError } from '../../src/core/errors.ts';
 import { count } from '../../src/core/text.ts';
-import { dayMs, parseDuration } from '../../src/core/time.ts';
+import { isTypedDuration, resolveTypedTime, withoutAgo } from '../../src/core/typed-time.ts';
 import { activityLine, listActivity, rejectedRecordsNote } from '../../src/dispatcher/activity.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
+import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
 import { nothingFrozen } from '../../src/freeze/state.ts';
 import { scanProposals } from '../../src/proposals/stored-proposals.ts';
-import { parseDays } from '../../src/secrets/rotation-policy.ts';
 import { incidentActivity, issuedCertificates, removedSecrets } from './activity-sources.ts';
 
 const notListed =
@@ -29,12 +30,9 @@ export const activity = defineCommand({
   permission: 'read',
   writes: false,
   args: z.object({
-    since: z
-      .string()
-      .max(20)
-      .refine((text) => durationOf(text) > 0, 'is no duration such as 12h or 7d')
+    since: timeArgument()
       .default('24h')
-      .meta({ title: 'Since', description: 'how far back: 12h, 7d' }),
+      .meta({ title: 'Since', description: 'How far back to list, such as 12h, 7 days or 2026-12-01 (UTC)' }),
     by: z.string().max(100).optional().meta({ title: 'By', description: 'only what this person did' }),
   }),
   positional: [],
@@ -42,7 +40,7 @@ export const activity = defineCommand({
     const { secrets, rotations, gitops, freezes, clock, call } = context;
     const hasKey = context.noSigningKey === undefined;
     const unchecked = hasKey ? [] : (['freezes', 'proposals'] as const);
-    const from = clock.now() - durationOf(since);
+    const { from, period } = parsePeriod(since, clock.now());
     const visible = secrets.all();
     const [written, roles, issued, removed, incidents, proposals, frozen] = await Promise.all([
       rotations.written(visible, from, call),
@@ -73,7 +71,7 @@ export const activity = defineCommand({
     return {
       card: {
         state: unreadable + rejected + unchecked.length > 0 || !issued.isComplete ? 'warning' : 'info',
-        title: `${shown.length === 0 ? 'No changes found' : count(shown.length, 'change')} in the last ${since}`,
+        title: `${shown.length === 0 ? 'No changes found' : count(shown.length, 'change')} ${period}`,
         lines: [
           ...shown.map(activityLine),
           ...uncheckedLines(unchecked),
@@ -99,10 +97,21 @@ function parseUserId(text: string | undefined): string | undefined {
   return text === undefined ? undefined : (/[UW][A-Z0-9]{7,20}/.exec(text)?.[0] ?? text);
 }
 
-/** Parses `12h`, `30m`, `7d` or `2w` into milliseconds. Returns NaN for anything else. */
-function durationOf(text: string): number {
-  const days = parseDays(text);
-  return days === undefined ? parseDuration(text) : days * dayMs;
+/** Throws bad-argument for a future date, which would always give an empty list. */
+function parsePeriod(since: string, now: number): { readonly from: number; readonly period: string } {
+  const from = resolveTypedTime(since, now);
+  if (from > now) {
+    throw new ChatelaineError({
+      code: 'bad-argument',
+      doing: 'listing recent changes',
+      wrong: '--since is in the future',
+      state: 'Nothing changed.',
+      next: 'Use an earlier date, or a duration such as 7d. Days start at midnight UTC.',
+      argument: 'since',
+    });
+  }
+  const date = new Date(from).toISOString().slice(0, 16).replace('T', ' ');
+  return { from, period: isTypedDuration(since) ? `in the last ${withoutAgo(since)}` : `since ${date} UTC` };
 }
 
 function unreadableLines(paths: number, why: string | undefined): readonly string[] {

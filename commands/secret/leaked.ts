@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { reasonArgument } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
 import { FreezeScope } from '../../src/permissions/freeze-scope.ts';
 import { previewOrStartBatch } from '../../src/rotation/start-batch.ts';
 
@@ -23,6 +24,7 @@ export const leaked = defineCommand({
   args: z.object({
     scopes: z.array(FreezeScope).min(1).max(20).meta({
       title: 'Scope',
+      acceptsSeveral: true,
       description: 'namespaces, secrets, paths, workloads, patterns or people',
     }),
     location: z.enum(['vault-only']).optional().meta({
@@ -30,7 +32,7 @@ export const leaked = defineCommand({
       description: 'only Vault has the values of which that is not known yet',
       isAskedLater: true,
     }),
-    before: z.iso.datetime().optional().meta({
+    before: timeArgument().optional().meta({
       title: 'Before',
       description: 'only values older than this, to go on with what was stopped',
       isAskedLater: true,

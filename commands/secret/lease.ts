@@ -9,8 +9,10 @@ import { ChatelaineError, isKnownError } from '../../src/core/errors.ts';
 import type { Actor } from '../../src/core/names.ts';
 import { RoleName } from '../../src/core/names.ts';
 import { parseDuration } from '../../src/core/time.ts';
+import type { Parsed } from '../../src/core/typed-time.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { durationArgument } from '../../src/dispatcher/time-arguments.ts';
 import { start } from '../../src/engine/start.ts';
 import type { AccessRole } from '../../src/ports/vault.ts';
 
@@ -52,15 +54,9 @@ export const lease = defineCommand({
         return z.NEVER;
       })
       .meta({ title: 'Role', description: 'as Vault has it, with its mount: database/readonly' }),
-    for: z
-      .string()
-      .superRefine((text, context) => {
-        const isLength = /^[1-9]\d{0,2}[hm]$/.test(text) && isWithinBounds(parseDuration(text));
-        if (!isLength)
-          context.addIssue({ code: 'custom', message: 'must be minutes or hours, from 5m to 12h: 30m, 1h' });
-      })
+    for: durationArgument(formatLength)
       .default('1h')
-      .meta({ title: 'For', description: 'how long: 30m, 1h' }),
+      .meta({ title: 'For', description: 'How long you need access, such as 30m, 1h30m or 2 hours' }),
     reason: z.string().min(1).max(300).meta({
       title: 'Reason',
       description: 'what for: whoever approves it reads that',
@@ -97,8 +93,12 @@ export const lease = defineCommand({
   },
 });
 
-function isWithinBounds(milliseconds: number): boolean {
-  return milliseconds >= minLengthMs && milliseconds <= maxLengthMs;
+/** The request stores its length with a single unit, which is the form that Vault's commands show. */
+function formatLength(milliseconds: number, typed: string): Parsed<{ readonly text: string }> {
+  const minutes = milliseconds / 60_000;
+  if (milliseconds < minLengthMs || milliseconds > maxLengthMs) return { problem: 'must be from 5m to 12h' };
+  if (!Number.isInteger(minutes)) return { problem: 'must be a whole number of minutes' };
+  return { text: minutes % 60 === 0 && typed !== `${minutes}m` ? `${minutes / 60}h` : `${minutes}m` };
 }
 
 /**

@@ -2,33 +2,37 @@
 
 import { z } from 'zod';
 import { commandExample } from '../../src/core/message.ts';
+import { dayMs } from '../../src/core/time.ts';
+import type { Parsed } from '../../src/core/typed-time.ts';
 import { pathArgument, secretProperties, secretTarget } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
+import { durationArgument } from '../../src/dispatcher/time-arguments.ts';
 import { singlePath } from '../../src/permissions/visible-secrets.ts';
 import { findSecretToChange } from '../../src/secrets/choose-path.ts';
 import { locations } from '../../src/secrets/locations.ts';
 import { findLeaves, hasKey, readKeyTree } from '../../src/secrets/nested-keys.ts';
-import { parseDays } from '../../src/secrets/rotation-policy.ts';
+import { maxDays } from '../../src/secrets/rotation-policy.ts';
 import { intervalLines, locationLines, policyTitle, undoLines } from './policy-cards.ts';
 import { saveInterval, saveLocation, saveRolePolicy, selectedRoles } from './policy-changes.ts';
+
+/** Policies are stored in days. */
+function formatInterval(milliseconds: number): Parsed<{ readonly text: string }> {
+  const days = milliseconds / dayMs;
+  return Number.isInteger(days) && days <= maxDays
+    ? { text: `${days}d` }
+    : { problem: `must be a whole number of days from 1 to ${maxDays}, or never` };
+}
 
 const args = z
   .object({
     target: secretTarget(),
     properties: secretProperties().default([]),
     location: z.enum(locations).optional().meta({ title: 'Location', description: 'where else it lives' }),
-    every: z
-      .string()
-      .superRefine((text, context) => {
-        if (text !== 'never' && parseDays(text) === undefined)
-          context.addIssue({ code: 'custom', message: 'must be days or weeks (90d, 12w), or never' });
-      })
-      .optional()
-      .meta({
-        title: 'Every',
-        description:
-          'how often it is to be rotated: 90d, 12w, or never; without properties the secret as a whole',
-      }),
+    every: durationArgument(formatInterval, ['never']).optional().meta({
+      title: 'Every',
+      description:
+        'Rotation interval, such as 90d, 12 weeks, 1y or never. Without keys, it applies to the whole secret',
+    }),
     auto: z.boolean().optional().meta({
       title: 'By itself',
       description: 'rotated at night when it is due, where that needs no person; with your rights',

@@ -6,11 +6,12 @@ import {
   pathArgument,
   reasonArgument,
   secretProperties,
-  secretTarget,
+  secretTargets,
 } from '../../src/dispatcher/argument-schemas.ts';
 import { defineCommand } from '../../src/dispatcher/command.ts';
 import { typedCommand } from '../../src/dispatcher/help.ts';
 import { regenerateArgument } from '../../src/dispatcher/regenerate.ts';
+import { timeArgument } from '../../src/dispatcher/time-arguments.ts';
 import { createFirstValueCheck } from '../../src/proposals/first-values.ts';
 import type { RotateArguments } from '../../src/rotation/rotate-target.ts';
 import { rotateTarget } from '../../src/rotation/rotate-target.ts';
@@ -18,7 +19,7 @@ import { alphabets, valueKinds } from '../../src/secrets/generate.ts';
 import { rotationLocations } from '../../src/secrets/locations.ts';
 
 const args = z.object({
-  target: secretTarget(),
+  target: secretTargets(),
   properties: secretProperties().default([]),
   kind: z
     .enum(valueKinds)
@@ -48,7 +49,7 @@ const args = z.object({
     isAskedLater: true,
   }),
   path: pathArgument(),
-  before: z.iso.datetime().optional().meta({
+  before: timeArgument().optional().meta({
     title: 'Before',
     description: 'of several secrets only those whose values are older',
     isAskedLater: true,
@@ -73,6 +74,7 @@ export const rotate = defineCommand({
     'secret rotate jellyfin --kind hex --length 64 --reason "laptop lost"',
     'secret rotate network/envoy-gateway',
     'secret rotate media/*',
+    'secret rotate media/sonarr media/radarr',
   ],
   permission: 'rotate',
   writes: true,

@@ -7,9 +7,21 @@ import { PropertyName, tidyName, VaultPath } from '../core/names.ts';
 export function secretTarget() {
   return typedName(1).meta({
     title: 'Secret',
-    description: 'namespace/name of an ExternalSecret, or its name alone where that is unique',
+    description: 'ExternalSecret as namespace/name, or just the name if it is unique',
     field: 'target',
   });
+}
+
+/** Like `secretTarget`, but also takes several secrets. The handler gets them separated by commas. */
+export function secretTargets() {
+  return typedName(1)
+    .overwrite((text) =>
+      text
+        .split(/[\s,]+/)
+        .map(tidyName)
+        .join(','),
+    )
+    .meta({ ...secretTarget().meta(), acceptsSeveral: true });
 }
 
 /** The schema of a typed name. It tolerates capitals, backticks and trailing slashes. */
@@ -20,7 +32,7 @@ export function typedName(minLength: number) {
 export function secretProperties() {
   return z.array(PropertyName).max(50).meta({
     title: 'Properties',
-    description: 'which of its properties',
+    description: 'Keys of the secret',
     field: 'property',
   });
 }
@@ -28,11 +40,11 @@ export function secretProperties() {
 export function pathArgument() {
   return VaultPath.optional().meta({
     title: 'Path in Vault',
-    description: 'the path to change, if the secret reads several and the keys don’t decide',
+    description: 'Vault path to change, if the secret reads several',
     isAskedLater: true,
   });
 }
 
-export function reasonArgument(description = 'why, for the record', isFreeText = true) {
+export function reasonArgument(description = 'Reason to record with the change', isFreeText = true) {
   return z.string().min(1).max(300).optional().meta({ title: 'Reason', description, isFreeText });
 }

@@ -23,6 +23,10 @@ export interface FormField {
   readonly isPositional: boolean;
   /** Takes every word up to the next flag. */
   readonly isFreeText: boolean;
+  /** A duration or a date, which may be several words long. */
+  readonly isTime: boolean;
+  /** Takes several names, separated by spaces or commas. */
+  readonly acceptsSeveral: boolean;
   /** Left out of forms. A card asks for this argument in the rare cases that need it. */
   readonly isAskedLater: boolean;
   readonly choices: readonly string[];
@@ -62,6 +66,8 @@ function deriveFields(command: Command): readonly FormField[] {
       isList,
       isPositional: command.positional.includes(key),
       isFreeText: meta.isFreeText ?? false,
+      isTime: meta.isTime ?? false,
+      acceptsSeveral: meta.acceptsSeveral ?? false,
       isAskedLater: meta.isAskedLater ?? false,
       meanings: meta.meanings ?? {},
       hasDependents: controllingKeys.has(key),
@@ -87,6 +93,8 @@ interface FieldMeta {
   readonly field?: 'target' | 'property' | undefined;
   readonly requiredIfApplicable?: boolean | undefined;
   readonly isFreeText?: boolean | undefined;
+  readonly isTime?: boolean | undefined;
+  readonly acceptsSeveral?: boolean | undefined;
   readonly isAskedLater?: boolean | undefined;
   readonly meanings?: Readonly<Record<string, string>> | undefined;
   readonly onlyWith?: Readonly<Record<string, readonly string[]>> | undefined;

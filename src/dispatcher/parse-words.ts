@@ -2,6 +2,7 @@
 
 import { closestMatch } from '../core/closest-match.ts';
 import { quote } from '../core/sanitize.ts';
+import { isTimeWord } from '../core/typed-time.ts';
 import type { Command } from './command.ts';
 import type { FormField } from './fields.ts';
 import { argumentName, fieldsOf } from './fields.ts';
@@ -101,6 +102,7 @@ class WordParser {
     const value = inline ?? remaining.shift();
     if (value === undefined) this.errors.push(`--${name} needs a value`);
     else if (field.isFreeText) this.#set(field, this.#freeText(value, remaining));
+    else if (field.isTime) this.#set(field, this.#time(value, remaining));
     else this.#set(field, findRenamedFlag(this.#commandName, name)?.values.get(value) ?? value);
   }
 
@@ -118,6 +120,18 @@ class WordParser {
     return words.join(' ');
   }
 
+  /**
+   * Joins the words of an unquoted duration or date: `90 days`. If the first word is complete and the command still
+   * takes arguments, the next word is an argument: in `--every 1w day`, `day` is a key.
+   */
+  #time(first: string, remaining: string[]): string {
+    const words = [first];
+    const canContinue = /^[\d.]+$/.test(first) || this.#position >= this.#positionalKeys.length;
+    if (!canContinue || this.#wasQuoted(remaining)) return first;
+    while (isTimeWord(remaining[0] ?? '')) words.push(remaining.shift() ?? '');
+    return words.join(' ');
+  }
+
   /** A keyword counts as a flag only if a value follows it, and never as the first argument. */
   #isKeywordFlag(word: string, remaining: readonly string[]): boolean {
     const field = this.#fields.find((each) => each.flag === word && this.#keywordFlags.includes(each.key));
@@ -127,12 +141,29 @@ class WordParser {
   #positional(word: string): void {
     const key = this.#positionalKeys[this.#position];
     const field = this.#fields.find((each) => each.key === key);
+    if (this.#readExtraSecret(word, field)) return;
     if (field === undefined) {
       this.errors.push(`${quote(word)} is one word too many`);
       return;
     }
     if (!field.isList) this.#position += 1;
-    this.#set(field, word);
+    const names = field.isList && field.acceptsSeveral ? word.split(',').filter(Boolean) : [word];
+    for (const name of names) this.#set(field, name);
+  }
+
+  /**
+   * Handles a second secret after the first, and returns false for any other word. A name without a namespace is a
+   * key, unless it follows a comma.
+   */
+  #readExtraSecret(word: string, next: FormField | undefined): boolean {
+    const target = this.#fields.find(({ kind }) => kind === 'target');
+    const named = target && this.#values.get(target.key);
+    if (target === undefined || typeof named !== 'string') return false;
+    if (next !== undefined && (next.kind !== 'property' || this.#values.has(next.key))) return false;
+    if (!/^[^./]+\//.test(word) && !named.endsWith(',')) return false;
+    if (target.acceptsSeveral) this.#values.set(target.key, `${named} ${word}`);
+    else this.errors.push(`${quote(word)} looks like a second secret, but this command takes one at a time`);
+    return true;
   }
 
   #set(field: FormField, value: string | boolean): void {

@@ -23,10 +23,17 @@ function commandFor({ scope, isLeak, location, reason }: BatchState, ...more: re
   return [isLeak ? 'secret leaked' : 'secret rotate', ...[...words, ...why].map(quoteWord)].join(' ');
 }
 
-export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
+/** The buttons repeat `before`, because without it they would rotate more than the preview lists. */
+export function previewCard({ state, hasUnknownLocation }: BatchPlan, before?: string): Card {
+  const limit = before === undefined ? [] : ['--before', before];
   const { scope, isLeak, rotations, left } = state;
   const confirmUnknown: Action[] = hasUnknownLocation
-    ? [{ label: 'Only Vault has the others', command: commandFor({ ...state, location: 'vault-only' }) }]
+    ? [
+        {
+          label: 'Only Vault has the others',
+          command: commandFor({ ...state, location: 'vault-only' }, ...limit),
+        },
+      ]
     : [];
   const values = countValues(rotations);
   const names = rotations.map(describeItem);
@@ -49,7 +56,7 @@ export function previewCard({ state, hasUnknownLocation }: BatchPlan): Card {
     actions: [
       {
         label: `Rotate ${count(values, 'value')}`,
-        command: commandFor(state, '--confirm'),
+        command: commandFor(state, ...limit, '--confirm'),
         style: 'danger',
       },
       ...confirmUnknown,

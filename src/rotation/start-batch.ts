@@ -1,6 +1,7 @@
 /** Starts a batch of rotations once the user has confirmed its preview. */
 
 import type { Answer } from '../core/card.ts';
+import { resolveTypedTime } from '../core/typed-time.ts';
 import type { RequestContext } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';
 import { batchType } from './batch.ts';
@@ -11,11 +12,16 @@ import { planBatch } from './batch-plan.ts';
 /** Previews the batch, or runs it if the user has confirmed. */
 export async function previewOrStartBatch(
   context: RequestContext,
-  { confirm = false, ...request }: BatchRequest & { readonly confirm?: boolean | undefined },
+  {
+    confirm = false,
+    before: typedBefore,
+    ...request
+  }: BatchRequest & { readonly confirm?: boolean | undefined },
 ): Promise<Answer> {
-  const { state, hasUnknownLocation } = await planBatch(context, request);
+  const before = typedBefore && new Date(resolveTypedTime(typedBefore, context.clock.now())).toISOString();
+  const { state, hasUnknownLocation } = await planBatch(context, { ...request, before });
   if (!confirm || state.rotations.length === 0) {
-    const card = previewCard({ state, hasUnknownLocation });
+    const card = previewCard({ state, hasUnknownLocation }, before);
     // The user asked for a rotation that didn't happen, so a script must not see success.
     const isRefused = confirm && state.left.length > 0;
     return {

@@ -48,6 +48,8 @@ function isFormMetadata(key: string): boolean {
     'title',
     'field',
     'isFreeText',
+    'isTime',
+    'acceptsSeveral',
     'isAskedLater',
     'requiredIfApplicable',
     'meanings',

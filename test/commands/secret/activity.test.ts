@@ -24,8 +24,8 @@ test('secret activity says who did what, newest first, and only what they may se
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/sonarr');
   const own = shownText(await house.ask(`secret activity --by ${mediaPerson.id}`));
   expect(own).toContain('1 change in the last 24h');
-  expect((await house.ask('secret activity --since yesterday')).title).toContain(
-    'is no duration such as 12h or 7d',
+  expect((await house.ask('secret activity --since soon')).title).toContain(
+    'is not a valid duration or date',
   );
 });
 

@@ -32,7 +32,7 @@ describe('rotation policies', () => {
   test.each([
     ['secret policy media/jellyfin', '--every is missing'],
     ['secret policy media/jellyfin --location external', 'Properties is missing'],
-    ['secret policy media/jellyfin every soon', '--every must be days or weeks'],
+    ['secret policy media/jellyfin every soon', '--every is not a valid duration'],
     ['secret policy media/jellyfin every', '--location is missing'],
   ])('/%s is asked for or refused', async (line, why) => {
     const house = openHouse();

@@ -1,6 +1,5 @@
-# What a cluster runs for Chatelaine, as plain YAML: chatelaine.yaml is made from chart/ with the values of flux/app, and the
-# tests' real servers apply it. External Secrets (its CRDs) and Vault or OpenBao are there already. Your own cluster takes the
-# chart itself.
+# The complete installation as plain YAML, used by the tests. chatelaine.yaml is rendered from chart/ with the values in
+# flux/app. It assumes that External Secrets and Vault or OpenBao are installed. For your own cluster, use the chart.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

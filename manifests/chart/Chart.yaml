@@ -1,11 +1,11 @@
 apiVersion: v2
 name: chatelaine
-description: A Slack bot that keeps the secrets of a GitOps Kubernetes cluster, and is given no way to read one
+description: A Slack bot that manages the secrets of a GitOps Kubernetes cluster without being able to read them
 type: application
 # `npm run docs` copies both from package.json.
 version: 0.2.0
 appVersion: 0.2.0
-# ValidatingAdmissionPolicies: without them the bot changes nothing.
+# The bot requires ValidatingAdmissionPolicy.
 kubeVersion: '>=1.30.0-0'
 keywords: [slack, secrets, vault, openbao, external-secrets, flux, gitops]
 annotations:

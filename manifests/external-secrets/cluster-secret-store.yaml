@@ -1,5 +1,6 @@
-# Where the ExternalSecrets of every namespace read from: OpenBao or Vault, the KV v2 mount at `kv`.
-# From OpenBao 2.5 on, standbys answer reads and may lag behind: point `server` at the active service there.
+# Gives ExternalSecrets in every namespace access to the KV v2 mount `kv` in OpenBao or Vault.
+# The active Service avoids sealed nodes and lagging standbys. If Vault isn't in HA mode, use the `vault` Service
+# instead.
 apiVersion: external-secrets.io/v1
 kind: ClusterSecretStore
 metadata:
@@ -9,7 +10,7 @@ metadata:
 spec:
   provider:
     vault:
-      server: http://vault.security.svc:8200
+      server: http://vault-active.security.svc:8200
       path: kv
       version: v2
       auth:

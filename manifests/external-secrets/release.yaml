@@ -1,5 +1,5 @@
-# External Secrets itself, for a cluster that has none yet. Its account external-secrets/external-secrets is the one that
-# cluster-secret-store.yaml and the role in Vault name.
+# Installs External Secrets. Use it if you don't run the operator yet. cluster-secret-store.yaml and the Vault role
+# refer to its ServiceAccount, external-secrets/external-secrets. Only the latest minor release gets security fixes.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: OCIRepository
 metadata:
@@ -9,7 +9,7 @@ spec:
   interval: 1h
   url: oci://ghcr.io/external-secrets/charts/external-secrets
   ref:
-    tag: 0.20.4
+    tag: 2.14.0
   layerSelector:
     mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
     operation: copy

@@ -1,5 +1,5 @@
-# For a repository where each app has its folder, such as kubernetes/apps/chatelaine/chatelaine: this file, and app/ beside
-# it. namespace.yaml goes where your other namespaces are.
+# For a repository with one directory per app. Put this file and app/ in a directory such as
+# kubernetes/apps/chatelaine/chatelaine, and put namespace.yaml with your other namespaces.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata:
@@ -15,7 +15,7 @@ spec:
   prune: true
   wait: true
   timeout: 5m
-  # Opens secret.sops.yaml: with the age key, which no Git repository has.
+  # Decrypts secret.sops.yaml with the cluster's age key.
   decryption:
     provider: sops
     secretRef:

@@ -1,5 +1,5 @@
-# A namespace of its own, and nothing else in it. The journal of every operation is a Lease here, and the
-# stock `edit` role may write Leases: whoever has `edit` in this namespace can forge one. Give it to nobody.
+# Use a dedicated namespace, and don't grant anyone the `edit` role in it. That role can read the bot's tokens and
+# signing keys, and change the Leases that store its work.
 apiVersion: v1
 kind: Namespace
 metadata:

@@ -1,4 +1,4 @@
-# For clusters where Vault's volumes are Longhorn's. Apply it by itself: not every cluster knows these kinds.
+# Apply this directory separately, and only if Vault's volumes are on Longhorn.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

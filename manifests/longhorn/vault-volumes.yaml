@@ -1,8 +1,10 @@
-# Second to the Raft snapshots, and not instead of them: each volume is copied by itself, as if its replica had lost
-# power at that moment. Quick to go back to after a bad upgrade; for a lost cluster the Raft snapshots are it.
+# Volume snapshots and backups for Vault. They complement Raft snapshots, but don't replace them: each volume is copied
+# separately, as if its node had lost power. Use them to roll back a bad upgrade, and Raft snapshots to restore a lost
+# cluster.
 #
-# A volume takes part by the label `recurring-job-group.longhorn.io/vault: enabled` on its claim, together with
-# `recurring-job.longhorn.io/source: enabled`: set both in the volumeClaimTemplates of Vault's chart.
+# To include a volume, set both of these labels on its claim in the Vault chart's values:
+#   recurring-job-group.longhorn.io/vault: enabled
+#   recurring-job.longhorn.io/source: enabled
 apiVersion: longhorn.io/v1beta2
 kind: RecurringJob
 metadata:
@@ -14,13 +16,13 @@ spec:
   name: vault-snapshot
   task: snapshot
   cron: 41 */6 * * *
-  # Two days of them. They are on the same disks as the volume.
+  # Two days of snapshots. They are stored on the same disks as the volume.
   retain: 8
-  # One after another, so that two replicas are not busy at a time.
+  # Snapshot one volume at a time, so that only one Vault node is slowed down.
   concurrency: 1
   groups: [vault]
 ---
-# Away from the cluster, into Longhorn's backup target, where one is set.
+# Copies the volumes to Longhorn's backup target, if you have configured one.
 apiVersion: longhorn.io/v1beta2
 kind: RecurringJob
 metadata:
@@ -36,7 +38,7 @@ spec:
   concurrency: 1
   groups: [vault]
 ---
-# For a VolumeSnapshot by hand, before an upgrade: kubectl apply one that names this class and the claim.
+# For manual snapshots, such as before an upgrade. Create a VolumeSnapshot that names this class and the claim.
 apiVersion: snapshot.storage.k8s.io/v1
 kind: VolumeSnapshotClass
 metadata:

@@ -1,15 +1,17 @@
-# Replicas that unseal themselves: a patch for the HelmRelease of release.yaml, to be named below `patches` of your
-# kustomization.yaml. Nobody is called after a restart. The price: whoever can read Secrets in this namespace, or has the age key and
-# the Git repository, can open every snapshot and volume. With a KMS outside of the cluster it is `seal "awskms"` and the like.
+# Enables auto-unseal with a static key. Add this file to `patches` in the kustomization.yaml that includes
+# release.yaml.
+# Nobody has to unseal Vault after a restart. In return, anyone who can read Secrets in this namespace, or who has both
+# the age key and the Git repository, can decrypt every snapshot and volume. To use an external KMS instead, configure
+# `seal "awskms"` or similar.
 #
-# It reads a Secret `vault-seal`, which you keep with SOPS, with two keys:
-#   key       32 random bytes: openssl rand 32 | base64 -w0, below `data`
+# Create a SOPS-encrypted Secret named `vault-seal` with two keys:
+#   key       32 random bytes, under `data`: openssl rand 32 | base64 -w0
 #   seal.hcl  seal "static" {
 #               current_key_id = "1"
 #               current_key    = "file:///openbao/seal/key"
 #             }
-# `bao operator init` gives out recovery keys then, which can't unseal. Keep a copy of the key outside of the cluster: without it no
-# snapshot can be restored.
+# `bao operator init` then prints recovery keys, which can't unseal Vault. Keep a copy of the static key outside the
+# cluster: you can't restore a snapshot without it.
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
 metadata:

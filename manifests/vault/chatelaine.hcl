@@ -1,33 +1,33 @@
-# What the bot may do in Vault. It can neither read a secret nor replace a whole one.
-# Narrow the paths to those that it shall look after: it can make a wrong new version of any property below.
+# The bot's Vault policy. It can't read a secret or replace a whole one.
+# The bot can overwrite any key under these paths, so narrow them to the secrets that it should manage.
 
-# `create` writes a path that does not exist yet; `patch` changes single properties of one that does, without
-# its siblings being read. There is no `read`, no `update` (a POST over an existing secret) and no `delete`.
+# `create` writes a new path. `patch` changes some keys of an existing secret without reading the others. There is no
+# `read`, no `delete`, and no `update` (which would replace a whole secret).
 path "kv/data/*" {
   capabilities = ["create", "patch"]
 }
 
-# Versions and the facts about a secret that are not secret: its owner, whether it can be rotated, who wrote
-# which version. Only custom_metadata may change: with max_versions it could throw old versions away. No
-# `create`: metadata without a version would need `update` on the data for its first value.
+# Version history and non-secret details, such as the owner and who wrote each version. Only custom_metadata can be
+# changed, because lowering max_versions would drop old versions. OpenBao needs metadata_cas if metadata_cas_required is
+# set. There is no `create`: if a path had metadata but no version, writing its first value would need `update`.
 path "kv/metadata/*" {
   capabilities       = ["read", "list", "patch"]
   allowed_parameters = { "custom_metadata" = [], "metadata_cas" = [] }
 }
 
-# The names of a secret's properties, without their values.
+# A secret's key names, without their values.
 path "kv/subkeys/*" {
   capabilities = ["read"]
 }
 
-# Deletes a secret whose removal was approved: the version is no longer
-# read, and a person with `kv/undelete` brings it back. There is no undelete and no destroy here: nothing is lost by it.
+# Soft-deletes versions, for example after an approved removal. A person with access to `kv/undelete` can restore them.
+# The bot can't undelete or destroy versions.
 path "kv/delete/*" {
   capabilities = ["update"]
 }
 
-# Passwords that Vault itself sets in a database: when one was last set, and to have a new one set. The password is at
-# `database/static-creds`, which the bot can't read.
+# Static database roles: see when a password was last rotated, and rotate it. The bot can't read the password, which is
+# under `database/static-creds`.
 path "database/static-roles/+" {
   capabilities = ["read"]
 }
@@ -35,13 +35,13 @@ path "database/rotate-role/+" {
   capabilities = ["update"]
 }
 
-# How long the users live that Vault makes for apps. They are made at `database/creds`, which the bot can't read.
+# Dynamic database roles: see how long their credentials last. The bot can't read `database/creds`.
 path "database/roles/+" {
   capabilities = ["read"]
 }
 
-# `/secret lease`: whether somebody has approved a person's access, and when Vault ends it. All of it is looking: the bot can
-# neither let anybody in, nor log in itself. Vault asks for `sudo` to list logins; here it gives their ids, which open nothing.
+# `/secret lease`: check whether a person's access was approved, and when it expires. These are lookups only, so the bot
+# can't grant access or log in. Vault requires `sudo` to list logins, but the list contains only lease IDs.
 path "auth/lease/+/+/role/+" {
   capabilities = ["read"]
 }
@@ -56,19 +56,17 @@ path "sys/leases/lookup" {
   allowed_parameters = { "lease_id" = ["auth/lease/*"] }
 }
 
-# What this very policy gives on a path, for `/vault doctor`: it says what is too little and what is too much. It
-# tells of the bot's own token alone, and of no secret.
+# Lets `/vault doctor` find missing and excessive permissions. It covers only the bot's own token.
 path "sys/capabilities-self" {
   capabilities = ["update"]
 }
 
-# Which Raft peers there are, which of them have a vote, and how far they lag: names and numbers. Without it `/vault
-# status` says that they can't be seen.
+# Lets `/vault status` show the Raft peers, their voting status and their lag. Optional.
 path "sys/storage/raft/autopilot/state" {
   capabilities = ["read"]
 }
 
-# Its own token, and nobody else's. The role leaves out the `default` policy, which gives more.
+# Lets the bot manage its own token. Its role omits the `default` policy, which grants more than it needs.
 path "auth/token/lookup-self" {
   capabilities = ["read"]
 }

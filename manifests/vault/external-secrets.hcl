@@ -1,4 +1,4 @@
-# What External Secrets may do in Vault: read what ExternalSecrets name, and list for `dataFrom.find`.
+# The Vault policy for External Secrets: read secrets, and list them for `dataFrom.find`.
 path "kv/data/*" {
   capabilities = ["read"]
 }

@@ -1,6 +1,7 @@
-# OpenBao with three replicas and Raft on Longhorn's volumes, for a cluster that has no Vault yet. People unseal each replica
-# after every restart, with the shares that `bao operator init` gave to several of them; auto-unseal.yaml is the other way.
-# Afterwards setup.sh. The chart makes the binding of token-reviewer.yaml, and includes what server.hcl has.
+# Installs a three-node OpenBao cluster with Raft storage on Longhorn. Use it if you don't run Vault yet, then run
+# setup.sh.
+# After every restart, key holders must unseal each node with the keys from `bao operator init`. To avoid that, see
+# auto-unseal.yaml. This release already includes the equivalents of token-reviewer.yaml and server.hcl.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: OCIRepository
 metadata:
@@ -25,23 +26,26 @@ spec:
   chartRef:
     kind: OCIRepository
     name: vault
-  # A replica is ready once it is unsealed, and that takes people.
+  # A node becomes ready only after someone unseals it.
   install: { disableWait: true }
   upgrade: { disableWait: true }
   values:
-    # So the services are vault, vault-active and vault-internal, and the pods vault-0 to vault-2.
+    # Names the Services vault, vault-active, vault-standby and vault-internal, and the pods vault-0 to vault-2.
     fullnameOverride: vault
     injector: { enabled: false }
     server:
-      # From 2.5 on standbys answer reads, and may lag behind: let stores and the bot's vault.address name vault-active there.
-      image: { tag: 2.4.4 }
+      # Since OpenBao 2.5, standbys serve reads and may lag behind. Point your stores and the bot at vault-active.
+      image: { tag: 2.7.0 }
+      # By default, the vault Service also routes to sealed nodes, so requests fail at random while one is sealed. Nodes
+      # find each other through vault-internal, which isn't affected by this setting.
+      service: { publishNotReadyAddresses: false }
       resources:
         requests: { cpu: 50m, memory: 256Mi }
         limits: { memory: 512Mi }
       dataStorage:
         size: 2Gi
         storageClass: longhorn
-        # Takes part in the schedule of ../longhorn.
+        # Includes the volumes in the recurring jobs in ../longhorn.
         labels:
           recurring-job.longhorn.io/source: enabled
           recurring-job-group.longhorn.io/vault: enabled

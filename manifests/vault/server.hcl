@@ -1,6 +1,6 @@
-# A part of the server's configuration, to be added to what Vault's chart writes: the audit log.
-# OpenBao 2.4 takes audit devices from here only; HashiCorp Vault by `vault audit enable file file_path=stdout`.
-# Values are keyed hashes in it; who asked is in the request headers that setup.sh has it record.
+# Enables the audit log. Add this to the server configuration in your OpenBao chart's values.
+# On HashiCorp Vault, run `vault audit enable file file_path=stdout` instead.
+# The log contains only HMACs of secret values. setup.sh adds the request headers that identify the requester.
 audit "file" "stdout" {
   options = {
     file_path = "stdout"

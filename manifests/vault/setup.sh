@@ -1,29 +1,32 @@
 #!/bin/sh
-# Sets up Vault or OpenBao for Chatelaine and External Secrets. Run it once, as a person who may do so, with
-# BAO_ADDR (or VAULT_ADDR) and a token in place. Safe to run again. For HashiCorp Vault: BAO=vault ./setup.sh
-# Not for a Vault that others use already: it sets the login of Kubernetes, the role external-secrets and what the mount kv asks
-# of writers. `chatelaine init vault` leaves them alone.
+# Configures a new Vault or OpenBao for Chatelaine and External Secrets. Set BAO_ADDR or VAULT_ADDR, log in as an admin,
+# and run it. It is safe to run again. It uses the `bao` CLI if that is installed, and `vault` otherwise. Set BAO=vault
+# to override this.
+# Don't run it on a Vault that is already in use: it overwrites the Kubernetes auth configuration, the external-secrets
+# role and the settings of the kv mount. Use `chatelaine init vault` instead.
 #
-# Where Vault does not run in the cluster, say how it reaches it:
-#   KUBERNETES_HOST   the API server, https://…
-#   KUBERNETES_CA     a file with its certificate
-#   REVIEWER_JWT      a token of the ServiceAccount that token-reviewer.yaml names
-# BOT_NAMESPACE and BOT_ACCOUNT: the bot's ServiceAccount, where it isn't chatelaine/chatelaine.
-# KV_REQUESTS_PER_HOUR: what one client address may read and write; 6000 by default. External Secrets reads each entry
-# of each ExternalSecret once every refreshInterval: give it several times as much as that makes.
+# If Vault runs outside the cluster, set:
+#   KUBERNETES_HOST       the API server's URL
+#   KUBERNETES_CA         the path of its CA certificate
+#   REVIEWER_JWT          a token for the ServiceAccount in token-reviewer.yaml
+# Optional:
+#   BOT_NAMESPACE         the bot's namespace (default: chatelaine)
+#   BOT_ACCOUNT           the bot's ServiceAccount (default: chatelaine)
+#   KV_REQUESTS_PER_HOUR  the rate limit for each client address (default: 6000). External Secrets reads every entry
+#                         of every ExternalSecret once per refreshInterval. Allow several times that many.
 set -eu
 cd "$(dirname "$0")"
-bao=${BAO:-bao}
+if [ -n "${BAO:-}" ]; then bao=$BAO; elif command -v bao >/dev/null; then bao=bao; else bao=vault; fi
 
-# One mount for all. cas_required refuses every write that doesn't say which version it replaces.
+# cas_required rejects any write that doesn't name the version that it replaces.
 "$bao" secrets list -format=json | grep -q '"kv/"' || "$bao" secrets enable -path=kv -version=2 kv
 "$bao" write kv/config cas_required=true
-# Versions past max_versions are gone for good. Whoever has stolen the bot's token can write that many bad ones, so many
-# are kept, and the quota makes it slow to do it to all secrets. A larger number stays: to lower it drops versions.
+# Vault permanently drops versions beyond max_versions. An attacker with the bot's token could push out the good
+# versions by writing bad ones. A high limit and the quota make that slow. A higher existing limit is kept.
 [ "$("$bao" read -field=max_versions kv/config)" -ge 500 ] || "$bao" write kv/config max_versions=500
 "$bao" read sys/quotas/rate-limit/kv-data >/dev/null 2>&1 ||
   "$bao" write sys/quotas/rate-limit/kv-data path='kv/data/*' rate="${KV_REQUESTS_PER_HOUR:-6000}" interval=1h ||
-  echo 'No quota was set: see above. If there is one of yours for this path already, all is well.' >&2
+  echo 'Could not create the rate limit quota. You can ignore this if kv/data/* already has one.' >&2
 
 "$bao" policy write chatelaine chatelaine.hcl
 "$bao" policy write external-secrets external-secrets.hcl
@@ -37,9 +40,8 @@ else
   "$bao" write auth/kubernetes/config kubernetes_host="${KUBERNETES_HOST:-https://kubernetes.default.svc}"
 fi
 
-# One role for this ServiceAccount. A second, stronger one bound to it could be logged in to with the same
-# token at any time: a stronger right needs another ServiceAccount. The audience keeps a token that was made
-# for something else, and leaked there, from being used here.
+# Bind only this role to the bot's ServiceAccount. The bot could log in to any other role that is bound to it. The
+# audience rejects tokens that were issued for another service.
 "$bao" write auth/kubernetes/role/chatelaine \
   bound_service_account_names="${BOT_ACCOUNT:-chatelaine}" \
   bound_service_account_namespaces="${BOT_NAMESPACE:-chatelaine}" audience=vault \
@@ -47,11 +49,11 @@ fi
 "$bao" write auth/kubernetes/role/external-secrets \
   bound_service_account_names=external-secrets bound_service_account_namespaces=external-secrets audience=vault \
   token_policies=external-secrets token_ttl=15m token_max_ttl=8h
-# Good for one snapshot: it can't be renewed, and leaves nothing behind in Vault.
+# A batch token can't be renewed and isn't stored in Vault.
 "$bao" write auth/kubernetes/role/vault-snapshots \
   bound_service_account_names=vault-snapshots bound_service_account_namespaces=vault-snapshots audience=vault \
   token_policies=vault-snapshots token_no_default_policy=true token_type=batch token_ttl=20m
 
-# Who asked and for which request, in clear in the audit log. They are names and ids, never values.
+# Record the requester and the request ID in the audit log, in plaintext. These headers never contain secret values.
 "$bao" write sys/config/auditing/request-headers/X-Chatelaine-Actor hmac=false
 "$bao" write sys/config/auditing/request-headers/X-Chatelaine-Request hmac=false

@@ -1,5 +1,5 @@
-# Lets Vault ask the API server whether a ServiceAccount's token is genuine, which is how the bot and
-# External Secrets log in. Vault's Helm chart makes the same binding: leave this file out where it does.
+# Lets Vault verify ServiceAccount tokens, which the bot and External Secrets use to log in. Skip this file if you
+# installed Vault with its Helm chart, which creates the same binding.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

@@ -1,5 +1,5 @@
-# What the CronJob that takes snapshots may do in Vault: take one. A snapshot holds every secret as ciphertext, and
-# can be opened with the shares only. It can't bring one back: that takes `update`, which a person has.
+# The Vault policy for the snapshot CronJob. It can take a snapshot, but not restore one. A snapshot contains every
+# secret in encrypted form, and can be decrypted only with the unseal keys.
 path "sys/storage/raft/snapshot" {
   capabilities = ["read"]
 }

@@ -1,15 +1,15 @@
-# What should reach somebody who isn't looking at Slack. Each alert says what to run. What `alerts` in the configuration
-# doesn't have watched has no metric, and no alert here. The chart fills in NAMESPACE, and where the runbooks are.
+# Prometheus alerting rules. Their metrics exist only if the bot's configuration has an `alerts` section.
+# The chart fills in NAMESPACE and the base URL of the runbooks.
 - alert: ChatelaineVaultNotServing
   expr: max(chatelaine_vault_serving) == 0
   for: 1m
   labels:
     severity: critical
   annotations:
-    summary: Vault serves no secrets
+    summary: Vault is unavailable
     description: >-
-      No replica of Vault is active. Apps keep running with what they have; a pod that needs a new Secret can't start.
-      Run `/vault unseal` in Slack: it shows which replicas are sealed, and the command for whoever holds a share.
+      No Vault node is active. Running apps keep their current secrets, but pods that need a new Secret can't start.
+      Run `/vault unseal` in Slack to see which nodes are sealed and how to unseal them.
     runbook_url: sealed-vault.md
 - alert: ChatelaineVaultReplicaSealed
   expr: max by (replica) (chatelaine_vault_replica_sealed) == 1 and on () max(chatelaine_vault_serving) == 1
@@ -19,8 +19,8 @@
   annotations:
     summary: '{{ $labels.replica }} is sealed'
     description: >-
-      Vault still serves secrets, with one replica less to lose.
-      Run `/vault unseal` in Slack: it shows the command for whoever holds a share.
+      Vault is still available, but has less redundancy.
+      Run `/vault unseal` in Slack to see how to unseal the node.
     runbook_url: sealed-vault.md
 - alert: ChatelaineExternalSecretsFailing
   expr: max(chatelaine_externalsecrets_failing) > 0 and on () max(chatelaine_vault_serving) == 1
@@ -28,10 +28,10 @@
   labels:
     severity: warning
   annotations:
-    summary: 'ExternalSecrets fail: {{ $value }}'
+    summary: 'Failing ExternalSecrets: {{ $value }}'
     description: >-
-      Vault serves secrets, and these can't be read all the same. Secrets that exist stay as they are; new values don't arrive.
-      Run `/secret list --failing` in Slack, or `kubectl get externalsecrets -A`: it says which, and why.
+      Vault is available, but some ExternalSecrets can't sync. Their Secrets keep their current values.
+      Run `/secret list --failing` in Slack, or `kubectl get externalsecrets -A`, to see which ones are failing.
     runbook_url: failing-secrets.md
 - alert: ChatelaineSnapshotsMissing
   expr: max(chatelaine_snapshots_missing) == 1
@@ -39,20 +39,20 @@
   labels:
     severity: warning
   annotations:
-    summary: Snapshots of Vault have stopped
+    summary: Vault snapshots have stopped
     description: >-
-      If the cluster were lost now, everything written since the last good snapshot would be lost with it.
-      Run `/vault snapshot` in Slack: it takes one now, or says why that fails.
+      Changes since the last successful snapshot can't be restored if the cluster is lost.
+      Run `/vault snapshot` in Slack to take a snapshot or see why it fails.
     runbook_url: missing-snapshots.md
-# The alerts of the bot itself go to Slack: when it can't send any, somebody has to hear of it another way.
+# The bot sends its own alerts to Slack, so it can't report this problem itself.
 - alert: ChatelaineSilent
   expr: (max(chatelaine_leader) or vector(0)) == 0 or max(chatelaine_slack_connections) == 0
   for: 5m
   labels:
     severity: critical
   annotations:
-    summary: Chatelaine can't alert anybody
+    summary: Chatelaine can't send alerts
     description: >-
-      No replica leads, or none is connected to Slack. Until that ends, nobody is told there that Vault is sealed.
-      Run `kubectl logs -n NAMESPACE -l app.kubernetes.io/name=chatelaine --tail=-1 | grep 'not ready'`: it says what is missing.
+      No bot pod is the leader, or none is connected to Slack. If Vault is sealed, no Slack alert will be sent.
+      Run `kubectl logs -n NAMESPACE -l app.kubernetes.io/name=chatelaine --tail=-1 | grep 'not ready'` to see why.
     runbook_url: silent-bot.md

@@ -1,25 +1,25 @@
 #!/bin/sh
-# Takes one Raft snapshot, looks whether it is whole, and only then lets old ones go. Ends with an error where
-# anything is wrong: a Job that succeeded stands for a snapshot that can be read.
-#   ADDRESS     of the active replica: a standby has no snapshot to give
-#   FOLDER      on a volume outside Vault's own
-#   KEEP_COUNT  the newest so many stay, however old they are
-#   KEEP_DAYS   and all that are younger, however many they are: nobody pushes good ones out by asking often
-#   BAO=vault   for HashiCorp Vault
+# Takes a Raft snapshot, verifies it, and then deletes old ones. It fails on any error, so a successful Job means that a
+# readable snapshot exists.
+#   ADDRESS     the URL of the active node (standbys can't take snapshots)
+#   FOLDER      a directory on a volume that is independent of Vault's
+#   KEEP_COUNT  the number of recent snapshots to keep, whatever their age
+#   KEEP_DAYS   newer snapshots are always kept, so that frequent requests can't push out good ones
+#   BAO         the CLI: bao (default) or vault
 set -eu
 umask 077
 bao=${BAO:-bao}
 jwt=${JWT_FILE:-/var/run/secrets/vault/token}
 export BAO_ADDR="$ADDRESS" VAULT_ADDR="$ADDRESS"
 
-# The tokens are in no argument list: one is read from its file, the other stays in the environment.
+# Keep both tokens out of the process list: one is read from a file, the other from the environment.
 token=$("$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt")
 export BAO_TOKEN="$token" VAULT_TOKEN="$token"
 
-# What a run that was killed left behind.
+# Remove partial files from runs that were killed.
 find "$FOLDER" -maxdepth 1 -name '*.partial' -mtime +0 -exec rm -f {} +
 
-# A full volume is told of while there is still room for one; nothing is deleted to make some.
+# Fail early if the volume is nearly full. Never delete snapshots to make room.
 newest=$(find "$FOLDER" -maxdepth 1 -name 'vault-*.snap' | sort | tail -n 1)
 if [ -n "$newest" ]; then
   need=$(($(wc -c < "$newest") / 512 + 1))
@@ -31,7 +31,7 @@ name=vault-$(date -u +%Y%m%dT%H%M%SZ)-${HOSTNAME:-manual}-$$.snap
 partial=$FOLDER/$name.partial
 "$bao" operator raft snapshot save "$partial"
 
-# A snapshot is a packed archive that holds the sums of its own parts.
+# A snapshot is a tar.gz archive that includes checksums of its contents.
 sums=$(tar -xzOf "$partial" SHA256SUMS)
 for part in meta.json state.bin; do
   want=$(echo "$sums" | awk -v part="$part" '$2 == part { print $1 }')
@@ -39,7 +39,7 @@ for part in meta.json state.bin; do
   [ -n "$want" ] && [ "$want" = "$have" ] || { echo "the snapshot is not whole: $part" >&2; exit 1; }
 done
 
-# On the volume for good before it has its name, and before anything older goes.
+# Flush to disk before renaming the file or deleting older snapshots.
 sync
 mv "$partial" "$FOLDER/$name"
 echo "took $name, $(wc -c < "$FOLDER/$name") bytes"

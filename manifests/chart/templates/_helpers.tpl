@@ -1,4 +1,4 @@
-{{/* The name of everything. A release called chatelaine, or with that word in its name, gives its own. */}}
+{{/* The name of the chart's objects. A release name that contains "chatelaine" is used as it is. */}}
 {{- define "chatelaine.fullname" -}}
 {{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name .Chart.Name) (contains .Chart.Name .Release.Name) -}}
 {{- .Values.fullnameOverride | default $name | trunc 40 | trimSuffix "-" -}}
@@ -9,12 +9,12 @@ app.kubernetes.io/name: {{ .Chart.Name }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{/* The configuration as the bot reads it: that of the values, and the namespace, which is the release's. */}}
+{{/* The bot's configuration: .Values.config plus the release namespace. */}}
 {{- define "chatelaine.config" -}}
 {{- $config := deepCopy .Values.config -}}
 {{- $kubernetes := $config.kubernetes | default dict -}}
 {{- if ne (default .Release.Namespace $kubernetes.namespace) .Release.Namespace -}}
-{{- fail "config.kubernetes.namespace is that of the release: leave it out" -}}
+{{- fail "config.kubernetes.namespace must be the release namespace, so leave it out" -}}
 {{- end -}}
 {{- $_ := set $config "kubernetes" (merge (dict "namespace" .Release.Namespace) $kubernetes) -}}
 {{- if and .Values.snapshots.enabled (not (hasKey $config "recovery")) -}}
@@ -23,7 +23,7 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- toYaml $config -}}
 {{- end }}
 
-{{/* The CronJob that takes snapshots, by the configuration; nothing where it has no section `recovery`. */}}
+{{/* The namespace and name of the snapshot CronJob. Empty if the configuration has no `recovery` section. */}}
 {{- define "chatelaine.snapshots" -}}
 {{- $config := include "chatelaine.config" . | fromYaml -}}
 {{- if hasKey $config "recovery" -}}
@@ -32,7 +32,7 @@ name: {{ dig "recovery" "snapshots" "cronJob" "vault-snapshots" $config }}
 {{- end -}}
 {{- end }}
 
-{{/* What is reached from outside the cluster, each on a port of its own, so that health is not. */}}
+{{/* The public endpoints. Each has its own port, so that exposing one doesn't expose the health checks. */}}
 {{- define "chatelaine.endpoints" -}}
 {{- $config := include "chatelaine.config" . | fromYaml -}}
 {{- $page := dig "web" "page" dict $config -}}
@@ -60,15 +60,15 @@ slack:
 {{- end }}
 {{- end }}
 
-{{/* Where Prometheus reads the metrics; nothing where the configuration has none. */}}
+{{/* The metrics port. Empty if metrics are disabled. */}}
 {{- define "chatelaine.metricsPort" -}}
 {{- $web := (include "chatelaine.config" . | fromYaml).web -}}
 {{- if hasKey $web "metrics" }}{{ dig "metrics" "port" 8083 $web }}{{ end -}}
 {{- end }}
 
 {{/*
-Rules of a NetworkPolicy that let requests out to these URLs. A service of the cluster is reached by its namespace and on
-any port: the one that counts is the pod's, which may be another than the one in the URL.
+NetworkPolicy egress rules for a list of URLs. For an in-cluster Service, the rule allows every port in its namespace,
+because policies match the pod's port, which may differ from the Service's.
 */}}
 {{- define "chatelaine.egress" -}}
 {{- $namespaces := list -}}

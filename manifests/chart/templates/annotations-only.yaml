@@ -1,22 +1,18 @@
-# Narrows the bot's `patch` to one annotation a kind, and of a Certificate's status to one condition. Without it, whoever may patch a Deployment can add an
-# envFrom of any Secret, whoever may patch an ExternalSecret can point it at any path of Vault, and whoever may
-# patch a store can have External Secrets log in elsewhere with its own token.
+# Limits the bot's `patch` permission. Without this policy, the bot could add any Secret to a Deployment, point an
+# ExternalSecret at any Vault path, or make a store send its token to another server.
 #
-# - On an ExternalSecret: `force-sync` alone. External Secrets copies the annotations of an ExternalSecret to
-#   the Secret that it makes, so nothing else may be left there.
-# - On a SecretStore or ClusterSecretStore: `chatelaine.dev/look-again` alone. A changed annotation has External
-#   Secrets look at a store again at once; what the store points at and logs in with stays as it is.
-# - On a Kustomization or GitRepository of Flux: `reconcile.fluxcd.io/requestedAt` alone, as `flux reconcile` sets it.
-#   What is applied, and from where, stays as it is.
-# - On the status of a Certificate: the condition Issuing, set as `cmctl renew` sets it. The rest of the status names
-#   the Secret that the next private key is taken from, among others.
-# - On a workload: `chatelaine.dev/restarted-by` in the pod template alone; changing it restarts the pods.
+# The bot can change only these fields:
+# - ExternalSecret: the `force-sync` annotation. External Secrets copies annotations to the Secret, so no others are
+#   allowed.
+# - SecretStore, ClusterSecretStore: the `chatelaine.dev/look-again` annotation, which triggers a revalidation.
+# - Kustomization, GitRepository: the `reconcile.fluxcd.io/requestedAt` annotation, like `flux reconcile`.
+# - Certificate status: the Issuing condition, like `cmctl renew`. Other status fields select the next private key.
+# - Workloads: the `chatelaine.dev/restarted-by` annotation in the pod template, which restarts the pods.
 #
-# A refusal keeps the default reason, Invalid (HTTP 422), where a missing right is 403. The bot tells by it
-# whether the policy is in force: it tries, as a dry run, a change that must be refused, and stays off
-# restarts and syncs while it is not refused. Fields are compared by walking over the keys, not by a list of
-# them, so that a field that Kubernetes adds later is frozen too. A mutating webhook that changes the spec of
-# whatever passes would make the bot's own patches be refused: exclude its requests from that webhook.
+# A denial returns HTTP 422, whereas missing RBAC returns 403. The bot checks that the policy is enforced by dry-running
+# a forbidden change, and doesn't restart or sync anything unless it gets a 422.
+# The rules iterate over all keys, so they also cover fields that Kubernetes adds later. If a mutating webhook changes
+# these objects, exclude the bot's requests from it. Otherwise, the policy denies them.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -24,7 +20,7 @@ metadata:
   labels:
     {{- include "chatelaine.selector" . | nindent 4 }}
 spec:
-  # What can't be judged is refused. It concerns the bot's requests only.
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
@@ -54,19 +50,18 @@ spec:
       expression: request.resource.resource in ['secretstores', 'clustersecretstores']
     - name: isFlux
       expression: request.resource.resource in ['kustomizations', 'gitrepositories']
-    # Neither a subresource (scale, status) nor the creation of anything, nor any other kind.
+    # Excludes subresources (scale, status), creation and all other kinds.
     - name: isUpdate
       expression: >-
         request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '') &&
         (variables.isSecret || variables.isStore || variables.isFlux ||
         request.resource.resource in ['deployments', 'statefulsets', 'daemonsets'])
-    # The one subresource. A status that changes leaves metadata and spec as they were.
+    # The only allowed subresource. A status update can't change the metadata or spec.
     - name: isRenewal
       expression: >-
         request.operation == 'UPDATE' && has(request.subResource) && request.subResource == 'status' &&
         request.resource.resource == 'certificates'
-    # The API server itself counts a DaemonSet's templates in an annotation, and takes no value for it from
-    # a request.
+    # The API server maintains a DaemonSet's template generation in an annotation, and ignores the value in a request.
     - name: mayAnnotate
       expression: >-
         variables.isSecret ? ['force-sync'] :
@@ -108,7 +103,7 @@ spec:
         variables.now.all(k, k in variables.mayAnnotate || (k in variables.before && variables.now[k] == variables.before[k])) &&
         variables.before.all(k, k in variables.mayAnnotate || k in variables.now)
       message: chatelaine may change no annotation but force-sync of ExternalSecrets, chatelaine.dev/look-again of their stores and reconcile.fluxcd.io/requestedAt of Flux's objects
-    # The API server itself changes the first three with every update.
+    # The API server changes the first three fields on every update.
     - expression: >-
         !variables.isUpdate ||
         (dyn(object.metadata).all(k, k in ['managedFields', 'resourceVersion', 'generation', 'annotations'] ||

@@ -1,4 +1,4 @@
-# The bot's configuration. Nothing in it is secret: tokens are read from the files that it names.
+# The bot's configuration. It contains no secrets, because tokens are read from files.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,5 +1,5 @@
 {{- if gt (int .Values.replicas) 1 -}}
-# One replica goes on answering while a node is drained; an operation that was under way is taken over by it.
+# Keeps one pod running while a node is drained. That pod resumes any interrupted operations.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

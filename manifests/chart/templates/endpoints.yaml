@@ -2,7 +2,7 @@
 {{- range $name, $key := dict "page" "web.page" "webhook" "git.webhook" "slack" "slack.mode: http" -}}
 {{- $values := index $.Values $name -}}
 {{- if and (or $values.ingress.enabled $values.route.enabled) (not (hasKey $endpoints $name)) -}}
-{{- fail (printf "%s is to be reached from outside, but config has no %s" $name $key) -}}
+{{- fail (printf "%s has an Ingress or HTTPRoute enabled, but config has no %s" $name $key) -}}
 {{- end -}}
 {{- end -}}
 {{- range $name, $endpoint := $endpoints }}
@@ -10,7 +10,7 @@
 {{- $fullname := printf "%s-%s" (include "chatelaine.fullname" $) $name }}
 ---
 {{- if eq $name "page" }}
-# Let no access log of what stands before it keep paths below /value/: for ten minutes they are keys.
+# Disable access logging for /value/* on your ingress. These URLs act as credentials for ten minutes.
 {{- end }}
 apiVersion: v1
 kind: Service
@@ -55,7 +55,7 @@ spec:
 {{- end }}{{ end }}
 {{- with $values.route }}{{ if .enabled }}
 ---
-# TLS is the listener's.
+# Configure TLS on the Gateway's listener.
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata:

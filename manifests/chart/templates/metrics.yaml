@@ -15,9 +15,9 @@ metadata:
     {{- include "chatelaine.selector" . | nindent 4 }}
     app.kubernetes.io/component: metrics
 spec:
-  # Each replica has its own.
+  # Each pod is scraped separately.
   clusterIP: None
-  # A replica that isn't ready is the one to look at.
+  # Unready pods must be scraped too, because their metrics show the problem.
   publishNotReadyAddresses: true
   selector:
     {{- include "chatelaine.selector" . | nindent 4 }}
@@ -44,7 +44,7 @@ spec:
 {{- end }}
 {{- if .rules.enabled }}
 {{- if not $.Values.config.alerts }}
-{{- fail "metrics.rules is enabled, but config has no alerts: nothing is watched that the rules could tell of" }}
+{{- fail "metrics.rules is enabled, but config has no alerts section, which the rules need for their metrics" }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -77,7 +77,7 @@ metadata:
   labels:
     {{- merge (include "chatelaine.selector" $ | fromYaml) .dashboard.labels | toYaml | nindent 4 }}
 data:
-  # The sidecar puts all dashboards into one folder, by these names.
+  # The sidecar writes all dashboards to one directory, so the file name must be unique.
   {{ $name }}.json: |
     {{- $.Files.Get "files/dashboard.json" | nindent 4 }}
 {{- end }}

@@ -5,8 +5,8 @@
 {{- $urls := list $config.vault.address -}}
 {{- range $config.vault.replicas }}{{ $urls = append $urls .address }}{{ end -}}
 {{- with $config.git }}{{ $urls = append $urls (.address | default "https://github.com") }}{{ end -}}
-# In: its health, and what the configuration opens to the outside. Out: names, Vault, the Git host, the API server, and
-# HTTPS (Slack has no fixed addresses; narrow it where your network plugin knows names).
+# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
+# Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -33,7 +33,7 @@ spec:
       {{- end }}
     {{- end }}
     {{- with include "chatelaine.metricsPort" . }}
-    # They say when Vault is sealed, and how much is overdue: for Prometheus alone.
+    # Metrics reveal when Vault is sealed, so only Prometheus can read them.
     - ports:
         - { port: {{ . }}, protocol: TCP }
       from:
@@ -46,7 +46,7 @@ spec:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
         - { port: 443, protocol: TCP }
-        # The API server's own port, for network plugins that look behind its service.
+        # The API server's target port, for network plugins that apply policies after Service translation.
         - { port: 6443, protocol: TCP }
     {{- include "chatelaine.egress" $urls | trim | nindent 4 }}
     {{- with .Values.networkPolicy.egress }}

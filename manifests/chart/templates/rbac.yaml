@@ -1,7 +1,7 @@
-# What the bot may do. There is no verb on secrets, on pods/exec, on serviceaccounts/token, on roles or on
-# impersonation here, and there must never be one. `patch` alone would be enough to have a Secret handed to
-# it (an envFrom, another remoteRef), so annotations-only.yaml narrows every `patch` below to annotations,
-# and that of certificates/status to one condition. Rights on kinds that a cluster does not have do nothing.
+# The bot's permissions. Never add access to secrets, pods/exec, serviceaccounts/token, roles or impersonation.
+# `patch` alone would let the bot obtain a Secret, for example by adding an envFrom. annotations-only.yaml therefore
+# limits every `patch` to annotations, or to one condition for certificates/status. Rules for kinds that aren't
+# installed have no effect.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,49 +9,49 @@ metadata:
   labels:
     {{- include "chatelaine.selector" . | nindent 4 }}
 rules:
-  # Which ExternalSecrets read a path, whether they are in sync, and the annotation that has them sync now.
+  # Find the ExternalSecrets that read a path, check their status, and force a sync.
   - apiGroups: [external-secrets.io]
     resources: [externalsecrets]
     verbs: [get, list, watch, patch]
-  # Which stores point at our mount, and the annotation that has External Secrets look at one again after an unseal.
+  # Find the stores that use the bot's mount, and revalidate them after Vault is unsealed.
   - apiGroups: [external-secrets.io]
     resources: [secretstores, clustersecretstores]
     verbs: [get, list, watch, patch]
   - apiGroups: [external-secrets.io]
     resources: [clusterexternalsecrets]
     verbs: [get, list, watch]
-  # Which workloads use a Secret, and the annotation that restarts them.
+  # Find the workloads that use a Secret, and restart them.
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, list, watch, patch]
-  # Reported only: a CronJob reads its Secrets at its next run.
+  # CronJobs need no restart, because each run reads the current Secret.
   - apiGroups: [batch]
     resources: [cronjobs]
     verbs: [get, list, watch]
-  # A ServiceAccount can name image pull Secrets. Its tokens are another resource, which is not given.
+  # Find image pull Secrets. This doesn't include ServiceAccount tokens.
   - apiGroups: ['']
     resources: [serviceaccounts]
     verbs: [get, list, watch]
-  # A failure of External Secrets that repeats leaves the status as it is: only its events tell of it.
+  # Find out why an ExternalSecret is failing. Its status doesn't give the cause.
   - apiGroups: ['']
     resources: [events]
     verbs: [list]
-  # What Flux applies from where, and the annotation that has it reconcile now.
+  # See what Flux applies, and trigger a reconciliation.
   - apiGroups: [kustomize.toolkit.fluxcd.io]
     resources: [kustomizations]
     verbs: [get, list, watch, patch]
   - apiGroups: [source.toolkit.fluxcd.io]
     resources: [gitrepositories]
     verbs: [get, list, watch, patch]
-  # Which releases take values from a Secret, and whether they have the new ones. Flux upgrades them by itself.
+  # Find the HelmReleases that take values from a Secret, and check whether Flux has upgraded them.
   - apiGroups: [helm.toolkit.fluxcd.io]
     resources: [helmreleases]
     verbs: [get, list, watch]
-  # How certificates stand, why one is not issued, and the condition that has one issued again.
+  # Check certificates, and explain why one isn't issued.
   - apiGroups: [cert-manager.io]
     resources: [certificates, certificaterequests, issuers, clusterissuers]
     verbs: [get, list]
-  # Which databases set a password from a Secret, and whether they have. None of these objects holds a password.
+  # Check whether a database operator has applied a password. These objects contain no passwords.
   - apiGroups: [postgresql.cnpg.io]
     resources: [clusters, databaseroles]
     verbs: [get, list]
@@ -61,7 +61,7 @@ rules:
   - apiGroups: [rabbitmq.com]
     resources: [users]
     verbs: [get, list]
-  # Which users Vault makes for an app at each read. It names a path of Vault, and holds no password.
+  # Find dynamic database credentials. These objects contain only a Vault path, not a password.
   - apiGroups: [generators.external-secrets.io]
     resources: [vaultdynamicsecrets]
     verbs: [get, list, watch]
@@ -84,7 +84,7 @@ subjects:
     name: {{ include "chatelaine.fullname" . }}
     namespace: {{ .Release.Namespace }}
 ---
-# Journals and locks.
+# The bot stores its journals and locks in Leases.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

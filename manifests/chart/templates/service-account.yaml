@@ -1,4 +1,4 @@
-# Vault's role for the bot names this account and its namespace.
+# The bot's Vault role is bound to this ServiceAccount's name and namespace.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -6,5 +6,5 @@ metadata:
   namespace: {{ .Release.Namespace }}
   labels:
     {{- include "chatelaine.selector" . | nindent 4 }}
-# Only the Deployment asks for a token, so that another pod under this account has none by default.
+# Only the Deployment requests a token. Other pods that use this ServiceAccount get none by default.
 automountServiceAccountToken: false

@@ -1,11 +1,11 @@
-# As long as there is no release to use: this in the place of ocirepository.yaml, and in helmrelease.yaml, in the place of
-# `chartRef`,
+# To install the chart from Git, use this file instead of ocirepository.yaml. In helmrelease.yaml, replace
+# `chartRef` with:
 #   chart:
 #     spec:
 #       chart: ./manifests/chart
 #       reconcileStrategy: Revision
 #       sourceRef: { kind: GitRepository, name: chatelaine }
-# and below `values` the image that you have built with `npm run image` and pushed:
+# Then build the image with `npm run image`, push it, and add it under `values`:
 #     image: { repository: registry.example.org/chatelaine, tag: 0.2.0 }
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: GitRepository

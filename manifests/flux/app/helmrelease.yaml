@@ -12,7 +12,7 @@ spec:
   values:
     config:
       vault:
-        address: http://vault.security.svc:8200
+        address: http://vault-active.security.svc:8200
         # Each replica by its own address: the service hides the sealed ones.
         replicas:
           - { name: vault-0, address: http://vault-0.vault-internal.security.svc:8200 }
@@ -30,10 +30,6 @@ spec:
       alerts:
         channel: C0000000001
         mention: [platform-admins]
-      recovery:
-        # How old the last good snapshot may be.
-        snapshots: { maxAgeHours: 13 }
-        shareHolders: [platform-admins]
     # The CronJob that takes snapshots, onto a StorageClass of yours on an NAS or another such place, not Vault's own disks. It has to
     # bind at once (volumeBindingMode: Immediate): Helm waits for the volume. Leave `snapshots` out until you have one.
     snapshots:

@@ -3,6 +3,6 @@ kind: Kustomization
 resources:
   - ./helmrelease.yaml
   - ./ocirepository.yaml
-  # The Secret chatelaine-tokens, whose keys are in chart/README.md. It is a bootstrap secret, so that the bot starts, and helps,
-  # while Vault is sealed. Encrypt it before you commit it: sops encrypt -i secret.sops.yaml
+  # The chatelaine-tokens Secret, described in chart/README.md. It is stored in Git so that the bot can start while
+  # Vault is sealed. Encrypt it before you commit it: sops encrypt -i secret.sops.yaml
   - ./secret.sops.yaml

@@ -1,4 +1,4 @@
-# OWNER is whose releases you use; the notes of each release have this file with the name filled in.
+# Replace OWNER with the GitHub account that publishes the chart, or copy this file from the release notes.
 apiVersion: source.toolkit.fluxcd.io/v1
 kind: OCIRepository
 metadata:
@@ -11,7 +11,7 @@ spec:
   layerSelector:
     mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
     operation: copy
-  # Only what a release of that repository has signed is installed. Needs Flux 2.8.
+  # Installs only charts signed by that repository's release workflow. Requires Flux 2.8 or later.
   verify:
     provider: cosign
     matchOIDCIdentity:

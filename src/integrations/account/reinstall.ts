@@ -2,7 +2,10 @@
 
 import type { Text } from '../../core/card.ts';
 
-/** The command that restores any part of the chart that was changed or removed: RBAC, policies or the bot itself. */
+/**
+ * The command that restores any part of the chart that was changed or removed: RBAC, policies or the bot itself. It
+ * applies as Helm's own field manager, because Helm 4 refuses to upgrade fields that another manager owns.
+ */
 export function reinstallCommand(namespace: string): Text {
-  return [{ code: `helm get manifest chatelaine -n ${namespace} | kubectl apply -f -` }];
+  return [{ code: `helm get manifest chatelaine -n ${namespace} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -` }];
 }

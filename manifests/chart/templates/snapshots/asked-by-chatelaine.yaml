@@ -1,7 +1,7 @@
 {{- with include "chatelaine.snapshots" . | fromYaml -}}
-# Lets Chatelaine see the Jobs of this namespace, and make one. Whoever may make a Job could have it run anything under
-# any account here, with any volume: snapshot-job-only.yaml narrows the `create` to a copy of the CronJob's Job. It
-# may change and delete none, and its right to look at CronJobs is in rbac.yaml.
+# Lets the bot list and create Jobs in this namespace. A Job could run anything with any volume, so
+# snapshot-job-only.yaml allows only exact copies of the CronJob's Job. The bot can't change or delete Jobs. Its read
+# access to CronJobs is in rbac.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

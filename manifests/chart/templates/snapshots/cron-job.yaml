@@ -1,6 +1,5 @@
 {{- with and .Values.snapshots.enabled (include "chatelaine.snapshots" . | fromYaml) -}}
-# Takes Raft snapshots. Chatelaine sees that its Jobs end well, and asks for one by a Job that is an
-# exact copy of jobTemplate, which snapshot-job-only.yaml holds it to.
+# Takes Raft snapshots. The bot monitors its Jobs, and takes snapshots on demand by creating a copy of jobTemplate.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -44,13 +43,13 @@ spec:
               image: {{ $.Values.snapshots.image }}
               command: [sh, /scripts/take-snapshot.sh]
               env:
-                - { name: ADDRESS, value: {{ required "snapshots.address is needed: Vault's active replica, such as http://vault-active.NAMESPACE.svc:8200" $.Values.snapshots.address }} }
+                - { name: ADDRESS, value: {{ required "snapshots.address is required: the URL of the active Vault node, such as http://vault-active.NAMESPACE.svc:8200" $.Values.snapshots.address }} }
                 - { name: BAO, value: {{ $.Values.snapshots.program }} }
                 - { name: ROLE, value: {{ $.Values.snapshots.role }} }
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: {{ $.Values.snapshots.keepCount | quote }} }
                 - { name: KEEP_DAYS, value: {{ $.Values.snapshots.keepDays | quote }} }
-                # The only place that it may write besides the volume.
+                # The only writable directory apart from the snapshot volume.
                 - { name: HOME, value: /tmp }
               resources:
                 requests: { cpu: 25m, memory: 64Mi }
@@ -76,7 +75,7 @@ spec:
               emptyDir:
                 medium: Memory
                 sizeLimit: 64Mi
-            # What it logs in to Vault with: good for Vault only, and for ten minutes.
+            # The token for logging in to Vault. It is valid only for Vault, and expires after ten minutes.
             - name: vault-token
               projected:
                 sources:

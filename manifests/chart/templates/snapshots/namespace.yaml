@@ -1,13 +1,13 @@
 {{- with and .Values.snapshots.enabled (include "chatelaine.snapshots" . | fromYaml) -}}
-{{- if eq .namespace $.Release.Namespace }}{{ fail "snapshots need a namespace of their own: config.recovery.snapshots.namespace" }}{{ end -}}
-# A namespace of its own, with no Secret in it: whoever could make a pod here finds none to mount. The quota
-# bounds how many Jobs there are, and so how often anybody can have a snapshot taken before old Jobs are gone.
+{{- if eq .namespace $.Release.Namespace }}{{ fail "config.recovery.snapshots.namespace must differ from the release namespace" }}{{ end -}}
+# A dedicated namespace without Secrets, so that a pod here has none to mount. The quota on Jobs limits how many
+# snapshots anyone can request.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: {{ .namespace }}
   annotations:
-    # With it would go the volume: snapshots outlive the bot.
+    # Keep the snapshots when the chart is uninstalled.
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: vault-snapshots

@@ -1,5 +1,5 @@
 {{- with and .Values.snapshots.enabled (include "chatelaine.snapshots" . | fromYaml) -}}
-# In: nothing. Out: names, and Vault. The volume is the node's to mount.
+# No ingress. Egress only to DNS and Vault. The node mounts the volume, so the pod needs no access to the storage.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

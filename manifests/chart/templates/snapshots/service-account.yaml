@@ -1,6 +1,6 @@
 {{- with and .Values.snapshots.enabled (include "chatelaine.snapshots" . | fromYaml) -}}
-# A Raft snapshot is every secret, as ciphertext: it has an identity of its own, which can do nothing else. The
-# name is part of the role in Vault (vault/setup.sh).
+# A Raft snapshot contains every secret in encrypted form, so the Job has a dedicated ServiceAccount. The Vault role in
+# vault/setup.sh is bound to this name.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -8,6 +8,6 @@ metadata:
   namespace: {{ .namespace }}
   labels:
     app.kubernetes.io/name: vault-snapshots
-# No right in the cluster, and no token for it: the CronJob asks for one that is good for Vault only.
+# This account needs no Kubernetes access. The CronJob requests a token that is valid only for Vault.
 automountServiceAccountToken: false
 {{- end }}

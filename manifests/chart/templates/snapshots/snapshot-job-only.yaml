@@ -1,12 +1,11 @@
 {{- with include "chatelaine.snapshots" . | fromYaml -}}
-# Narrows the bot's `create` on Jobs to one: the Job that the CronJob of the snapshots would make, as its jobTemplate is
-# at this moment, in its namespace, owned by it. The CronJob is the parameter, so nothing of it is repeated here. Where
-# there is none, every Job of the bot is refused.
+# Lets the bot create only one kind of Job: an exact copy of the snapshot CronJob's jobTemplate, in the same namespace
+# and owned by the CronJob. The CronJob is the policy's parameter. If it doesn't exist, all of the bot's Jobs are
+# denied.
 #
-# The API server fills in a Job before it asks this policy: the selector and four labels of the pods, which must be what
-# it makes of the Job's own uid and name, and the defaults that are listed. Fields are compared by walking over the keys,
-# so that a field that Kubernetes adds later is refused until it is known. A mutating webhook that changes Jobs or their
-# pods would have the bot's be refused: exclude this namespace from it.
+# Before admission, the API server adds a selector, four pod labels and the defaults listed below. The rules iterate
+# over all keys, so they deny fields that Kubernetes adds later. If a mutating webhook changes Jobs, exclude this
+# namespace from it. Otherwise, the policy denies the bot's Jobs.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,7 +13,7 @@ metadata:
   labels:
     {{- include "chatelaine.selector" $ | nindent 4 }}
 spec:
-  # What can't be judged is refused. It concerns the bot's requests only.
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
   paramKind:
     apiVersion: batch/v1
@@ -51,7 +50,7 @@ spec:
       expression: 'has(variables.wanted.spec.template.metadata) ? variables.wanted.spec.template.metadata : dyn({})'
     - name: wantedPodLabels
       expression: 'has(variables.wantedPodMetadata.labels) ? variables.wantedPodMetadata.labels : dyn({})'
-    # What the API server makes of the Job's own uid and name.
+    # The labels that the API server derives from the Job's UID and name.
     - name: ownLabels
       expression: >-
         variables.isNewJob ? dyn({

@@ -1,6 +1,6 @@
 {{- with and .Values.snapshots.enabled (not .Values.snapshots.volume.existingClaim) (include "chatelaine.snapshots" . | fromYaml) -}}
 {{- $volume := $.Values.snapshots.volume -}}
-# Outside Vault's own volumes and the machines that hold them: a snapshot on the disk that was lost is lost with it.
+# Use storage that is independent of Vault's disks and nodes, so that one failure can't destroy both.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -11,7 +11,7 @@ metadata:
   annotations:
     helm.sh/resource-policy: keep
 spec:
-  storageClassName: {{ required "snapshots.volume needs an existingClaim or a storageClassName, on other disks than Vault's" $volume.storageClassName }}
+  storageClassName: {{ required "snapshots.volume requires an existingClaim or a storageClassName. Use storage that is independent of Vault's" $volume.storageClassName }}
   accessModes: {{ toJson $volume.accessModes }}
   resources:
     requests:

@@ -14,6 +14,8 @@ export interface KubernetesFaults extends CommonFaults {
   readonly frozenExternalSecrets: Set<string>;
   /** Vault refuses the requests of External Secrets. */
   storeDenied: boolean;
+  /** External Secrets leaves Vault's error out of its Events. */
+  sanitisedEvents: boolean;
   /** The admission policies exist but aren't enforced. */
   noAdmissionPolicy: boolean;
   /** `namespace/name` of workloads whose new pods never become ready. */
@@ -51,6 +53,7 @@ export function newFaults(onDown: () => void): KubernetesFaults {
     gone: false,
     frozenExternalSecrets: new Set(),
     storeDenied: false,
+    sanitisedEvents: false,
     noAdmissionPolicy: false,
     stuckRollouts: new Set(),
     failingIssuances: new Set(),

@@ -16,7 +16,7 @@ const store: Manifest = {
   spec: {
     provider: {
       vault: {
-        server: 'http://vault.security.svc:8200',
+        server: 'http://vault-active.security.svc:8200',
         path: 'kv',
         version: 'v2',
         auth: {

@@ -12,7 +12,7 @@ export interface Release {
   readonly version: string;
 }
 
-const defaultRelease: Release = { product: 'openbao', version: '2.4.0' };
+const defaultRelease: Release = { product: 'openbao', version: '2.6.2' };
 
 /** One Vault node. Each node is sealed separately. */
 export interface ReplicaState {

@@ -129,7 +129,7 @@ describe('in a repository where each app has its folder', () => {
     expect(written).toMatch(/^ +may: \[read, .*\w\]$/m);
     const configuration = configurationIn(written);
     expect(configuration).toMatchObject({
-      vault: { address: 'http://vault.security.svc:8200', mount: 'kv' },
+      vault: { address: 'http://vault-active.security.svc:8200', mount: 'kv' },
       groups: { 'platform-admins': [people.admin] },
       grants: [{ to: ['platform-admins'], namespaces: ['*'] }],
       git: { repository: 'homelab/cluster', base: 'main', approval: 'anybody' },
@@ -345,7 +345,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     expect(code).toBe(0);
     const files = await laptop.files();
     expect(configurationIn(files.get(`${folder}/app/helmrelease.yaml`)).vault.address).toBe(
-      'http://vault.security.svc:8200',
+      'http://vault-active.security.svc:8200',
     );
     expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(without === undefined);
     expect(text.includes('what the Secret chatelaine-tokens takes')).toBe(without !== undefined);

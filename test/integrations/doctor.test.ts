@@ -120,6 +120,7 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
     'whether the admission policy holds for StatefulSet',
     'whether the admission policy holds for DaemonSet',
     'who else may write Leases in chatelaine',
+    'whether External Secrets has known vulnerabilities',
   ]);
   expect(unknown[0]?.fix).toBe('Nothing to do: it is tested once there is one.');
   expect(cluster.standIn.objects('Lease')).toEqual([]);
@@ -127,6 +128,19 @@ test('a healthy cluster has no problems, and the inspection changes nothing', as
     ({ method, url }) => method !== 'GET' && !/dryRun=All|reviews$/.test(url),
   );
   expect(changing).toEqual([]);
+});
+
+test('the doctor finds a vulnerable External Secrets release by its Deployment', async () => {
+  const problems = await problemsAfter('External Secrets', ({ standIn }) => {
+    const labels = { 'app.kubernetes.io/name': 'external-secrets' };
+    const containers = [{ name: 'operator', image: 'ghcr.io/external-secrets/external-secrets:v0.20.4' }];
+    standIn.put({
+      ...deployment,
+      metadata: { name: 'external-secrets', namespace: 'media', labels },
+      spec: { replicas: 1, selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+    });
+  });
+  expect(problems).toContain('External Secrets 0.20.4 has a critical vulnerability (CVE-2026-22822');
 });
 
 describe('the inspection of the cluster reports', () => {

@@ -158,6 +158,12 @@ test('manifests/chatelaine.yaml is what the chart makes of the sample: otherwise
   await expect(header + (await renderChart(release))).toMatchFileSnapshot(join(manifests, 'chatelaine.yaml'));
 });
 
+test('the sample installs without `snapshots`, as its comment suggests', async () => {
+  const { snapshots: _, ...values } = (await sampleValues()) as Record<string, unknown>;
+  const objects = await install({ name: 'plain', namespace: 'plain', values });
+  expect(new Set(objects.flatMap(({ metadata }) => metadata.namespace ?? []))).toEqual(new Set(['plain']));
+});
+
 test('each value is tried below', async () => {
   const values: unknown = parse(await readFile(join(chart, 'values.yaml'), 'utf8'));
   const tried = Object.values(cases).flatMap((each) => pathsOf(each));

@@ -51,6 +51,8 @@ const examine = (changes: Changes = {}): Promise<readonly Finding[]> =>
 function wrongIn(found: readonly Finding[]): readonly string[] {
   return found
     .filter(({ state }) => state === 'error' || state === 'warning')
+    // The OpenBao release that the tests can build is outdated, and the doctor rightly says so.
+    .filter(({ what }) => !/^OpenBao \S+ has known vulnerabilities$/.test(what))
     .map(({ state, area, what, evidence }) => `${state}: ${area}: ${what} (${evidence})`);
 }
 
@@ -122,6 +124,7 @@ describe('a healthy installation', () => {
       'whether the audit log names who asked',
       'whether a stronger role is bound to the same ServiceAccount',
       'who else may write Leases in chatelaine',
+      'whether External Secrets has known vulnerabilities',
     ]);
   });
 

@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { createSign, generateKeyPairSync } from 'node:crypto';
-import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -15,6 +15,7 @@ import type { RaftVault, Replica } from '../servers/raft-vault.ts';
 import { startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
 import { encrypt, makeAgeKey } from '../servers/sops.ts';
 import { until } from '../servers/until.ts';
+import { followRestoreRunbook } from './restore-runbook.ts';
 import type { VaultCall } from './support.ts';
 import { vaultCall } from './support.ts';
 
@@ -167,57 +168,15 @@ describe('the state of Raft', () => {
   });
 });
 
-/** The shell blocks of the runbook, in their order. */
-async function commands(): Promise<string> {
-  const page = await readFile(join(root, 'docs', 'runbooks', 'restore.md'), 'utf8');
-  return [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block).join('\n');
-}
-
-/**
- * Stands for the people at the prompts: an unseal gets the key of throwaway.json while there is one, and the shares of the
- * lost cluster afterwards. They go over standard input; everything else is the real program.
- */
-async function putPeople(folder: string): Promise<string> {
-  const bin = join(folder, 'bin');
-  await mkdir(bin);
-  await writeFile(join(folder, 'shares'), `${lost.shares.slice(0, lost.threshold).join('\n')}\n`, {
-    mode: 0o600,
-  });
-  const program = `#!/bin/sh
-real=${lost.program}
-[ "$1 $2" = "operator unseal" ] || exec "$real" "$@"
-if [ -f throwaway.json ]; then
-  tr -d ' \\n' < throwaway.json | sed 's/.*"unseal_keys_b64":\\["\\([^"]*\\)".*/\\1\\n/'
-else
-  cat ${join(folder, 'shares')}
-fi | while read -r share; do
-  until printf %s "$share" | "$real" write "$3" sys/unseal key=- > /dev/null; do sleep 1; done
-done
-`;
-  await writeFile(join(bin, 'bao'), program);
-  await chmod(join(bin, 'bao'), 0o755);
-  return bin;
-}
-
 describe('the restore', () => {
   test('brings the lost content back by the commands of the runbook', async () => {
     const [name = ''] = await readdir(snapshots);
     await lost.close();
     await Promise.all(lost.replicas.map((each) => lost.kill(each)));
     restored = await startEmptyRaft(after, configuration);
-    const [first, second, third] = restored;
-    const env = {
-      PATH: `${await putPeople(after.folder)}:${process.env['PATH'] ?? ''}`,
-      HOME: after.folder,
-      VAULT_0: first.address,
-      VAULT_1: second.address,
-      VAULT_2: third.address,
-      SNAPSHOT: join(snapshots, name),
-      ADMIN_TOKEN: lost.rootToken,
-    };
-    const script = join(after.folder, 'restore.sh');
-    await writeFile(script, await commands());
-    const { stdout } = await run('sh', ['-eu', script], { env, cwd: after.folder });
+    const [first] = restored;
+    const snapshot = join(snapshots, name);
+    const stdout = await followRestoreRunbook({ lost, nodes: restored, snapshot, folder: after.folder });
     expect(stdout).toMatch(/kv\//);
     const asAdministrator = vaultCall(first.address, lost.rootToken);
     const { body } = await asAdministrator('GET', 'kv/data/media/jellyfin');

@@ -162,6 +162,20 @@ test.each(cases)('%s', async (shown, how) => {
     await until(async () => (await healthOf(env['RAFT_0'] ?? '')) === 200, { what: 'it to be active' });
 });
 
+test('helm can still upgrade and uninstall objects that the doctor’s command has repaired', async () => {
+  const repair = Object.keys(commandCases).find((each) => each.startsWith('helm get manifest')) ?? '';
+  const replicas = 'kubectl get deploy/chatelaine -n chatelaine -o jsonpath={.spec.replicas}';
+  await type('kubectl delete clusterrole chatelaine && kubectl scale deploy/chatelaine -n chatelaine --replicas=0');
+  await type(repair.replace('${}', 'chatelaine'));
+  expect(await type(replicas)).toBe('2');
+  await type('kubectl get clusterrole chatelaine');
+  await type(`helm upgrade chatelaine ${chart} -n chatelaine --reuse-values --set replicas=3,image.tag=next`);
+  expect(await type(replicas)).toBe('3');
+  await type(repair.replace('${}', 'chatelaine'));
+  await type('helm uninstall chatelaine -n chatelaine');
+  expect(await type('kubectl get clusterrole chatelaine --ignore-not-found')).toBe('');
+});
+
 function noteShares(printed: string): void {
   const rootToken = /Initial Root Token: (\S+)/.exec(printed)?.[1];
   if (rootToken !== undefined) env['RAFT_TOKEN'] = rootToken;

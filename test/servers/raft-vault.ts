@@ -1,4 +1,4 @@
-/** Runs a real three-node OpenBao cluster with Raft storage. */
+/** Runs a real three-node OpenBao or HashiCorp Vault cluster with Raft storage. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,6 +26,8 @@ export interface Replica {
  */
 export interface RaftVault extends Vault {
   readonly replicas: readonly [Replica, Replica, Replica];
+  /** Like the chart's default `vault` Service: each connection goes to a random running node, even a sealed one. */
+  readonly anyNodeAddress: string;
   /** The unseal keys. Unsealing a node takes `threshold` of them. */
   readonly shares: readonly string[];
   readonly threshold: number;
@@ -51,6 +53,8 @@ export interface RaftVault extends Vault {
   close(): Promise<void>;
 }
 
+type Cli = 'bao' | 'vault';
+
 const sharesInAll = 5;
 const threshold = 3;
 const names = ['vault-0', 'vault-1', 'vault-2'] as const;
@@ -65,8 +69,8 @@ interface Node extends Replica {
 }
 
 /** Starts three nodes, initialises the first, joins the others and unseals them all. */
-export async function startRaftVault(processes: Processes, configuration: string): Promise<RaftVault> {
-  const program = await programPath('bao');
+export async function startRaftVault(processes: Processes, configuration: string, cli: Cli = 'bao'): Promise<RaftVault> {
+  const program = await programPath(cli);
   const nodes = await makeNodes(processes);
   const [first, second, third] = nodes;
   const start = (node: Node): Promise<void> => startNode(processes, { program, configuration }, node);
@@ -91,6 +95,10 @@ export async function startRaftVault(processes: Processes, configuration: string
     return nodes.filter((_, index) => states[index] === wanted);
   };
   const service = await startService(async () => (await withHealth(200))[0]?.address);
+  const anyNode = await startService(async () => {
+    const running = (await Promise.all([200, 429, 503].map(withHealth))).flat();
+    return running[Math.floor(Math.random() * running.length)]?.address;
+  });
   const kill = async (node: Node): Promise<void> => node.server?.stop();
   const restart = async (node: Node): Promise<void> => {
     await kill(node);
@@ -98,6 +106,7 @@ export async function startRaftVault(processes: Processes, configuration: string
   };
   return {
     address: service.address,
+    anyNodeAddress: anyNode.address,
     rootToken,
     log: first.log,
     program,
@@ -116,7 +125,9 @@ export async function startRaftVault(processes: Processes, configuration: string
     kill: (replica) => kill(nodeOf(replica)),
     start: (replica) => start(nodeOf(replica)),
     restart: (replica) => restart(nodeOf(replica)),
-    close: () => service.close(),
+    async close() {
+      await Promise.all([service.close(), anyNode.close()]);
+    },
   };
 }
 
@@ -124,8 +135,9 @@ export async function startRaftVault(processes: Processes, configuration: string
 export async function startEmptyRaft(
   processes: Processes,
   configuration: string,
+  cli: Cli = 'bao',
 ): Promise<readonly [Replica, Replica, Replica]> {
-  const program = await programPath('bao');
+  const program = await programPath(cli);
   const nodes = await makeNodes(processes);
   await Promise.all(nodes.map((node) => startNode(processes, { program, configuration }, node)));
   return nodes;

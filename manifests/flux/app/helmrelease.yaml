@@ -1,5 +1,5 @@
-# A sample to make yours: who may do what, where Vault is, which channel hears of alerts. Every value is in
-# chart/values.yaml, every key below `config` in docs/configuration.md. Nothing in it is secret.
+# A sample release. Replace the users, the Vault URLs and the alerts channel with your own. See chart/values.yaml for
+# all values, and docs/configuration.md for the keys under `config`. This file contains no secrets.
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease
 metadata:
@@ -13,25 +13,27 @@ spec:
     config:
       vault:
         address: http://vault-active.security.svc:8200
-        # Each replica by its own address: the service hides the sealed ones.
+        # List each node, so that the bot can tell which ones are sealed.
         replicas:
           - { name: vault-0, address: http://vault-0.vault-internal.security.svc:8200 }
           - { name: vault-1, address: http://vault-1.vault-internal.security.svc:8200 }
           - { name: vault-2, address: http://vault-2.vault-internal.security.svc:8200 }
-      # Put the Slack ids of your own people here.
+      # Slack user IDs.
       groups:
         platform-admins: [U0000000001]
-      # What no grant allows is refused.
+      # Anything that isn't granted is denied.
       grants:
         - { to: [platform-admins], may: [read, rotate, set, sync, policy, inspect, freeze, thaw, snapshot, confirm, propose, lease], namespaces: ['*'] }
-        # A team for its own apps: without `paths` it changes only values that nobody else reads.
+        # A grant for one team. Without `paths`, it can't change values that other namespaces read.
         # - { to: [media-team], may: [read, rotate, set, sync, propose], namespaces: [media] }
-      # Where seals of Vault are told, and who is called when nothing is unsealed. Invite the bot to the channel.
+      # The channel for alerts, and the people to mention in them. Invite the bot to the channel.
       alerts:
         channel: C0000000001
         mention: [platform-admins]
-    # The CronJob that takes snapshots, onto a StorageClass of yours on an NAS or another such place, not Vault's own disks. It has to
-    # bind at once (volumeBindingMode: Immediate): Helm waits for the volume. Leave `snapshots` out until you have one.
+      # Optional: the people who hold unseal keys. Add this section only together with `snapshots`.
+      # recovery: { shareHolders: [platform-admins] }
+    # Takes Raft snapshots with a CronJob. Use a StorageClass that is independent of Vault's disks, such as a NAS. It
+    # needs `volumeBindingMode: Immediate`, because Helm waits for the volume. Leave `snapshots` out until you have one.
     snapshots:
       enabled: true
       address: http://vault-active.security.svc:8200

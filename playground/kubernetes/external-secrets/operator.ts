@@ -100,7 +100,7 @@ function isStarted(started: StartedReconcile | Requeue): started is StartedRecon
 function reconcilerOf({ api, events, now, vault, faults }: OperatorContext): Reconciler {
   const readerOf = (namespace: string) => (ref: StoreRef) =>
     new VaultReader(vault, findStore(api.store, ref, namespace), faults.storeDenied);
-  return { api, events, now, readerOf };
+  return { api, events, now, readerOf, faults };
 }
 
 /** Finds the ExternalSecrets that write a Secret. */

@@ -20,6 +20,7 @@ import type { Outcome } from './write-secret.ts';
 import { isSecretValid, targetName, writeSecret } from './write-secret.ts';
 
 export interface Reconciler {
+  readonly faults: { readonly sanitisedEvents: boolean };
   readonly api: ObjectApi;
   readonly events: EventRecorder;
   readonly now: () => Date;
@@ -102,7 +103,8 @@ export function readValues(parts: Reconciler, { source, spec }: StartedReconcile
   } catch (error) {
     if (!(error instanceof ProviderError)) throw error;
     const message = 'could not get secret data from provider';
-    return { failure: { status: 'False', reason: 'SecretSyncedError', message, event: error.message } };
+    const event = parts.faults.sanitisedEvents ? message : error.message;
+    return { failure: { status: 'False', reason: 'SecretSyncedError', message, event } };
   }
 }
 

@@ -48,6 +48,8 @@ export interface VaultReads {
   readonly paths: readonly VaultPath[];
   /** The paths that are still waiting for their value after a merged pull request. */
   readonly awaited?: readonly VaultPath[];
+  /** The paths that need metadata, but no value. */
+  readonly metadataOnly?: readonly VaultPath[];
   /** The static roles whose passwords are read. */
   readonly staticRoles: readonly StaticRole[];
 }

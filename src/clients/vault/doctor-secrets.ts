@@ -22,7 +22,7 @@ const maxPathsToRead = 50;
 /** Checks that the secrets exist and that their versions are protected, without reading any value. */
 export async function inspectPaths(
   kv: Kv,
-  { paths, awaited = [] }: Pick<VaultReads, 'paths' | 'awaited'>,
+  { paths, awaited = [], metadataOnly = [] }: VaultReads,
   call: Call,
 ): Promise<readonly Finding[]> {
   const read = await Promise.all(
@@ -46,6 +46,7 @@ export async function inspectPaths(
   );
   const missing = read
     .filter((each) => isMissing(each) && !awaited.includes(each.path))
+    .filter(({ path, metadata }) => metadata === undefined || !metadataOnly.includes(path))
     .map(({ where }) => where);
   return [
     ...checkMissing(missing),

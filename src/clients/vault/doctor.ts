@@ -11,6 +11,7 @@ import { actorHeaders } from './bot-client.ts';
 import { inspectLogin } from './doctor-login.ts';
 import type { VaultReads } from './doctor-policy.ts';
 import { inspectPolicy } from './doctor-policy.ts';
+import { checkRelease } from './doctor-release.ts';
 import { checkReplicas, inspectClocks } from './doctor-replicas.ts';
 import { inspectPaths } from './doctor-secrets.ts';
 import { inspectService } from './doctor-service.ts';
@@ -50,7 +51,7 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
           : await inspectWithToken(options, issued.token, call);
       return [
         ...checkReplicas(states),
-        ...service,
+        ...checkRelease(states), ...service,
         ...clocks,
         ...login.findings,
         ...rest,
@@ -82,7 +83,7 @@ async function inspectWithToken(
     const reads = { paths, staticRoles: all.staticRoles.slice(0, maxPathsToInspect) };
     const [policy, secrets] = await Promise.all([
       inspectPolicy(kv, reads, call),
-      inspectPaths(kv, { paths, awaited: all.awaited }, call),
+      inspectPaths(kv, { ...all, paths }, call),
     ]);
     return [...policy, ...secrets];
   } finally {

@@ -13,6 +13,7 @@ import type { DoctorCheck, Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { SyncFailure } from '../../ports/secret-sync.ts';
 import type { Replica } from '../../ports/vault.ts';
+import { inspectOperatorVersion } from './operator-version.ts';
 import { checkStores, readStores } from './store-checks.ts';
 import type { VaultIdentity } from './stores.ts';
 
@@ -42,7 +43,8 @@ export function createExternalSecretsCheck(options: ExternalSecretsCheckOptions)
         const stores = await readStores(options.api, call);
         const storeResults = checkStores(stores, options, await options.replicas(call));
         const failures = await inspectFailures(options, call);
-        return [...served, ...storeResults, ...failures, ...checkUnsupported(options)];
+        const version = await inspectOperatorVersion(options.api, call);
+        return [...served, ...version, ...storeResults, ...failures, ...checkUnsupported(options)];
       } catch (error) {
         if (!isRecoverable(error, call)) throw error;
         return [findings.fromError('unknown', error)];

@@ -9,9 +9,9 @@ export interface Explanation {
   readonly says: string;
   /** What the user should do, as a sentence without a full stop. */
   readonly fix?: string;
-  /** Set if the cause is Vault or the connection to it, rather than the path being read. */
+  /** Set if the cause may be Vault or the connection to it, rather than the path being read. */
   readonly causedByVault?: true;
-  /** Set if the path or key is missing in Vault. */
+  /** Set if the path or key may be missing in Vault. */
   readonly lacksValue?: true;
   /** Set if the failure is temporary, so that External Secrets' own retries resolve it. */
   readonly isTransient?: true;
@@ -125,6 +125,15 @@ const knownFailures: readonly (Explanation & { readonly pattern: RegExp })[] = [
     pattern: /object has been modified|Operation cannot be fulfilled/i,
     says: 'somebody else changed the Secret at the same moment',
     isTransient: true,
+  },
+  {
+    // This generic status is all that remains if the Event has expired, or if External Secrets left out Vault's
+    // error. The two flags make the bot check for a sealed Vault and for missing keys itself.
+    pattern: /could not get secret data from provider/i,
+    says: 'External Secrets can’t read it from Vault, and gives no reason that the bot recognises',
+    causedByVault: true,
+    lacksValue: true,
+    fix: `Check ${commandExample('/vault status')}, that PATH exists and that External Secrets can read it. Its Events or the operator’s log may have the reason`,
   },
 ];
 

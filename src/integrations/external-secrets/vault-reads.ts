@@ -9,6 +9,8 @@ export interface VaultReads {
   readonly paths: readonly VaultPath[];
   /** The paths of the ExternalSecrets that are still waiting for their first values. */
   readonly awaited: readonly VaultPath[];
+  /** The paths of which only the metadata is read, to choose between two database logins. They need no value. */
+  readonly metadataOnly: readonly VaultPath[];
   readonly staticRoles: readonly StaticRole[];
 }
 
@@ -20,12 +22,14 @@ export function vaultReadsOf(
     ...reads.filter(({ how }) => how !== 'find'),
     ...(dualLogin === undefined ? [] : [dualLogin]),
   ]);
+  const withValues = new Set(secrets.flatMap(({ reads }) => reads.map(({ path }) => path)));
   const roles = secrets.flatMap(({ staticRoles = [] }) => staticRoles);
   return {
     paths: [...new Set(references.map(({ path }) => path))].toSorted(),
     awaited: secrets
       .filter((each) => awaitingValues.has(formatObjectName(each)))
       .flatMap(({ reads }) => reads.map(({ path }) => path)),
+    metadataOnly: secrets.flatMap(({ dualLogin }) => dualLogin?.path ?? []).filter((path) => !withValues.has(path)),
     staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
   };
 }

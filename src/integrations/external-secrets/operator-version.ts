@@ -1,0 +1,52 @@
+/** Doctor check for known vulnerabilities in the installed External Secrets release. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { listOf } from '../../clients/kubernetes/fields.ts';
+import type { Call } from '../../core/call.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import { isOlder, parseVersion } from '../../core/versions.ts';
+import type { Finding } from '../../ports/doctor.ts';
+import { findingsFor } from '../../ports/doctor.ts';
+
+const findings = findingsFor('External Secrets');
+
+const labelSelector = 'app.kubernetes.io/name=external-secrets';
+
+const Pod = z.object({ spec: z.object({ containers: listOf(z.object({ image: z.string() })) }) });
+
+const Deployments = z.object({ items: listOf(z.object({ spec: z.object({ template: Pod }) })) });
+
+const question = 'whether External Secrets has known vulnerabilities';
+
+const advice = 'Check your version: releases from 0.20.2 up to, but not including, 1.2.0 have CVE-2026-22822.';
+
+export async function inspectOperatorVersion(api: KubernetesApi, call: Call): Promise<readonly Finding[]> {
+  try {
+    const doing = 'looking for the External Secrets Deployment';
+    const answer = await api.get({ kind: 'Deployment' }, doing, call, { labelSelector });
+    const images = (Deployments.safeParse(answer).data?.items ?? []).flatMap(({ spec }) =>
+      spec.template.spec.containers.map(({ image }) => image),
+    );
+    return checkOperatorImages(images);
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return [findings.unknown(question, error.wrong, advice)];
+  }
+}
+
+export function checkOperatorImages(images: readonly string[]): readonly Finding[] {
+  const tags = images.flatMap((image) => /(?:^|\/)external-secrets:([^@/]+)(?:@|$)/.exec(image)?.[1] ?? []);
+  const versions = [...new Set(tags.flatMap((tag) => parseVersion(tag) ?? []))];
+  if (versions.length === 0)
+    return [findings.unknown(question, `no Deployment labelled ${labelSelector} has a version tag`, advice)];
+  return versions.map((version) =>
+    !isOlder(version, '0.20.2') && isOlder(version, '1.2.0')
+      ? findings.warning(
+          `External Secrets ${version} has a critical vulnerability`,
+          'CVE-2026-22822, fixed in 1.2.0',
+          'Upgrade to the latest release. Older minor releases get no security fixes.',
+        )
+      : findings.ok(`External Secrets ${version} isn’t affected by CVE-2026-22822`, 'its image tag'),
+  );
+}

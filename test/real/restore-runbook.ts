@@ -1,0 +1,55 @@
+/** Runs the commands of docs/runbooks/restore.md. */
+
+import { execFile } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import type { RaftVault, Replica } from '../servers/raft-vault.ts';
+
+interface Restore {
+  readonly lost: RaftVault;
+  /** The empty nodes to restore into. */
+  readonly nodes: readonly [Replica, Replica, Replica];
+  readonly snapshot: string;
+  /** The working directory. */
+  readonly folder: string;
+}
+
+/** Runs the runbook's shell blocks in order, and returns their output. */
+export async function followRestoreRunbook({ lost, nodes, snapshot, folder }: Restore): Promise<string> {
+  const page = await readFile(join(import.meta.dirname, '../../docs/runbooks/restore.md'), 'utf8');
+  const script = [...page.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block]) => block).join('\n');
+  const env = {
+    PATH: process.env['PATH'] ?? '',
+    HOME: folder,
+    CLI: await writeCliWrapper(lost, folder),
+    VAULT_0: nodes[0].address,
+    VAULT_1: nodes[1].address,
+    VAULT_2: nodes[2].address,
+    SNAPSHOT: snapshot,
+    ADMIN_TOKEN: lost.rootToken,
+  };
+  return (await promisify(execFile)('sh', ['-euc', script], { env, cwd: folder })).stdout;
+}
+
+/**
+ * Wraps the real CLI to play the key holders. `operator unseal` gets the key in throwaway.json while that file exists,
+ * and the lost cluster's keys afterwards.
+ */
+async function writeCliWrapper(lost: RaftVault, folder: string): Promise<string> {
+  const [keys, wrapper] = [join(folder, 'unseal-keys'), join(folder, 'cli')];
+  await writeFile(keys, `${lost.shares.slice(0, lost.threshold).join('\n')}\n`, { mode: 0o600 });
+  const program = `#!/bin/sh
+real=${lost.program}
+[ "$1 $2" = "operator unseal" ] || exec "$real" "$@"
+if [ -f throwaway.json ]; then
+  tr -d ' \\n' < throwaway.json | sed 's/.*"unseal_keys_b64":\\["\\([^"]*\\)".*/\\1\\n/'
+else
+  cat ${keys}
+fi | while read -r key; do
+  until printf %s "$key" | "$real" write "$3" sys/unseal key=- > /dev/null; do sleep 1; done
+done
+`;
+  await writeFile(wrapper, program, { mode: 0o755 });
+  return wrapper;
+}

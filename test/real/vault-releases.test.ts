@@ -1,0 +1,146 @@
+/** Tests the bot's client and the runbooks against three-node OpenBao and HashiCorp Vault clusters. */
+
+import { execFile } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { connectVault, type VaultAdapter } from '../../src/clients/vault/connect.ts';
+import { silentLog } from '../../src/core/log.ts';
+import { PropertyName, VaultMount, VaultPath } from '../../src/core/names.ts';
+import { SecretValue } from '../../src/core/secret-value.ts';
+import { openProcesses, type Processes } from '../servers/processes.ts';
+import { type RaftVault, startEmptyRaft, startRaftVault } from '../servers/raft-vault.ts';
+import { until } from '../servers/until.ts';
+import { startHashicorpVault, startVault, type Vault } from '../servers/vault.ts';
+import { followRestoreRunbook } from './restore-runbook.ts';
+import { type VaultCall, vaultCall } from './support.ts';
+
+const root = join(import.meta.dirname, '../..');
+const call = { signal: new AbortController().signal, requestId: 'r-1' };
+const path = VaultPath.parse('media/app');
+const values = new Map([[PropertyName.parse('key'), new SecretValue('new')]]);
+
+describe.each([
+  { cli: 'bao', product: 'openbao' },
+  { cli: 'vault', product: 'hashicorp' },
+] as const)('$product', ({ cli, product }) => {
+  let processes: Processes;
+  let configuration: string;
+  let cluster: RaftVault;
+  let asRoot: VaultCall;
+
+  beforeAll(async () => {
+    processes = await openProcesses();
+    configuration = join(processes.folder, 'common.hcl');
+    await writeFile(configuration, cli === 'vault' ? 'disable_mlock = true\n' : '');
+    cluster = await startRaftVault(processes, configuration, cli);
+    asRoot = vaultCall(cluster.address, cluster.rootToken);
+    await asRoot('POST', 'sys/mounts/kv', { type: 'kv', options: { version: '2' } });
+    const write = async () => (await asRoot('POST', `kv/data/${path}`, { data: { key: 'old' } })).status === 200;
+    await until(write, { what: 'the mount to be ready' });
+  });
+
+  afterAll(async () => {
+    await cluster?.close();
+    await processes?.stop();
+  });
+
+  /** Connects with a token that has only the bot's policy. */
+  async function connectAsBot(vault: Vault, address = vault.address): Promise<VaultAdapter> {
+    const admin = vaultCall(vault.address, vault.rootToken);
+    const policy = await readFile(join(root, 'manifests/vault/chatelaine.hcl'), 'utf8');
+    await admin('PUT', 'sys/policies/acl/chatelaine', { policy });
+    const token = { policies: ['chatelaine'], no_default_policy: true, display_name: 'bot' };
+    const file = join(processes.folder, 'token');
+    await writeFile(file, (await admin('POST', 'auth/token/create', token)).body.auth.client_token);
+    const adapter = connectVault({
+      address,
+      mount: VaultMount.parse('kv'),
+      auth: { kind: 'token-file', file },
+      ...(vault === cluster && { replicas: cluster.replicas }),
+      log: silentLog,
+    });
+    onTestFinished(() => adapter.close());
+    return adapter;
+  }
+
+  async function shell(command: string, input = ''): Promise<string> {
+    const env = { PATH: process.env['PATH'] ?? '', HOME: processes.folder };
+    const login = { VAULT_ADDR: (await cluster.active()).address, VAULT_TOKEN: cluster.rootToken };
+    const script = command.replace(cli, cluster.program);
+    const work = promisify(execFile)('sh', ['-c', script], { env: { ...env, ...login } });
+    work.child.stdin?.end(input);
+    return (await work).stdout;
+  }
+
+  test('with a sealed standby behind the Service, writes succeed and the doctor explains the problem', async () => {
+    const [standby = cluster.replicas[2]] = await cluster.standbys();
+    await cluster.seal(standby);
+    onTestFinished(() => cluster.unseal(standby));
+    for (let count = 0; count < 12; count += 1) {
+      const { vault } = await connectAsBot(cluster, cluster.anyNodeAddress);
+      const { currentVersion } = await vault.metadata(path, call);
+      expect((await vault.patch(path, values, currentVersion, call)).version).toBe(currentVersion + 1);
+    }
+    const doctor = (await connectAsBot(cluster, cluster.anyNodeAddress)).inspector(async () => ({ paths: [], staticRoles: [] }));
+    // The Service picks nodes at random, so one run in a hundred misses the sealed one.
+    const isReported = async () => (await doctor.inspect(call)).some(({ what }) => what.endsWith('routes requests to sealed nodes'));
+    await until(isReported, { what: 'the doctor to report the Service' });
+    const sealed = await connectAsBot(cluster, standby.address);
+    await expect(sealed.vault.metadata(path, call)).rejects.toMatchObject({ code: 'vault-sealed' });
+  });
+
+  test('is identified, and names the author of a version if it records one', async () => {
+    const adapter = await connectAsBot(cluster);
+    const { currentVersion } = await adapter.vault.metadata(path, call);
+    await adapter.vault.patch(path, values, currentVersion, call);
+    const [{ version = '' } = {}] = await adapter.vault.replicas(call);
+    const recordsAuthor = product === 'hashicorp' && !version.startsWith('1.');
+    expect(adapter.product()).toBe(product);
+    const { versions } = await adapter.vault.metadata(path, call);
+    expect(versions.at(-1)?.createdBy).toBe(recordsAuthor ? 'token-bot' : undefined);
+  });
+
+  test('accepts metadata changes with metadata_cas_required, which only OpenBao enforces', async () => {
+    await asRoot('POST', 'kv/config', { metadata_cas_required: true });
+    const plain = await asRoot('POST', `kv/metadata/${path}`, { custom_metadata: { a: '0' } });
+    expect(plain.status).toBe(product === 'openbao' ? 400 : 204);
+    const { vault } = await connectAsBot(cluster);
+    await Promise.all(['a', 'b'].map((key) => vault.annotate(path, { [key]: '1' }, call)));
+    expect((await vault.metadata(path, call)).custom).toEqual({ a: '1', b: '1' });
+  });
+
+  test('without Raft, is reported as such, and is still identified when sealed', async () => {
+    const dev = await (cli === 'bao' ? startVault(processes, configuration) : startHashicorpVault(processes));
+    const [before, after] = [await connectAsBot(dev), await connectAsBot(dev)];
+    expect(await before.vault.raft(call)).toEqual({ state: 'unknown', why: 'Vault doesn’t use Raft storage' });
+    await vaultCall(dev.address, dev.rootToken)('POST', 'sys/seal');
+    expect(await after.vault.replicas(call)).toMatchObject([{ state: 'sealed', product }]);
+  });
+
+  // restore.test.ts covers OpenBao.
+  if (cli === 'vault') {
+    test('is restored by the runbook', async () => {
+      const empty = await openProcesses();
+      onTestFinished(() => empty.stop());
+      const snapshot = join(empty.folder, 'vault.snap');
+      await shell(`${cli} operator raft snapshot save ${snapshot}`);
+      const nodes = await startEmptyRaft(empty, configuration, cli);
+      const output = await followRestoreRunbook({ lost: cluster, nodes, snapshot, folder: empty.folder });
+      expect(output).toMatch(/vault-2.*kv\//s);
+      const { body } = await vaultCall(nodes[0].address, cluster.rootToken)('GET', `kv/data/${path}`);
+      expect(body.data.data).toEqual({ key: 'new' });
+    });
+  }
+
+  test('gets new unseal keys by the runbook', async () => {
+    const page = await readFile(join(root, 'docs/runbooks/sealed-vault.md'), 'utf8');
+    const [, start = '', enter = ''] = new RegExp(`\`(${cli} operator \\S+ -init[^\`]+)\` \\| \`([^\`]+)\``).exec(page) ?? [];
+    const nonce = /Nonce\s+(\S+)/.exec(await shell(start))?.[1];
+    let output = '';
+    // Without a terminal, the CLI needs the nonce and reads the key from standard input.
+    for (const key of cluster.shares.slice(0, cluster.threshold)) output = await shell(`${enter} -nonce=${nonce} -`, key);
+    expect(output.match(/^Key \d: /gm)).toHaveLength(5);
+  });
+});

@@ -2,22 +2,22 @@
 # docs/testing.md has how it is made.
 ---
 # Source: chatelaine/templates/snapshots/namespace.yaml
-# A namespace of its own, with no Secret in it: whoever could make a pod here finds none to mount. The quota
-# bounds how many Jobs there are, and so how often anybody can have a snapshot taken before old Jobs are gone.
+# A dedicated namespace without Secrets, so that a pod here has none to mount. The quota on Jobs limits how many
+# snapshots anyone can request.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: vault-snapshots
   annotations:
-    # With it would go the volume: snapshots outlive the bot.
+    # Keep the snapshots when the chart is uninstalled.
     helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: vault-snapshots
     pod-security.kubernetes.io/enforce: restricted
 ---
 # Source: chatelaine/templates/network-policy.yaml
-# In: its health, and what the configuration opens to the outside. Out: names, Vault, the Git host, the API server, and
-# HTTPS (Slack has no fixed addresses; narrow it where your network plugin knows names).
+# Ingress: health checks and the configured endpoints. Egress: DNS, Vault, the Git host, the API server and HTTPS.
+# Slack has no fixed IP addresses. If your network plugin supports DNS-based rules, use them to restrict HTTPS.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -40,7 +40,7 @@ spec:
         - { port: 53, protocol: UDP }
         - { port: 53, protocol: TCP }
         - { port: 443, protocol: TCP }
-        # The API server's own port, for network plugins that look behind its service.
+        # The API server's target port, for network plugins that apply policies after Service translation.
         - { port: 6443, protocol: TCP }
     - to:
         - namespaceSelector:
@@ -48,7 +48,7 @@ spec:
               kubernetes.io/metadata.name: security
 ---
 # Source: chatelaine/templates/snapshots/network-policy.yaml
-# In: nothing. Out: names, and Vault. The volume is the node's to mount.
+# No ingress. Egress only to DNS and Vault. The node mounts the volume, so the pod needs no access to the storage.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -82,7 +82,7 @@ spec:
     count/secrets: '0'
 ---
 # Source: chatelaine/templates/disruption-budget.yaml
-# One replica goes on answering while a node is drained; an operation that was under way is taken over by it.
+# Keeps one pod running while a node is drained. That pod resumes any interrupted operations.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -99,7 +99,7 @@ spec:
       app.kubernetes.io/instance: chatelaine
 ---
 # Source: chatelaine/templates/service-account.yaml
-# Vault's role for the bot names this account and its namespace.
+# The bot's Vault role is bound to this ServiceAccount's name and namespace.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -108,12 +108,12 @@ metadata:
   labels:
     app.kubernetes.io/name: chatelaine
     app.kubernetes.io/instance: chatelaine
-# Only the Deployment asks for a token, so that another pod under this account has none by default.
+# Only the Deployment requests a token. Other pods that use this ServiceAccount get none by default.
 automountServiceAccountToken: false
 ---
 # Source: chatelaine/templates/snapshots/service-account.yaml
-# A Raft snapshot is every secret, as ciphertext: it has an identity of its own, which can do nothing else. The
-# name is part of the role in Vault (vault/setup.sh).
+# A Raft snapshot contains every secret in encrypted form, so the Job has a dedicated ServiceAccount. The Vault role in
+# vault/setup.sh is bound to this name.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -121,11 +121,11 @@ metadata:
   namespace: vault-snapshots
   labels:
     app.kubernetes.io/name: vault-snapshots
-# No right in the cluster, and no token for it: the CronJob asks for one that is good for Vault only.
+# This account needs no Kubernetes access. The CronJob requests a token that is valid only for Vault.
 automountServiceAccountToken: false
 ---
 # Source: chatelaine/templates/config.yaml
-# The bot's configuration. Nothing in it is secret: tokens are read from the files that it names.
+# The bot's configuration. It contains no secrets, because tokens are read from files.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -164,10 +164,7 @@ data:
     kubernetes:
       namespace: chatelaine
     recovery:
-      shareHolders:
-      - platform-admins
-      snapshots:
-        maxAgeHours: 13
+      snapshots: {}
     signing:
       terminalKeys:
         file: /var/run/secrets/signing/terminal
@@ -177,7 +174,7 @@ data:
       botToken:
         file: /var/run/secrets/slack/bot-token
     vault:
-      address: http://vault.security.svc:8200
+      address: http://vault-active.security.svc:8200
       auth:
         kubernetes:
           role: chatelaine
@@ -202,27 +199,27 @@ metadata:
 data:
   take-snapshot.sh: |
     #!/bin/sh
-    # Takes one Raft snapshot, looks whether it is whole, and only then lets old ones go. Ends with an error where
-    # anything is wrong: a Job that succeeded stands for a snapshot that can be read.
-    #   ADDRESS     of the active replica: a standby has no snapshot to give
-    #   FOLDER      on a volume outside Vault's own
-    #   KEEP_COUNT  the newest so many stay, however old they are
-    #   KEEP_DAYS   and all that are younger, however many they are: nobody pushes good ones out by asking often
-    #   BAO=vault   for HashiCorp Vault
+    # Takes a Raft snapshot, verifies it, and then deletes old ones. It fails on any error, so a successful Job means that a
+    # readable snapshot exists.
+    #   ADDRESS     the URL of the active node (standbys can't take snapshots)
+    #   FOLDER      a directory on a volume that is independent of Vault's
+    #   KEEP_COUNT  the number of recent snapshots to keep, whatever their age
+    #   KEEP_DAYS   newer snapshots are always kept, so that frequent requests can't push out good ones
+    #   BAO         the CLI: bao (default) or vault
     set -eu
     umask 077
     bao=${BAO:-bao}
     jwt=${JWT_FILE:-/var/run/secrets/vault/token}
     export BAO_ADDR="$ADDRESS" VAULT_ADDR="$ADDRESS"
     
-    # The tokens are in no argument list: one is read from its file, the other stays in the environment.
+    # Keep both tokens out of the process list: one is read from a file, the other from the environment.
     token=$("$bao" write -field=token auth/kubernetes/login role="${ROLE:-vault-snapshots}" jwt=@"$jwt")
     export BAO_TOKEN="$token" VAULT_TOKEN="$token"
     
-    # What a run that was killed left behind.
+    # Remove partial files from runs that were killed.
     find "$FOLDER" -maxdepth 1 -name '*.partial' -mtime +0 -exec rm -f {} +
     
-    # A full volume is told of while there is still room for one; nothing is deleted to make some.
+    # Fail early if the volume is nearly full. Never delete snapshots to make room.
     newest=$(find "$FOLDER" -maxdepth 1 -name 'vault-*.snap' | sort | tail -n 1)
     if [ -n "$newest" ]; then
       need=$(($(wc -c < "$newest") / 512 + 1))
@@ -234,7 +231,7 @@ data:
     partial=$FOLDER/$name.partial
     "$bao" operator raft snapshot save "$partial"
     
-    # A snapshot is a packed archive that holds the sums of its own parts.
+    # A snapshot is a tar.gz archive that includes checksums of its contents.
     sums=$(tar -xzOf "$partial" SHA256SUMS)
     for part in meta.json state.bin; do
       want=$(echo "$sums" | awk -v part="$part" '$2 == part { print $1 }')
@@ -242,7 +239,7 @@ data:
       [ -n "$want" ] && [ "$want" = "$have" ] || { echo "the snapshot is not whole: $part" >&2; exit 1; }
     done
     
-    # On the volume for good before it has its name, and before anything older goes.
+    # Flush to disk before renaming the file or deleting older snapshots.
     sync
     mv "$partial" "$FOLDER/$name"
     echo "took $name, $(wc -c < "$FOLDER/$name") bytes"
@@ -253,7 +250,7 @@ data:
       done
 ---
 # Source: chatelaine/templates/snapshots/volume.yaml
-# Outside Vault's own volumes and the machines that hold them: a snapshot on the disk that was lost is lost with it.
+# Use storage that is independent of Vault's disks and nodes, so that one failure can't destroy both.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -271,10 +268,10 @@ spec:
       storage: 10Gi
 ---
 # Source: chatelaine/templates/rbac.yaml
-# What the bot may do. There is no verb on secrets, on pods/exec, on serviceaccounts/token, on roles or on
-# impersonation here, and there must never be one. `patch` alone would be enough to have a Secret handed to
-# it (an envFrom, another remoteRef), so annotations-only.yaml narrows every `patch` below to annotations,
-# and that of certificates/status to one condition. Rights on kinds that a cluster does not have do nothing.
+# The bot's permissions. Never add access to secrets, pods/exec, serviceaccounts/token, roles or impersonation.
+# `patch` alone would let the bot obtain a Secret, for example by adding an envFrom. annotations-only.yaml therefore
+# limits every `patch` to annotations, or to one condition for certificates/status. Rules for kinds that aren't
+# installed have no effect.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -283,49 +280,49 @@ metadata:
     app.kubernetes.io/name: chatelaine
     app.kubernetes.io/instance: chatelaine
 rules:
-  # Which ExternalSecrets read a path, whether they are in sync, and the annotation that has them sync now.
+  # Find the ExternalSecrets that read a path, check their status, and force a sync.
   - apiGroups: [external-secrets.io]
     resources: [externalsecrets]
     verbs: [get, list, watch, patch]
-  # Which stores point at our mount, and the annotation that has External Secrets look at one again after an unseal.
+  # Find the stores that use the bot's mount, and revalidate them after Vault is unsealed.
   - apiGroups: [external-secrets.io]
     resources: [secretstores, clustersecretstores]
     verbs: [get, list, watch, patch]
   - apiGroups: [external-secrets.io]
     resources: [clusterexternalsecrets]
     verbs: [get, list, watch]
-  # Which workloads use a Secret, and the annotation that restarts them.
+  # Find the workloads that use a Secret, and restart them.
   - apiGroups: [apps]
     resources: [deployments, statefulsets, daemonsets]
     verbs: [get, list, watch, patch]
-  # Reported only: a CronJob reads its Secrets at its next run.
+  # CronJobs need no restart, because each run reads the current Secret.
   - apiGroups: [batch]
     resources: [cronjobs]
     verbs: [get, list, watch]
-  # A ServiceAccount can name image pull Secrets. Its tokens are another resource, which is not given.
+  # Find image pull Secrets. This doesn't include ServiceAccount tokens.
   - apiGroups: ['']
     resources: [serviceaccounts]
     verbs: [get, list, watch]
-  # A failure of External Secrets that repeats leaves the status as it is: only its events tell of it.
+  # Find out why an ExternalSecret is failing. Its status doesn't give the cause.
   - apiGroups: ['']
     resources: [events]
     verbs: [list]
-  # What Flux applies from where, and the annotation that has it reconcile now.
+  # See what Flux applies, and trigger a reconciliation.
   - apiGroups: [kustomize.toolkit.fluxcd.io]
     resources: [kustomizations]
     verbs: [get, list, watch, patch]
   - apiGroups: [source.toolkit.fluxcd.io]
     resources: [gitrepositories]
     verbs: [get, list, watch, patch]
-  # Which releases take values from a Secret, and whether they have the new ones. Flux upgrades them by itself.
+  # Find the HelmReleases that take values from a Secret, and check whether Flux has upgraded them.
   - apiGroups: [helm.toolkit.fluxcd.io]
     resources: [helmreleases]
     verbs: [get, list, watch]
-  # How certificates stand, why one is not issued, and the condition that has one issued again.
+  # Check certificates, and explain why one isn't issued.
   - apiGroups: [cert-manager.io]
     resources: [certificates, certificaterequests, issuers, clusterissuers]
     verbs: [get, list]
-  # Which databases set a password from a Secret, and whether they have. None of these objects holds a password.
+  # Check whether a database operator has applied a password. These objects contain no passwords.
   - apiGroups: [postgresql.cnpg.io]
     resources: [clusters, databaseroles]
     verbs: [get, list]
@@ -335,7 +332,7 @@ rules:
   - apiGroups: [rabbitmq.com]
     resources: [users]
     verbs: [get, list]
-  # Which users Vault makes for an app at each read. It names a path of Vault, and holds no password.
+  # Find dynamic database credentials. These objects contain only a Vault path, not a password.
   - apiGroups: [generators.external-secrets.io]
     resources: [vaultdynamicsecrets]
     verbs: [get, list, watch]
@@ -361,7 +358,7 @@ subjects:
     namespace: chatelaine
 ---
 # Source: chatelaine/templates/rbac.yaml
-# Journals and locks.
+# The bot stores its journals and locks in Leases.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -376,9 +373,9 @@ rules:
     verbs: [get, list, watch, create, update, patch, delete]
 ---
 # Source: chatelaine/templates/snapshots/asked-by-chatelaine.yaml
-# Lets Chatelaine see the Jobs of this namespace, and make one. Whoever may make a Job could have it run anything under
-# any account here, with any volume: snapshot-job-only.yaml narrows the `create` to a copy of the CronJob's Job. It
-# may change and delete none, and its right to look at CronJobs is in rbac.yaml.
+# Lets the bot list and create Jobs in this namespace. A Job could run anything with any volume, so
+# snapshot-job-only.yaml allows only exact copies of the CronJob's Job. The bot can't change or delete Jobs. Its read
+# access to CronJobs is in rbac.yaml.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -454,7 +451,7 @@ spec:
         app.kubernetes.io/instance: chatelaine
       annotations:
         # Read at the start only, so a changed configuration restarts the bot.
-        checksum/config: 173eabd21e38373bb32b2d49a2d70db0e0cb2a58472d7ba9a14ef0c1c739391a
+        checksum/config: f1c8298a471f5980819a93ad1a91e2d969d0c32e0bb78bce54a9ac1aba9315b0
     spec:
       serviceAccountName: chatelaine
       automountServiceAccountToken: true
@@ -554,8 +551,7 @@ spec:
                   expirationSeconds: 600
 ---
 # Source: chatelaine/templates/snapshots/cron-job.yaml
-# Takes Raft snapshots. Chatelaine sees that its Jobs end well, and asks for one by a Job that is an
-# exact copy of jobTemplate, which snapshot-job-only.yaml holds it to.
+# Takes Raft snapshots. The bot monitors its Jobs, and takes snapshots on demand by creating a copy of jobTemplate.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -596,7 +592,7 @@ spec:
               type: RuntimeDefault
           containers:
             - name: take-snapshot
-              image: openbao/openbao:2.4.4@sha256:595c83b42614a4d2b044608e4593c05b019c5db25bc9c185d8fff3ac96c03ddd
+              image: openbao/openbao:2.7.0
               command: [sh, /scripts/take-snapshot.sh]
               env:
                 - { name: ADDRESS, value: http://vault-active.security.svc:8200 }
@@ -605,7 +601,7 @@ spec:
                 - { name: FOLDER, value: /snapshots }
                 - { name: KEEP_COUNT, value: "20" }
                 - { name: KEEP_DAYS, value: "14" }
-                # The only place that it may write besides the volume.
+                # The only writable directory apart from the snapshot volume.
                 - { name: HOME, value: /tmp }
               resources:
                 requests: { cpu: 25m, memory: 64Mi }
@@ -631,7 +627,7 @@ spec:
               emptyDir:
                 medium: Memory
                 sizeLimit: 64Mi
-            # What it logs in to Vault with: good for Vault only, and for ten minutes.
+            # The token for logging in to Vault. It is valid only for Vault, and expires after ten minutes.
             - name: vault-token
               projected:
                 sources:
@@ -641,25 +637,21 @@ spec:
                       expirationSeconds: 600
 ---
 # Source: chatelaine/templates/annotations-only.yaml
-# Narrows the bot's `patch` to one annotation a kind, and of a Certificate's status to one condition. Without it, whoever may patch a Deployment can add an
-# envFrom of any Secret, whoever may patch an ExternalSecret can point it at any path of Vault, and whoever may
-# patch a store can have External Secrets log in elsewhere with its own token.
+# Limits the bot's `patch` permission. Without this policy, the bot could add any Secret to a Deployment, point an
+# ExternalSecret at any Vault path, or make a store send its token to another server.
 #
-# - On an ExternalSecret: `force-sync` alone. External Secrets copies the annotations of an ExternalSecret to
-#   the Secret that it makes, so nothing else may be left there.
-# - On a SecretStore or ClusterSecretStore: `chatelaine.dev/look-again` alone. A changed annotation has External
-#   Secrets look at a store again at once; what the store points at and logs in with stays as it is.
-# - On a Kustomization or GitRepository of Flux: `reconcile.fluxcd.io/requestedAt` alone, as `flux reconcile` sets it.
-#   What is applied, and from where, stays as it is.
-# - On the status of a Certificate: the condition Issuing, set as `cmctl renew` sets it. The rest of the status names
-#   the Secret that the next private key is taken from, among others.
-# - On a workload: `chatelaine.dev/restarted-by` in the pod template alone; changing it restarts the pods.
+# The bot can change only these fields:
+# - ExternalSecret: the `force-sync` annotation. External Secrets copies annotations to the Secret, so no others are
+#   allowed.
+# - SecretStore, ClusterSecretStore: the `chatelaine.dev/look-again` annotation, which triggers a revalidation.
+# - Kustomization, GitRepository: the `reconcile.fluxcd.io/requestedAt` annotation, like `flux reconcile`.
+# - Certificate status: the Issuing condition, like `cmctl renew`. Other status fields select the next private key.
+# - Workloads: the `chatelaine.dev/restarted-by` annotation in the pod template, which restarts the pods.
 #
-# A refusal keeps the default reason, Invalid (HTTP 422), where a missing right is 403. The bot tells by it
-# whether the policy is in force: it tries, as a dry run, a change that must be refused, and stays off
-# restarts and syncs while it is not refused. Fields are compared by walking over the keys, not by a list of
-# them, so that a field that Kubernetes adds later is frozen too. A mutating webhook that changes the spec of
-# whatever passes would make the bot's own patches be refused: exclude its requests from that webhook.
+# A denial returns HTTP 422, whereas missing RBAC returns 403. The bot checks that the policy is enforced by dry-running
+# a forbidden change, and doesn't restart or sync anything unless it gets a 422.
+# The rules iterate over all keys, so they also cover fields that Kubernetes adds later. If a mutating webhook changes
+# these objects, exclude the bot's requests from it. Otherwise, the policy denies them.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -668,7 +660,7 @@ metadata:
     app.kubernetes.io/name: chatelaine
     app.kubernetes.io/instance: chatelaine
 spec:
-  # What can't be judged is refused. It concerns the bot's requests only.
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
   matchConstraints:
     resourceRules:
@@ -698,19 +690,18 @@ spec:
       expression: request.resource.resource in ['secretstores', 'clustersecretstores']
     - name: isFlux
       expression: request.resource.resource in ['kustomizations', 'gitrepositories']
-    # Neither a subresource (scale, status) nor the creation of anything, nor any other kind.
+    # Excludes subresources (scale, status), creation and all other kinds.
     - name: isUpdate
       expression: >-
         request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '') &&
         (variables.isSecret || variables.isStore || variables.isFlux ||
         request.resource.resource in ['deployments', 'statefulsets', 'daemonsets'])
-    # The one subresource. A status that changes leaves metadata and spec as they were.
+    # The only allowed subresource. A status update can't change the metadata or spec.
     - name: isRenewal
       expression: >-
         request.operation == 'UPDATE' && has(request.subResource) && request.subResource == 'status' &&
         request.resource.resource == 'certificates'
-    # The API server itself counts a DaemonSet's templates in an annotation, and takes no value for it from
-    # a request.
+    # The API server maintains a DaemonSet's template generation in an annotation, and ignores the value in a request.
     - name: mayAnnotate
       expression: >-
         variables.isSecret ? ['force-sync'] :
@@ -752,7 +743,7 @@ spec:
         variables.now.all(k, k in variables.mayAnnotate || (k in variables.before && variables.now[k] == variables.before[k])) &&
         variables.before.all(k, k in variables.mayAnnotate || k in variables.now)
       message: chatelaine may change no annotation but force-sync of ExternalSecrets, chatelaine.dev/look-again of their stores and reconcile.fluxcd.io/requestedAt of Flux's objects
-    # The API server itself changes the first three with every update.
+    # The API server changes the first three fields on every update.
     - expression: >-
         !variables.isUpdate ||
         (dyn(object.metadata).all(k, k in ['managedFields', 'resourceVersion', 'generation', 'annotations'] ||
@@ -799,14 +790,13 @@ spec:
       message: chatelaine may change no annotation of a pod template but chatelaine.dev/restarted-by
 ---
 # Source: chatelaine/templates/snapshots/snapshot-job-only.yaml
-# Narrows the bot's `create` on Jobs to one: the Job that the CronJob of the snapshots would make, as its jobTemplate is
-# at this moment, in its namespace, owned by it. The CronJob is the parameter, so nothing of it is repeated here. Where
-# there is none, every Job of the bot is refused.
+# Lets the bot create only one kind of Job: an exact copy of the snapshot CronJob's jobTemplate, in the same namespace
+# and owned by the CronJob. The CronJob is the policy's parameter. If it doesn't exist, all of the bot's Jobs are
+# denied.
 #
-# The API server fills in a Job before it asks this policy: the selector and four labels of the pods, which must be what
-# it makes of the Job's own uid and name, and the defaults that are listed. Fields are compared by walking over the keys,
-# so that a field that Kubernetes adds later is refused until it is known. A mutating webhook that changes Jobs or their
-# pods would have the bot's be refused: exclude this namespace from it.
+# Before admission, the API server adds a selector, four pod labels and the defaults listed below. The rules iterate
+# over all keys, so they deny fields that Kubernetes adds later. If a mutating webhook changes Jobs, exclude this
+# namespace from it. Otherwise, the policy denies the bot's Jobs.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -815,7 +805,7 @@ metadata:
     app.kubernetes.io/name: chatelaine
     app.kubernetes.io/instance: chatelaine
 spec:
-  # What can't be judged is refused. It concerns the bot's requests only.
+  # Deny the request if the policy can't be evaluated. This affects only the bot.
   failurePolicy: Fail
   paramKind:
     apiVersion: batch/v1
@@ -852,7 +842,7 @@ spec:
       expression: 'has(variables.wanted.spec.template.metadata) ? variables.wanted.spec.template.metadata : dyn({})'
     - name: wantedPodLabels
       expression: 'has(variables.wantedPodMetadata.labels) ? variables.wantedPodMetadata.labels : dyn({})'
-    # What the API server makes of the Job's own uid and name.
+    # The labels that the API server derives from the Job's UID and name.
     - name: ownLabels
       expression: >-
         variables.isNewJob ? dyn({

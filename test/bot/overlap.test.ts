@@ -38,7 +38,9 @@ afterAll(() => world.close());
 test('the doctor has no warning about the documented setup, whose path has only metadata', async () => {
   const { text } = await ask(world, '/vault doctor');
   expect(text).toContain('home/mealie');
-  expect(text.split('\n').filter((line) => /[▲✗] (?!Configuration)/.test(line) && !line.includes('home/mealie'))).toEqual([]);
+  expect(
+    text.split('\n').filter((line) => /[▲✗] (?!Configuration)/.test(line) && !line.includes('home/mealie')),
+  ).toEqual([]);
 });
 
 interface Login {

@@ -137,7 +137,11 @@ test('the doctor finds a vulnerable External Secrets release by its Deployment',
     standIn.put({
       ...deployment,
       metadata: { name: 'external-secrets', namespace: 'media', labels },
-      spec: { replicas: 1, selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+      spec: {
+        replicas: 1,
+        selector: { matchLabels: labels },
+        template: { metadata: { labels }, spec: { containers } },
+      },
     });
   });
   expect(problems).toContain('External Secrets 0.20.4 has a critical vulnerability (CVE-2026-22822');

@@ -20,7 +20,8 @@ const noNode = /does not have a host assigned/;
  */
 export const commandCases: Readonly<Record<string, CommandCase>> = {
   'kubectl get namespaces': {},
-  'helm get manifest chatelaine -n ${} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -': { fill: [['chatelaine']] },
+  'helm get manifest chatelaine -n ${} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -':
+    { fill: [['chatelaine']] },
   'kubectl get rolebindings -n ${} -o wide': { fill: [['chatelaine']] },
   'kubectl get clusterrolebindings,rolebindings -A -o wide | grep chatelaine': {},
   'kubectl describe quota -n ${}': { fill: [['vault-snapshots']] },

@@ -49,11 +49,13 @@ const examine = (changes: Changes = {}): Promise<readonly Finding[]> =>
   examineAsBot(cluster(), files, changes);
 
 function wrongIn(found: readonly Finding[]): readonly string[] {
-  return found
-    .filter(({ state }) => state === 'error' || state === 'warning')
-    // The OpenBao release that the tests can build is outdated, and the doctor rightly says so.
-    .filter(({ what }) => !/^OpenBao \S+ has known vulnerabilities$/.test(what))
-    .map(({ state, area, what, evidence }) => `${state}: ${area}: ${what} (${evidence})`);
+  return (
+    found
+      .filter(({ state }) => state === 'error' || state === 'warning')
+      // The OpenBao release that the tests can build is outdated, and the doctor rightly says so.
+      .filter(({ what }) => !/^OpenBao \S+ has known vulnerabilities$/.test(what))
+      .map(({ state, area, what, evidence }) => `${state}: ${area}: ${what} (${evidence})`)
+  );
 }
 
 /** Waits until a finding is there, since servers take a change up some moments after it was made; it has to name what fixes it. */

@@ -165,7 +165,9 @@ test.each(cases)('%s', async (shown, how) => {
 test('helm can still upgrade and uninstall objects that the doctor’s command has repaired', async () => {
   const repair = Object.keys(commandCases).find((each) => each.startsWith('helm get manifest')) ?? '';
   const replicas = 'kubectl get deploy/chatelaine -n chatelaine -o jsonpath={.spec.replicas}';
-  await type('kubectl delete clusterrole chatelaine && kubectl scale deploy/chatelaine -n chatelaine --replicas=0');
+  await type(
+    'kubectl delete clusterrole chatelaine && kubectl scale deploy/chatelaine -n chatelaine --replicas=0',
+  );
   await type(repair.replace('${}', 'chatelaine'));
   expect(await type(replicas)).toBe('2');
   await type('kubectl get clusterrole chatelaine');

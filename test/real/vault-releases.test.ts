@@ -37,7 +37,8 @@ describe.each([
     cluster = await startRaftVault(processes, configuration, cli);
     asRoot = vaultCall(cluster.address, cluster.rootToken);
     await asRoot('POST', 'sys/mounts/kv', { type: 'kv', options: { version: '2' } });
-    const write = async () => (await asRoot('POST', `kv/data/${path}`, { data: { key: 'old' } })).status === 200;
+    const write = async () =>
+      (await asRoot('POST', `kv/data/${path}`, { data: { key: 'old' } })).status === 200;
     await until(write, { what: 'the mount to be ready' });
   });
 
@@ -83,9 +84,13 @@ describe.each([
       const { currentVersion } = await vault.metadata(path, call);
       expect((await vault.patch(path, values, currentVersion, call)).version).toBe(currentVersion + 1);
     }
-    const doctor = (await connectAsBot(cluster, cluster.anyNodeAddress)).inspector(async () => ({ paths: [], staticRoles: [] }));
+    const doctor = (await connectAsBot(cluster, cluster.anyNodeAddress)).inspector(async () => ({
+      paths: [],
+      staticRoles: [],
+    }));
     // The Service picks nodes at random, so one run in a hundred misses the sealed one.
-    const isReported = async () => (await doctor.inspect(call)).some(({ what }) => what.endsWith('routes requests to sealed nodes'));
+    const isReported = async () =>
+      (await doctor.inspect(call)).some(({ what }) => what.endsWith('routes requests to sealed nodes'));
     await until(isReported, { what: 'the doctor to report the Service' });
     const sealed = await connectAsBot(cluster, standby.address);
     await expect(sealed.vault.metadata(path, call)).rejects.toMatchObject({ code: 'vault-sealed' });
@@ -114,7 +119,10 @@ describe.each([
   test('without Raft, is reported as such, and is still identified when sealed', async () => {
     const dev = await (cli === 'bao' ? startVault(processes, configuration) : startHashicorpVault(processes));
     const [before, after] = [await connectAsBot(dev), await connectAsBot(dev)];
-    expect(await before.vault.raft(call)).toEqual({ state: 'unknown', why: 'Vault doesn’t use Raft storage' });
+    expect(await before.vault.raft(call)).toEqual({
+      state: 'unknown',
+      why: 'Vault doesn’t use Raft storage',
+    });
     await vaultCall(dev.address, dev.rootToken)('POST', 'sys/seal');
     expect(await after.vault.replicas(call)).toMatchObject([{ state: 'sealed', product }]);
   });
@@ -136,11 +144,13 @@ describe.each([
 
   test('gets new unseal keys by the runbook', async () => {
     const page = await readFile(join(root, 'docs/runbooks/sealed-vault.md'), 'utf8');
-    const [, start = '', enter = ''] = new RegExp(`\`(${cli} operator \\S+ -init[^\`]+)\` \\| \`([^\`]+)\``).exec(page) ?? [];
+    const [, start = '', enter = ''] =
+      new RegExp(`\`(${cli} operator \\S+ -init[^\`]+)\` \\| \`([^\`]+)\``).exec(page) ?? [];
     const nonce = /Nonce\s+(\S+)/.exec(await shell(start))?.[1];
     let output = '';
     // Without a terminal, the CLI needs the nonce and reads the key from standard input.
-    for (const key of cluster.shares.slice(0, cluster.threshold)) output = await shell(`${enter} -nonce=${nonce} -`, key);
+    for (const key of cluster.shares.slice(0, cluster.threshold))
+      output = await shell(`${enter} -nonce=${nonce} -`, key);
     expect(output.match(/^Key \d: /gm)).toHaveLength(5);
   });
 });

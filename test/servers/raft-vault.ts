@@ -69,7 +69,11 @@ interface Node extends Replica {
 }
 
 /** Starts three nodes, initialises the first, joins the others and unseals them all. */
-export async function startRaftVault(processes: Processes, configuration: string, cli: Cli = 'bao'): Promise<RaftVault> {
+export async function startRaftVault(
+  processes: Processes,
+  configuration: string,
+  cli: Cli = 'bao',
+): Promise<RaftVault> {
   const program = await programPath(cli);
   const nodes = await makeNodes(processes);
   const [first, second, third] = nodes;

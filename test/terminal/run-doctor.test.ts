@@ -190,7 +190,9 @@ describe('/vault doctor', () => {
       expect(wrong.text).toContain(
         '✗ Kubernetes: the admission policy does not hold for ExternalSecret, Deployment',
       );
-      expect(wrong.text).toContain('helm get manifest chatelaine -n chatelaine | kubectl apply --server-side --force-conflicts --field-manager=helm -f -');
+      expect(wrong.text).toContain(
+        'helm get manifest chatelaine -n chatelaine | kubectl apply --server-side --force-conflicts --field-manager=helm -f -',
+      );
       expect((await bot.say('/vault doctor', people.viewer)).text).toContain(
         'You don’t have permission to check the installation',
       );

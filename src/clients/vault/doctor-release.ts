@@ -10,7 +10,12 @@ const findings = findingsFor('Vault');
 /** For each product, a recent advisory that matters to any installation, and the first release without it. */
 const advisories = {
   openbao: { name: 'OpenBao', id: 'GHSA-rh46-vc3j-w2w3', fixedIn: '2.6.2', backports: [] },
-  hashicorp: { name: 'Vault', id: 'CVE-2026-3605', fixedIn: '2.0.0', backports: ['1.21.5', '1.20.10', '1.19.16'] },
+  hashicorp: {
+    name: 'Vault',
+    id: 'CVE-2026-3605',
+    fixedIn: '2.0.0',
+    backports: ['1.21.5', '1.20.10', '1.19.16'],
+  },
 } as const;
 
 /** Reports nothing for unreachable nodes, because another check reports them. */

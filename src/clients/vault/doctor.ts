@@ -51,7 +51,8 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
           : await inspectWithToken(options, issued.token, call);
       return [
         ...checkReplicas(states),
-        ...checkRelease(states), ...service,
+        ...checkRelease(states),
+        ...service,
         ...clocks,
         ...login.findings,
         ...rest,

@@ -7,5 +7,9 @@ import type { Text } from '../../core/card.ts';
  * applies as Helm's own field manager, because Helm 4 refuses to upgrade fields that another manager owns.
  */
 export function reinstallCommand(namespace: string): Text {
-  return [{ code: `helm get manifest chatelaine -n ${namespace} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -` }];
+  return [
+    {
+      code: `helm get manifest chatelaine -n ${namespace} | kubectl apply --server-side --force-conflicts --field-manager=helm -f -`,
+    },
+  ];
 }

@@ -29,7 +29,9 @@ export function vaultReadsOf(
     awaited: secrets
       .filter((each) => awaitingValues.has(formatObjectName(each)))
       .flatMap(({ reads }) => reads.map(({ path }) => path)),
-    metadataOnly: secrets.flatMap(({ dualLogin }) => dualLogin?.path ?? []).filter((path) => !withValues.has(path)),
+    metadataOnly: secrets
+      .flatMap(({ dualLogin }) => dualLogin?.path ?? [])
+      .filter((path) => !withValues.has(path)),
     staticRoles: [...new Map(roles.map((role) => [credentialsPath(role), role])).values()],
   };
 }

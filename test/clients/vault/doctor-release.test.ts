@@ -14,6 +14,12 @@ it.for([
   ['hashicorp', '', 'unknown'],
   [undefined, '2.0.1', 'unknown'],
 ] as const)('%s %s: %s', ([product, version, state]) => {
-  const node = { name: 'vault-0', address: 'http://vault-0:8200', state: 'active', product, version } as const;
+  const node = {
+    name: 'vault-0',
+    address: 'http://vault-0:8200',
+    state: 'active',
+    product,
+    version,
+  } as const;
   expect(checkRelease([node])).toMatchObject([{ state }]);
 });

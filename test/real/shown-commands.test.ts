@@ -171,6 +171,9 @@ test('helm can still upgrade and uninstall objects that the doctor’s command h
   await type(repair.replace('${}', 'chatelaine'));
   expect(await type(replicas)).toBe('2');
   await type('kubectl get clusterrole chatelaine');
+  // The test cluster's own field manager shares the original Deployment, so let the repair recreate it.
+  await type('kubectl delete deploy/chatelaine -n chatelaine');
+  await type(repair.replace('${}', 'chatelaine'));
   await type(`helm upgrade chatelaine ${chart} -n chatelaine --reuse-values --set replicas=3,image.tag=next`);
   expect(await type(replicas)).toBe('3');
   await type(repair.replace('${}', 'chatelaine'));

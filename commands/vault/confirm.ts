@@ -11,8 +11,8 @@ import { confirmationTexts } from '../../src/recovery/readiness.ts';
 export const confirm = defineCommand({
   name: 'vault confirm',
   notDone: () => 'Nothing was confirmed',
-  summary: 'Confirm something that a recovery needs and that the bot can’t see',
-  details: `The bot looks at snapshots and replicas itself. Each holder of a share confirms their own with \`shares\`; never put a share, a token or a key into the note. A freeze does not stop it.`,
+  summary: 'Confirm a recovery check that the bot can’t run',
+  details: `The bot checks snapshots and Vault nodes itself. Each key holder confirms their own unseal key with \`shares\`. Never put a key or token in the note. This command works during a freeze.`,
   examples: ['vault confirm age-key', 'vault confirm restore-drill --note "restored into a spare machine"'],
   permission: 'confirm',
   writes: true,
@@ -26,7 +26,11 @@ export const confirm = defineCommand({
       .string()
       .max(200)
       .optional()
-      .meta({ title: 'Note', description: 'shown to everybody who may look', isFreeText: true }),
+      .meta({
+        title: 'Note',
+        description: 'Optional note, visible to everyone with read permission',
+        isFreeText: true,
+      }),
   }),
   positional: ['item'],
   async handler({ actor, recovery, call }, { item, note }) {

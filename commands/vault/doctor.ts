@@ -11,14 +11,14 @@ import { doctorCard } from './doctor-cards.ts';
 export const doctor = defineCommand({
   name: 'vault doctor',
   notDone: () => 'The installation was not checked',
-  summary: 'Say what is wrong with this installation, by what that was seen, and what fixes it',
+  summary: 'Check the installation and suggest fixes',
   details:
-    'The configuration, Slack, Vault, Kubernetes, External Secrets, database logins from Vault, the Git host, Flux and cert-manager: rights too little and too much. What can’t be seen from here is named, with who can look. From a terminal `chatelaine doctor` does the same before the first start.',
+    'Checks the configuration, Slack, Vault, Kubernetes, External Secrets, database credentials, the Git host, Flux and cert-manager. Flags missing and excessive permissions, and lists the checks you need to run yourself. Before the bot’s first start, run `chatelaine doctor` in a terminal.',
   examples: ['vault doctor', 'vault doctor --all'],
   permission: 'inspect',
   writes: false,
   args: z.object({
-    all: z.boolean().optional().meta({ title: 'All', description: 'also each thing that is well' }),
+    all: z.boolean().optional().meta({ title: 'All', description: 'Also list the checks that passed' }),
   }),
   positional: [],
   async handler({ inspectors, call }, { all = false }) {

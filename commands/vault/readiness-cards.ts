@@ -18,9 +18,9 @@ export function readinessCard(steps: readonly Step[], docsUrl: string | undefine
       ? 'Vault can be restored after a disaster'
       : `${count(missing.length + doubtful.length, 'disaster-recovery check')} to confirm`,
     lines: isReady
-      ? ['Everything that a restore needs was seen, or confirmed by a person.']
+      ? ['Every prerequisite for a restore has been checked or confirmed.']
       : [
-          'Nothing is down. In the next days, an admin of Vault does each check, and then types its command.',
+          'This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.',
           ...[...missing, ...doubtful].map(
             ({ text, state }): Text => [`${stepMark(state)} `, ...[text].flat()],
           ),

@@ -11,8 +11,8 @@ import { readinessCard } from './readiness-cards.ts';
 export const readiness = defineCommand({
   name: 'vault readiness',
   notDone: () => 'Whether Vault could be recovered can’t be shown',
-  summary: 'Show what a recovery of Vault needs, each with its evidence or who confirmed it, and when',
-  details: `Snapshots and replicas are looked at. What the bot has no right to see is confirmed by a person with ${commandExample('/vault confirm')}, and holds for a while.`,
+  summary: 'Check whether Vault could be restored',
+  details: `The bot checks snapshots and Vault nodes. Confirm the other prerequisites with ${commandExample('/vault confirm')}. Confirmations expire after 90 days (180 for the root token and audit device).`,
   examples: ['vault readiness'],
   permission: 'read',
   writes: false,

@@ -14,10 +14,9 @@ const waitMs = 16 * 60_000;
 export const snapshot = defineCommand({
   name: 'vault snapshot',
   notDone: () => 'No snapshot was taken',
-  summary: 'Have a Raft snapshot taken now, by the CronJob that takes them, and wait for it',
+  summary: 'Take a Raft snapshot now',
   details:
-    'The bot has no right to a snapshot: it makes a Job that is an exact copy of the CronJob’s, which an admission policy holds it to. ' +
-    'A freeze does not stop it.',
+    'Starts a Job from the snapshot CronJob and waits for it. The bot can’t read the snapshot. This command works during a freeze.',
   examples: ['vault snapshot'],
   permission: 'snapshot',
   writes: true,

@@ -15,7 +15,7 @@ import { isBroken, isHealthy, jsonPartsOf, peerOf, storeName, vaultStatusCard } 
 export const status = defineCommand({
   name: 'vault status',
   notDone: () => 'The status of Vault can’t be shown',
-  summary: 'Show each replica of Vault, its Raft peers, how the bot is logged in, and what depends on it',
+  summary: 'Show the health of Vault and its stores',
   examples: ['vault status'],
   permission: 'read',
   writes: false,

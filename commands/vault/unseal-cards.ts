@@ -55,12 +55,12 @@ export function guideCard(replicas: readonly Replica[]): Card {
     state: 'warning',
     title: `${names} ${plural(sealed.length, 'needs', 'need')} shares to be unsealed`,
     lines: [
-      'Whoever holds a share runs this, and types the share at its prompt:',
+      'Each key holder runs this command and enters their unseal key at the prompt:',
       ...sealed.map((replica): Text => {
         const shares = describeShares(replica);
         return [`${replica.name}${shares && ` (${shares})`}: `, { code: unsealCommand(replica.address) }];
       }),
-      'Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.',
+      'Repeat until enough keys are entered. Never pass a key as an argument or paste it into a chat.',
     ],
     actions: [checkAgainButton],
     details: replicas.filter((each) => !isSealed(each)).map((each) => `${describeReplica(each)}.`),

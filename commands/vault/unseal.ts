@@ -12,16 +12,16 @@ import { autoUnsealCard, guideCard, isSealed, nothingToUnseal } from './unseal-c
 export const unseal = defineCommand({
   name: 'vault unseal',
   notDone: () => 'How to unseal Vault can’t be shown',
-  summary: 'Show how to unseal a replica of Vault, and how many shares it was given',
+  summary: 'Show unseal instructions and progress',
   details:
-    'It takes no share, ever: shares are typed at the prompt of the command that it shows, on a machine that reaches the replica.',
+    'Never give the bot an unseal key. Run the command that it shows, and enter your key at the prompt.',
   examples: ['vault unseal', 'vault unseal vault-1'],
   permission: 'read',
   writes: false,
   args: z.object({
     replica: z.string().min(1).max(63).optional().meta({
       title: 'Replica',
-      description: 'one of them; otherwise all that are sealed',
+      description: 'Vault node (default: all sealed nodes)',
     }),
   }),
   positional: ['replica'],

@@ -39,7 +39,7 @@ function stepsOf({ job, outcome }: TakeSnapshotState, { phase }: OperationStatus
       state: job === undefined ? createState : 'done',
     },
     {
-      text: 'snapshot taken, read back and found whole by the Job',
+      text: 'Snapshot taken and verified',
       state:
         outcome === undefined
           ? waiting(job !== undefined && phase === 'working')
@@ -65,7 +65,7 @@ function resultOf({
       return {
         state: 'success',
         title: 'A snapshot of Vault was taken',
-        lines: ['Its Job read it back, and found it whole.'],
+        lines: ['The Job verified its checksums.'],
       };
     case 'failed':
       return {
@@ -77,7 +77,7 @@ function resultOf({
       return {
         state: 'warning',
         title: 'A snapshot of Vault may have been taken',
-        lines: ['Somebody removed its Job, so nobody knows.'],
+        lines: ['Someone deleted the Job before it finished, so the result is unknown.'],
       };
     default:
       return {

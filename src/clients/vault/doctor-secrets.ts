@@ -133,9 +133,9 @@ function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
     `whether ${mount} requires check-and-set, and how many versions it keeps`,
     `the paths don't say it themselves, and the bot has no right to read ${mount}/config`,
     [
-      'A person who may: ',
+      'Ask a Vault admin to run ',
       { code: `bao read ${mount}/config` },
-      ' should say cas_required true and max_versions 500 or more. To change one: ',
+      '. It should show cas_required true and max_versions of at least 500. To raise the limit: ',
       { code: `bao write ${mount}/config max_versions=500` },
     ],
   );

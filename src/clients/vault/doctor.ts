@@ -99,17 +99,17 @@ export function manualChecks(auth: VaultAuth): readonly Finding[] {
       'whether the policy lets custom_metadata alone be changed',
       'Vault does not tell a token which parameters it is allowed',
       [
-        'A person who may: ',
+        'Ask a Vault admin to run ',
         { code: 'bao policy read chatelaine' },
-        ' against manifests/vault/chatelaine.hcl',
+        ' and compare it with manifests/vault/chatelaine.hcl.',
       ],
     ),
     findings.unknown('whether the audit log names who asked', 'reading it takes sudo', [
-      'A person who may: ',
+      'Ask a Vault admin to run ',
       { code: 'bao read sys/config/auditing/request-headers' },
-      ' has X-Chatelaine-Actor and X-Chatelaine-Request; ',
+      ', which should list X-Chatelaine-Actor and X-Chatelaine-Request, and ',
       { code: 'bao audit list' },
-      ' has a device. Else manifests/vault/setup.sh and server.hcl',
+      ', which should list a device. To add them, see manifests/vault/setup.sh and server.hcl.',
     ]),
     ...(auth.kind === 'kubernetes'
       ? [
@@ -117,11 +117,11 @@ export function manualChecks(auth: VaultAuth): readonly Finding[] {
             'whether a stronger role is bound to the same ServiceAccount',
             `the bot has no right to read auth/${auth.mount}/role`,
             [
-              'A person who may: ',
+              'Ask a Vault admin to run ',
               { code: `bao list auth/${auth.mount}/role` },
               ', then ',
               { code: `bao read auth/${auth.mount}/role/NAME` },
-              ': none but this one may name chatelaine or *',
+              ' for each role. No other role should be bound to chatelaine or *.',
             ],
           ),
         ]

@@ -33,7 +33,7 @@ describe('vault readiness', () => {
     const card = await house.ask('vault readiness');
     expect(plain(shownText(card))).toMatchInlineSnapshot(`
       "▲ 4 disaster-recovery checks to confirm
-        Nothing is down. In the next days, an admin of Vault does each check, and then types its command.
+        This isn’t an outage. Ask a Vault admin to complete these checks and confirm each one.
         ✗ Restore drill: nobody has confirmed that a snapshot was restored into an empty cluster, and could be read there. /vault confirm restore-drill
         ✗ Root token: nobody has confirmed that it was revoked. /vault confirm root-token
         ✗ Audit device: nobody has confirmed that one is on, and its log is kept. /vault confirm audit-device

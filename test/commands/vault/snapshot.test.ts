@@ -18,9 +18,9 @@ describe('vault snapshot', () => {
     const card = await house.ask('vault snapshot');
     expect(shownText(card).replace(/asked-[0-9a-f]{8}/, 'asked-ID')).toMatchInlineSnapshot(`
       "✓ A snapshot of Vault was taken   asked by @robin
-        Its Job read it back, and found it whole.
+        The Job verified its checksums.
         ✓ Job vault-snapshots-asked-ID made
-        ✓ snapshot taken, read back and found whole by the Job
+        ✓ Snapshot taken and verified
         CronJob vault-snapshots/vault-snapshots takes them, under its own identity.
         Took TOOK.
         Readiness: /vault readiness

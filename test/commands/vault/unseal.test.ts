@@ -26,10 +26,10 @@ describe('vault unseal', () => {
   test('shows which replica, the exact command, and the shares given so far', async () => {
     expect(shownText(await houseWithSealed().ask('vault unseal'))).toMatchInlineSnapshot(`
       "▲ vault-2 and vault-3 need shares to be unsealed
-        Whoever holds a share runs this, and types the share at its prompt:
+        Each key holder runs this command and enters their unseal key at the prompt:
         vault-2 (1 of 3 shares given): bao operator unseal -address=http://vault-2:8200
         vault-3 (0 of 3 shares given): bao operator unseal -address=http://vault-3:8200
-        Repeat it with other shares until enough are given. Never put a share behind the command, or into a chat.
+        Repeat until enough keys are entered. Never pass a key as an argument or paste it into a chat.
         vault-0 is active.
         vault-1 is standby.
         Look again: /vault unseal

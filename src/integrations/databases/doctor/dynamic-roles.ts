@@ -118,9 +118,9 @@ function fixTokenLifetime(logins: readonly Login[]): Text {
   if (auth === undefined) return 'The token of each generator has to live longer than that and a restart.';
   const hours = Math.ceil((2 * (refreshMs(first?.reader) ?? 0)) / 3_600_000);
   return [
-    'A person who may: ',
+    'Ask a Vault admin to run ',
     { code: `bao read auth/${auth.mountPath}/role/${auth.role}` },
-    ' should say a token_ttl longer than that and a restart, or 0, which is 32 days. To change it: ',
+    '. Its token_ttl should cover the refresh interval plus a restart, or be 0 (32 days). To change it: ',
     { code: `bao write auth/${auth.mountPath}/role/${auth.role} token_ttl=${hours}h` },
   ];
 }

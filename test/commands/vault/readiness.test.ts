@@ -40,7 +40,7 @@ describe('vault readiness', () => {
         ▲ Unseal shares: confirmed by 1 of 2 holders since TIME; missing: @kim. Each checks that they still have theirs, then: /vault confirm shares
         ✓ Last snapshot: TIME (AGO)
         ✓ Replicas: 3 of 3 unsealed
-        ✓ Age key: confirmed by @robin, TIME (in the safe)
+        ✓ Age key: confirmed by @robin, TIME (“in the safe”)
         How to restore: https://docs.example.org/chatelaine/runbooks/restore.md
         Take a snapshot: /vault snapshot
         Request ID

@@ -101,7 +101,8 @@ async function storeViewValues(
 function containerFields(context: UserActionContext, user: string, { place }: InteractionTarget): Fields {
   if ('view' in place) {
     const { view } = place;
-    const trigger_id = context.shortLivedIds.triggerId({ user, channel: '' });
+    const isInModal = view.definition.type === 'modal';
+    const trigger_id = context.shortLivedIds.triggerId({ user, channel: '', isInModal });
     return { trigger_id, container: { type: 'view', view_id: view.id }, view: viewObject(context, view) };
   }
   const { message } = place;

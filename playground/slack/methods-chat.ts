@@ -2,6 +2,7 @@
 
 import { checkMessageBlocks } from './block-kit.ts';
 import { findChannel, findUser, type Method, type MethodContext, writableChannel } from './method.ts';
+import { withEmojiCodes } from './published-messages.ts';
 import { malformed, SlackError, stringArgument } from './read-call.ts';
 import { type Content, type Fields, isFields, type StoredMessage, stringOf } from './shapes.ts';
 import { latestVersion } from './workspace.ts';
@@ -31,7 +32,7 @@ export function messageObject(
     type: 'message',
     user: message.author,
     ts: message.ts,
-    text,
+    text: withEmojiCodes(text),
     blocks,
     team: seed.team.id,
     ...(message.author === seed.app.botUser ? { bot_id: seed.app.botId, app_id: seed.app.id } : {}),
@@ -130,7 +131,12 @@ const update: Method = {
     // An update with text but no blocks removes the blocks.
     const edited = context.workspace.edit(message, readContent(args, maxUpdatedText));
     const { text } = latestVersion(edited);
-    return { channel: message.channel, ts: message.ts, text, message: messageObject(context, edited) };
+    return {
+      channel: message.channel,
+      ts: message.ts,
+      text: withEmojiCodes(text),
+      message: messageObject(context, edited),
+    };
   },
 };
 

@@ -4,6 +4,7 @@ import { checkView } from './block-kit.ts';
 import { findUser, type Method, type MethodContext } from './method.ts';
 import { SlackError, stringArgument } from './read-call.ts';
 import { type Fields, type OpenView, stringOf } from './shapes.ts';
+import type { Origin } from './short-lived-ids.ts';
 
 /** A view as the Web API and payloads represent it. */
 export function viewObject({ workspace }: Pick<MethodContext, 'workspace'>, view: OpenView): Fields {
@@ -28,18 +29,28 @@ const triggerErrors = {
   unknown: 'invalid_trigger_id',
 } as const;
 
-/** Consumes a trigger ID and returns the user that it was issued for. Throws SlackError. */
-function redeemTrigger({ shortLivedIds }: MethodContext, args: Fields): string {
+/** Consumes a trigger ID and returns the action that it was issued for. Throws SlackError. */
+function redeemTrigger({ shortLivedIds }: MethodContext, args: Fields): Origin {
   const exchanged = shortLivedIds.useTrigger(stringArgument(args, 'trigger_id'));
   if ('refused' in exchanged) throw new SlackError(triggerErrors[exchanged.refused]);
-  return exchanged.origin.user;
+  return exchanged.origin;
 }
 
 const open: Method = {
   token: 'bot',
   run(context, args) {
     const view = checkView(args['view']);
-    return { view: viewObject(context, context.modals.open(redeemTrigger(context, args), view)) };
+    return { view: viewObject(context, context.modals.open(redeemTrigger(context, args).user, view)) };
+  },
+};
+
+const push: Method = {
+  token: 'bot',
+  run(context, args) {
+    const view = checkView(args['view']);
+    const { user, isInModal } = redeemTrigger(context, args);
+    if (isInModal !== true) throw new SlackError('not_found');
+    return { view: viewObject(context, context.modals.push(user, view)) };
   },
 };
 
@@ -64,5 +75,6 @@ const publish: Method = {
 export const viewMethods: Readonly<Record<string, Method>> = {
   'views.open': open,
   'views.publish': publish,
+  'views.push': push,
   'views.update': update,
 };

@@ -30,11 +30,15 @@ const usersList: Method = {
 };
 
 function userObject({ workspace }: MethodContext, user: SeedUser): Fields {
-  const { team } = workspace.seed;
+  const { team, enterpriseId } = workspace.seed;
+  // On Enterprise Grid, Slack can list a user's workspaces and omit `team_id`.
+  const teams = user.gridTeams;
   const profile = { real_name: user.realName, display_name: user.name, team: user.teamId };
   const base = {
     id: user.id,
-    team_id: user.teamId,
+    ...(teams === undefined
+      ? { team_id: user.teamId }
+      : { teams, enterprise_user: { enterprise_id: enterpriseId, teams } }),
     name: user.name,
     deleted: user.kind === 'deactivated',
     is_bot: user.kind === 'bot',
@@ -75,6 +79,7 @@ const authTest: Method = {
     team: seed.team.name,
     user: 'chatelaine',
     team_id: seed.team.id,
+    enterprise_id: seed.enterpriseId,
     user_id: seed.app.botUser,
     bot_id: seed.app.botId,
     is_enterprise_install: false,

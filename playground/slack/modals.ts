@@ -8,23 +8,26 @@ import { actionIdOf, isFields, listOf } from './shapes.ts';
 import type { Workspace } from './workspace.ts';
 import { randomId } from './workspace.ts';
 
+const maxViews = 3;
+
 /** Stores each user's open modal and Home tab, with their hashes, entered values and field errors. */
 export class Modals {
   readonly #workspace: Workspace;
-  readonly #open = new Map<string, OpenView>();
+  /** The views in each user's modal. The last one is visible. */
+  readonly #open = new Map<string, readonly OpenView[]>();
   readonly #homes = new Map<string, OpenView>();
 
   constructor(workspace: Workspace) {
     this.#workspace = workspace;
   }
 
-  /** Returns the modal that a user has open. */
+  /** Returns the visible view of the modal that a user has open. */
   of(user: string): OpenView | undefined {
-    return this.#open.get(user);
+    return this.#open.get(user)?.at(-1);
   }
 
   find(id: string): OpenView | undefined {
-    return [...this.#open.values(), ...this.#homes.values()].find((view) => view.id === id);
+    return [...this.#open.values(), ...this.#homes.values()].flat().find((view) => view.id === id);
   }
 
   /** Returns a user's Home tab, if the app has published one. */
@@ -45,8 +48,16 @@ export class Modals {
 
   /** Opens a modal. Like Slack, replaces any modal that is already open. */
   open(user: string, definition: ViewDefinition): OpenView {
-    const values = initialValues(definition);
-    return this.#set({ id: randomId('V'), user, hash: newHash(), definition, values, errors: {} });
+    this.#open.delete(user);
+    return this.#set(newView(user, definition));
+  }
+
+  /** Adds a view on top of the open modal. Throws SlackError not_found or push_limit_reached. */
+  push(user: string, definition: ViewDefinition): OpenView {
+    const { length } = this.#open.get(user) ?? [];
+    if (length === 0) throw new SlackError('not_found');
+    if (length >= maxViews) throw new SlackError('push_limit_reached');
+    return this.#set(newView(user, definition));
   }
 
   /** Throws SlackError hash_conflict if the view has changed since `hash`, not_found if it is closed. */
@@ -68,16 +79,30 @@ export class Modals {
     this.#set({ ...view, errors });
   }
 
+  /** Closes the visible view, which reveals the view under it. */
   close(user: string): void {
-    this.#open.delete(user);
+    this.#open.set(user, this.#open.get(user)?.slice(0, -1) ?? []);
     this.#workspace.changed({ kind: 'modal', user });
   }
 
   #set(view: OpenView): OpenView {
-    this.#open.set(view.user, view);
+    const views = this.#open.get(view.user) ?? [];
+    const index = views.findIndex(({ id }) => id === view.id);
+    this.#open.set(view.user, index < 0 ? [...views, view] : views.with(index, view));
     this.#workspace.changed({ kind: 'modal', user: view.user });
     return view;
   }
+}
+
+function newView(user: string, definition: ViewDefinition): OpenView {
+  return {
+    id: randomId('V'),
+    user,
+    hash: newHash(),
+    definition,
+    values: initialValues(definition),
+    errors: {},
+  };
 }
 
 function newHash(): string {

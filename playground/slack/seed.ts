@@ -42,6 +42,8 @@ export interface SeedUser {
   readonly teamId: string;
   readonly kind: 'member' | 'guest' | 'single-channel guest' | 'deactivated' | 'stranger' | 'bot';
   readonly admin?: boolean;
+  /** On Enterprise Grid, all workspaces that the user belongs to. `teamId` is one of them, or the organisation. */
+  readonly gridTeams?: readonly string[];
 }
 
 export interface SeedChannel {
@@ -82,6 +84,8 @@ export interface SeedApp {
 
 export interface SlackSeed {
   readonly team: { readonly id: string; readonly name: string; readonly domain: string };
+  /** The ID of the workspace's Enterprise Grid organisation, if it has one. */
+  readonly enterpriseId?: string;
   readonly app: SeedApp;
   readonly users: readonly SeedUser[];
   readonly channels: readonly SeedChannel[];

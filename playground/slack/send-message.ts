@@ -15,6 +15,8 @@ export interface MessageInput {
   readonly text: string;
   /** The `ts` of the thread's parent message. */
   readonly thread?: string;
+  /** Whether a thread reply is sent with "Also send to channel". */
+  readonly alsoToChannel?: boolean;
 }
 
 /**
@@ -57,15 +59,17 @@ function commandPayload(
   { origin, command, text }: Typed,
 ): Fields {
   const { seed, users } = context.workspace;
+  const sender = users.get(origin.user);
   const responsePath = context.shortLivedIds.responseUrl('commands', seed.team.id, origin);
   return {
     token: 'deprecated-verification-token',
-    team_id: users.get(origin.user)?.teamId ?? seed.team.id,
+    // On Enterprise Grid, a command names the current workspace, whereas a button names any of the user's workspaces.
+    team_id: sender === undefined || sender.gridTeams !== undefined ? seed.team.id : sender.teamId,
     team_domain: seed.team.domain,
     channel_id: channel.id,
     channel_name: channel.name,
     user_id: origin.user,
-    user_name: users.get(origin.user)?.name ?? '',
+    user_name: sender?.name ?? '',
     command,
     text,
     api_app_id: seed.app.id,
@@ -78,7 +82,7 @@ function commandPayload(
 /** Replaces @user and #channel with their IDs, as Slack does when escaping is enabled for a command. */
 function escapeNames({ workspace }: UserActionContext, text: string): string {
   return text
-    .replace(/(^|\s)@([\w.-]+)/g, (whole, before: string, name: string) => {
+    .replace(/(^|[\s*])@([\w.-]+)/g, (whole, before: string, name: string) => {
       const user = workspace.seed.users.find((each) => each.name === name);
       return user === undefined ? whole : `${before}<@${user.id}>`;
     })
@@ -141,7 +145,7 @@ function notice(
 function postMessage(
   context: UserActionContext,
   channel: Channel,
-  { user, text: typed, thread }: MessageInput,
+  { user, text: typed, thread, alsoToChannel }: MessageInput,
 ): ActionOutcome {
   const { workspace } = context;
   const { botUser } = workspace.seed.app;
@@ -150,7 +154,15 @@ function postMessage(
     typed.replace(/[&<>]/g, (each) => ({ '&': '&amp;', '<': '&lt;', '>': '&gt;' })[each] ?? each),
   );
   const message = workspace.post({ channel: channel.id, author: user, text, blocks: [], threadTs: thread });
-  const common = { user, text, ts: message.ts, thread_ts: thread, channel: channel.id, event_ts: message.ts };
+  const common = {
+    user,
+    text,
+    ts: message.ts,
+    thread_ts: thread,
+    channel: channel.id,
+    event_ts: message.ts,
+    subtype: alsoToChannel === true ? 'thread_broadcast' : undefined,
+  };
   // In a direct message, a mention arrives as an ordinary message event.
   if (channel.directWith !== undefined)
     void sendEvent(context, { type: 'message', channel_type: 'im', ...common });

@@ -51,6 +51,8 @@ export interface Entry extends Content {
   readonly fromApp: boolean;
   /** Whether Slack marks the message "Only visible to you". */
   readonly ephemeral: boolean;
+  /** Whether part of the message is hidden behind "See more". */
+  readonly folded: boolean;
   readonly notice?: NoticeKind;
   readonly threadTs?: string;
   /** 1 if the message was never edited. */

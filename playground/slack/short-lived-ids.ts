@@ -10,6 +10,8 @@ export interface Origin {
   readonly message?: string;
   /** The command as the user typed it. Slack shows it in the channel if the response is `in_channel`. */
   readonly typed?: string;
+  /** Whether the action happened inside a modal. */
+  readonly isInModal?: boolean;
 }
 
 interface IssuedId {

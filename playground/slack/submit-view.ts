@@ -32,7 +32,7 @@ export async function submit(context: UserActionContext, input: SubmitInput): Pr
   const delivered = await context.delivery.send('interactive', {
     ...payloadBase(context, input.user),
     type: 'view_submission',
-    trigger_id: context.shortLivedIds.triggerId({ user: input.user, channel: '' }),
+    trigger_id: context.shortLivedIds.triggerId({ user: input.user, channel: '', isInModal: true }),
     view: viewObject(context, filled),
     response_urls: [],
   });

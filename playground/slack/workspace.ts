@@ -1,6 +1,7 @@
 /** Stores the users, channels and messages of the mock Slack workspace. */
 
 import { randomBytes } from 'node:crypto';
+import { isFolded } from './published-messages.ts';
 import type { SeedChannel, SeedUser, SlackSeed } from './seed.ts';
 import type { Block, Content, Entry, NoticeKind, StoredMessage, Version } from './shapes.ts';
 
@@ -140,6 +141,7 @@ export class Workspace {
       authorName: this.users.get(message.author)?.realName ?? 'Slackbot',
       fromApp: message.author === this.seed.app.botUser,
       ephemeral: message.onlyFor !== undefined,
+      folded: latest.blocks.some(isFolded),
       text: latest.text,
       blocks: latest.blocks,
       version: message.versions.length,

@@ -17,6 +17,7 @@ import { parseFieldKey } from './read-form.ts';
 import { removeLinkAfterUse } from './remove-used-link.ts';
 import { detailsAction, formActionPrefix, linkActionPrefix, renderDetails, unpackDetails } from './render.ts';
 import { reportErrors } from './reply.ts';
+import { showModal } from './show-modal.ts';
 
 /**
  * Handles a button on a card, or a choice in a form. A command runs with the permissions of the user who pressed the
@@ -85,7 +86,7 @@ async function showDetails(context: SlackContext, interaction: Interaction, valu
   if (text === undefined) return;
   const view = renderDetails(text);
   await reportErrors(context, interaction, async () => {
-    await context.call('views.open', { trigger_id: interaction.triggerId, view }).catch((error: unknown) => {
+    await showModal(context, interaction, view, 'cover').catch((error: unknown) => {
       throw describeSlackFailure(toSlackError(error), 'showing the details', 'Nothing changed.');
     });
   });
@@ -118,6 +119,7 @@ function interactionFromAction(payload: BlockActions, deliveryId: string): Omit<
     thread: payload.container?.thread_ts,
     triggerId: payload.trigger_id,
     isAtHome: payload.view !== undefined,
+    modal: payload.view?.type === 'modal' ? payload.view : undefined,
     responseUrl: payload.response_url,
     deliveryId,
   };

@@ -59,7 +59,8 @@ async function answerMessage(
   };
   const text = readSlackText(posted.text);
   if (pastedKeyRefusal(text) !== undefined) return answerLine(context, interaction, [], text);
-  const line = isDirect ? text : textAfterMention(text, context.botUserId());
+  const plain = withoutBold(text);
+  const line = textAfterMention(plain, context.botUserId()) ?? (isDirect ? plain : '');
   const { words, rest } = readRequest(context.dispatcher.commands, line, slashCommands);
   return answerLine(context, interaction, words, rest);
 }
@@ -68,10 +69,18 @@ async function answerMessage(
  * Returns the text only if the message starts with the mention. Threat: a user tells others about a command (“don’t
  * ask @chatelaine secret remove …”) and runs it by accident.
  */
-function textAfterMention(text: string, botUserId: string | undefined): string {
+function textAfterMention(text: string, botUserId: string | undefined): string | undefined {
   const mention = `@${botUserId}`;
   const posted = text.trim();
-  return posted.startsWith(mention) ? posted.slice(mention.length).replace(/^[\s:,]+/, '') : '';
+  return posted.startsWith(mention) ? posted.slice(mention.length).replace(/^[\s:,]+/, '') : undefined;
+}
+
+/**
+ * Removes the asterisks that Slack puts around bold text, such as a name copied from a card's title. Wildcards such
+ * as `media/*` are kept.
+ */
+function withoutBold(text: string): string {
+  return text.replace(/(?<=^|\s)\*([^\s*/](?:[^*\n]*[^\s*/])?)\*(?=$|[\s:,])/g, '$1');
 }
 
 /** Splits a message into the command's name and the rest of the line. A message that isn't a command gets the help. */

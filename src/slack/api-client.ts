@@ -55,6 +55,7 @@ export const methodScopes = {
   'users.info': 'users:read',
   'users.list': 'users:read',
   'views.open': undefined,
+  'views.push': undefined,
   'views.update': undefined,
   'views.publish': undefined,
   'chat.postMessage': 'chat:write',

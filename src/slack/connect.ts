@@ -142,6 +142,7 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       members: createMemberCheck({
         call: interactive,
         teamId: () => identity.teamId() ?? options.teamId,
+        isGrid: () => identity.isGrid(),
         clock,
       }),
       deliveries: createDeliveries(clock),

@@ -72,6 +72,8 @@ export interface Interaction {
   readonly triggerId: string | undefined;
   /** Whether the user is on the Home tab, or in a modal above it. Messages can't be shown there. */
   readonly isAtHome?: boolean;
+  /** The modal in which the user pressed a button. */
+  readonly modal?: Pick<FormView, 'id' | 'hash'> | undefined;
   readonly responseUrl: string | undefined;
   /** Stays the same if Slack delivers the interaction again. */
   readonly deliveryId: string;

@@ -13,6 +13,8 @@ import { describeSlackFailure, toSlackError } from './api-errors.ts';
 export interface Identity {
   /** Undefined until Slack has answered. */
   teamId(): string | undefined;
+  /** Whether the workspace belongs to an Enterprise Grid organisation. */
+  isGrid(): boolean;
   botUserId(): string | undefined;
   botId(): string | undefined;
   problem(): string | undefined;
@@ -24,7 +26,12 @@ export interface Identity {
   load(signal: AbortSignal): Promise<void>;
 }
 
-const AuthTest = z.object({ team_id: z.string(), user_id: z.string(), bot_id: z.string().optional() });
+const AuthTest = z.object({
+  team_id: z.string(),
+  user_id: z.string(),
+  bot_id: z.string().optional(),
+  enterprise_id: z.string().nullish(),
+});
 
 const identityBackoff: Backoff = { initialMs: 500, maxMs: 30_000 };
 
@@ -60,6 +67,7 @@ export function createIdentity(options: {
 
   return {
     teamId: () => known?.team_id,
+    isGrid: () => (known?.enterprise_id ?? '') !== '',
     botUserId: () => known?.user_id,
     botId: () => known?.bot_id,
     problem: () => problem,

@@ -40,7 +40,8 @@ const slowAnswerMs = 1_000;
 const UserInfo = z.object({
   user: z.object({
     id: z.string(),
-    team_id: z.string(),
+    team_id: z.string().nullish(),
+    teams: z.array(z.string()).nullish(),
     deleted: z.literal(false),
     is_bot: z.literal(false),
     is_restricted: z.literal(false),
@@ -61,6 +62,7 @@ const UserInfo = z.object({
 export function createMemberCheck(options: {
   readonly call: SlackCall;
   readonly teamId: () => string | undefined;
+  readonly isGrid: () => boolean;
   readonly clock: Clock;
 }): MemberCheck {
   const members = new LRUCache<string, { readonly actor: Actor; readonly at: number }>({
@@ -88,7 +90,8 @@ export function createMemberCheck(options: {
     async check({ user, team }) {
       const teamId = options.teamId();
       if (teamId === undefined) throw unconfirmedError('which workspace this is');
-      if (team !== undefined && team !== teamId) throw notMember();
+      // On Enterprise Grid, a payload can name any of the user's workspaces, so only `users.info` can decide.
+      if (team !== undefined && team !== teamId && !options.isGrid()) throw notMember();
       const known = members.get(user);
       if (known !== undefined && options.clock.monotonic() - known.at < memberCacheMs) return known.actor;
       const running = pending.get(user) ?? fetchMember(user, teamId).finally(() => pending.delete(user));
@@ -126,9 +129,9 @@ function unconfirmedError(what: string): ChatelaineError {
   });
 }
 
-/** On Enterprise Grid a person is in several workspaces, and `team_id` is only one of them. */
+/** On Enterprise Grid a user can belong to several workspaces. `team_id` is then just one of them, or missing. */
 function belongsTo({ user }: z.infer<typeof UserInfo>, teamId: string): boolean {
-  return user.team_id === teamId || (user.enterprise_user?.teams ?? []).includes(teamId);
+  return [user.team_id, ...(user.teams ?? []), ...(user.enterprise_user?.teams ?? [])].includes(teamId);
 }
 
 function notMember(): ChatelaineError {

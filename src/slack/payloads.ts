@@ -11,9 +11,12 @@ const ChannelId = z.string().regex(/^[A-Z][A-Z0-9]{1,30}$/);
 
 const TeamId = z.string().regex(/^[TE][A-Z0-9]{1,30}$/);
 
-const TriggerId = z.string().min(1).max(300);
+/** Slack doesn't document the length of these values, so the limit is far above anything that it sends today. */
+const maxOpaqueLength = 8_192;
 
-const ResponseUrl = z.string().max(2_000);
+const OpaqueId = z.string().min(1).max(maxOpaqueLength);
+
+const ResponseUrl = z.string().max(maxOpaqueLength);
 
 /** Identifies a message in its channel. */
 const Timestamp = z.string().regex(/^\d{1,12}\.\d{1,8}$/);
@@ -24,15 +27,15 @@ export const SlashCommand = z.object({
   user_id: UserId,
   team_id: TeamId,
   channel_id: ChannelId,
-  trigger_id: TriggerId,
+  trigger_id: OpaqueId,
   response_url: ResponseUrl.optional(),
 });
 
 export type SlashCommand = z.infer<typeof SlashCommand>;
 
 /**
- * `team_id` is the user's own workspace. The payload's `team` is the workspace in which the action happened, and must
- * never be used for authorization.
+ * `team_id` is the user's own workspace. On Enterprise Grid, it is any of their workspaces, or the organisation. The
+ * payload's `team` is the workspace in which the action happened, and must never be used for authorization.
  */
 const Person = z.object({ id: UserId, team_id: TeamId.optional() });
 
@@ -40,10 +43,11 @@ const Person = z.object({ id: UserId, team_id: TeamId.optional() });
 const StateValues = z.record(z.string(), z.record(z.string(), z.unknown()));
 
 export const FormView = z.object({
-  id: z.string().max(100),
+  id: OpaqueId,
+  type: z.string().optional(),
   callback_id: z.string().max(255).default(''),
   private_metadata: z.string().max(3_000).default(''),
-  hash: z.string().max(200).optional(),
+  hash: z.string().max(maxOpaqueLength).optional(),
   state: z.object({ values: StateValues }).default({ values: {} }),
   blocks: z.array(z.unknown()).default([]),
 });
@@ -55,7 +59,7 @@ export const BlockActions = z.object({
   user: Person,
   channel: z.object({ id: ChannelId }).optional(),
   container: z.object({ thread_ts: Timestamp.optional(), is_ephemeral: z.boolean().optional() }).optional(),
-  trigger_id: TriggerId,
+  trigger_id: OpaqueId,
   response_url: ResponseUrl.optional(),
   actions: z
     .array(
@@ -85,7 +89,7 @@ export type BlockSuggestion = z.infer<typeof BlockSuggestion>;
 export const ViewSubmission = z.object({
   type: z.literal('view_submission'),
   user: Person,
-  trigger_id: TriggerId.optional(),
+  trigger_id: OpaqueId.optional(),
   view: FormView,
 });
 
@@ -98,7 +102,7 @@ export const Shortcut = z.object({
   type: z.enum(['shortcut', 'message_action']),
   callback_id: z.string().max(255),
   user: Person,
-  trigger_id: TriggerId,
+  trigger_id: OpaqueId,
   /** Only message shortcuts have this field and the following ones. */
   channel: z.object({ id: ChannelId }).optional(),
   response_url: ResponseUrl.optional(),
@@ -124,7 +128,7 @@ const messageFields = {
   text: z.string().default(''),
   ts: Timestamp,
   thread_ts: Timestamp.optional(),
-  subtype: z.literal('file_share').optional(),
+  subtype: z.enum(['file_share', 'thread_broadcast']).optional(),
   bot_id: z.undefined().optional(),
   edited: z.undefined().optional(),
 };

@@ -7,6 +7,7 @@ import type { Card } from '../core/card.ts';
 import type { Clock } from '../core/clock.ts';
 import type { SlackCall } from './api-client.ts';
 import { SlackError, toSlackError } from './api-errors.ts';
+import { isSameText } from './published-text.ts';
 import type { SlackMessage } from './render.ts';
 import { renderCard, renderFallback } from './render.ts';
 
@@ -75,14 +76,10 @@ const maxUnanswered = 2;
 
 const Message = z.object({ message: z.object({ text: z.string() }) });
 
-/**
- * Whether Slack returned a message that shows another card. Slack alters some characters, so only letters and digits
- * are compared.
- */
-function isOfAnotherCard(answer: unknown, { text }: SlackMessage): boolean {
-  const words = (some: string): string => some.replace(/[^\p{L}\p{N}]+/gu, '');
+/** Whether Slack returned an existing message that shows a different card. */
+function showsDifferentCard(answer: unknown, { text }: SlackMessage): boolean {
   const posted = Message.safeParse(answer);
-  return posted.success && words(posted.data.message.text) !== words(text);
+  return posted.success && !isSameText(text, posted.data.message.text);
 }
 
 const Opened = z.object({ channel: z.object({ id: z.string() }) });
@@ -135,7 +132,7 @@ export function createPoster(call: SlackCall, clock: Clock): Poster {
         ...noPreviewsOrMentions,
       };
       const answer = await call('chat.postMessage', args);
-      isOutdated = isOfAnotherCard(answer, message);
+      isOutdated = showsDifferentCard(answer, message);
       return answer;
     });
     return { ...posted, ...(target.thread_ts === undefined ? {} : { thread: target.thread_ts }), isOutdated };

@@ -8,6 +8,7 @@ import { waitAtMost } from '../core/promises.ts';
 import { requestIdOf } from '../dispatcher/dispatcher.ts';
 import { toModal } from './acknowledge.ts';
 import type { Interaction, SlackContext } from './context.ts';
+import { showModal } from './show-modal.ts';
 
 /** Runs `handle` and reports its errors to the user: known errors with their own text, others as an internal error. */
 export async function reportErrors(
@@ -66,16 +67,12 @@ export async function replyPrivately(
 }
 
 /**
- * Shows the card in a modal if the user is on the Home tab. Returns false if they aren't, or if the trigger ID has
- * expired. The card is then sent as a message.
+ * Shows the card in a modal if the user is on the Home tab. Returns false if they aren't, or if Slack refuses the
+ * modal. The card is then sent as a message.
  */
-async function tryShowModal(
-  { call, commandNames }: SlackContext,
-  { isAtHome = false, triggerId }: Interaction,
-  card: Card,
-): Promise<boolean> {
-  if (!isAtHome || triggerId === undefined) return false;
-  return call('views.open', { trigger_id: triggerId, view: toModal(card, 'Chatelaine', commandNames) }).then(
+async function tryShowModal(context: SlackContext, interaction: Interaction, card: Card): Promise<boolean> {
+  if (interaction.isAtHome !== true) return false;
+  return showModal(context, interaction, toModal(card, 'Chatelaine', context.commandNames)).then(
     () => true,
     () => false,
   );

@@ -18,6 +18,7 @@ test('somebody who is deactivated is refused within seconds, and whom Slack knew
   const members = createMemberCheck({
     call: async () => answer(),
     teamId: () => 'T0HOMELAB',
+    isGrid: () => false,
     clock,
   });
   const check = () => members.check({ user: 'U0ROBIN01' });

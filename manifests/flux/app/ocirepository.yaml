@@ -16,4 +16,4 @@ spec:
     provider: cosign
     matchOIDCIdentity:
       - issuer: ^https://token\.actions\.githubusercontent\.com$
-        subject: ^https://github\.com/OWNER/chatelaine/\.github/workflows/release\.yaml@refs/tags/v.+$
+        subject: ^https://github\.com/(?i:OWNER/chatelaine)/\.github/workflows/release\.yaml@refs/tags/v.+$

@@ -30,7 +30,7 @@ interface Key {
 /** Returns the JSON Schema of the configuration file, for editors. */
 export function configurationSchema(): Schema & Readonly<Record<string, unknown>> {
   const schema = z.toJSONSchema(Configuration, { io: 'input' }) as Schema;
-  return { ...schema, title: 'The configuration of Chatelaine' };
+  return { ...schema, title: 'Chatelaine configuration' };
 }
 
 /** Lists every configuration key in schema order. In a path, `[]` stands for each item of a list. */
@@ -63,6 +63,7 @@ function isSecretSource({ anyOf = [] }: Schema): boolean {
 
 function describeType(schema: Schema): string {
   if (isSecretSource(schema)) return '`file: /path` or `env: NAME`';
+  if (schema.anyOf?.some(({ type }) => type === 'integer') === true) return 'numeric ID';
   if (schema.anyOf !== undefined) {
     return schema.anyOf.map(({ required = [] }) => `\`${required.join(', ')}\``).join(' or ');
   }
@@ -72,14 +73,18 @@ function describeType(schema: Schema): string {
       .map((each) => `\`${each}\``)
       .join(', ');
   if (schema.items !== undefined) return `list of ${describeType(schema.items)}`;
-  if (schema.additionalProperties) return `any names, each a ${describeType(schema.additionalProperties)}`;
-  if (schema.type === 'integer') return `${schema.minimum} to ${schema.maximum}`;
-  if (schema.format === 'uri') return 'URL';
-  return schema.type === 'object' ? 'keys below' : 'text';
+  if (schema.additionalProperties) return `map of name to ${describeType(schema.additionalProperties)}`;
+  return describeScalar(schema);
+}
+
+function describeScalar({ type, format, minimum, maximum }: Schema): string {
+  if (type === 'integer' || type === 'number') return `${type}, ${minimum} to ${maximum}`;
+  if (format === 'uri') return 'URL';
+  return type === 'object' ? 'object' : (type ?? 'string');
 }
 
 function describeDefault({ schema, required }: Key): string {
-  if (required) return '**needed**';
+  if (required) return '**required**';
   if (schema.default === undefined || schema.properties !== undefined) return '';
   return `\`${inline(schema.default)}\``;
 }
@@ -92,7 +97,7 @@ function keyTable(): string {
       .join(' | '),
   );
   return [
-    '| Key | What it takes | Otherwise | What it is |',
+    '| Key | Type | Default | Description |',
     '|---|---|---|---|',
     ...rows.map((row) => `| ${row} |`),
   ].join('\n');
@@ -146,7 +151,7 @@ const samples: Readonly<Record<string, { readonly value: unknown; readonly off?:
   'git.caFile': { value: '/etc/chatelaine/git-ca.pem', off: true },
   'git.repository': { value: 'home/cluster' },
   'git.auth': {
-    value: { app: { id: '123456', installation: '7890123', privateKey: { file: `${secrets}/git/app.pem` } } },
+    value: { app: { id: 123456, installation: 7890123, privateKey: { file: `${secrets}/git/app.pem` } } },
   },
   'git.webhook.secret': { value: { file: `${secrets}/git/webhook-secret` } },
   'git.people': { value: { U0000000001: ['ada'], U0000000002: ['robin', 'robin-work'] } },
@@ -172,7 +177,7 @@ function exampleOf(schema: Schema, prefix: string, indent: string): readonly str
     if (each.properties !== undefined) {
       return [...comment, `${indent}${name}:`, ...exampleOf(each, path, `${indent}  `)];
     }
-    if (sample.value === undefined) throw new Error(`the example has nothing to say for ${path}`);
+    if (sample.value === undefined) throw new Error(`there is no sample value for ${path}`);
     return [
       ...comment,
       ...entry(name, sample.value).map((line) => `${indent}${sample.off ? '# ' : ''}${line}`),
@@ -201,31 +206,33 @@ function inline(value: unknown): string {
 export function configurationPage(): string {
   return `# Configuration
 
-One YAML file, named with \`--config FILE\` or \`CHATELAINE_CONFIG\` (otherwise \`chatelaine.yaml\` in the working
-directory). All its errors are reported at once when Chatelaine starts, each with its line and key, and never with what was
-found there. No secret is in it: it names the files or environment variables that hold them.
+Chatelaine reads one YAML file. Pass its path with \`--config FILE\` or \`CHATELAINE_CONFIG\` (default: \`chatelaine.yaml\` in the
+working directory). The file contains no secrets, only the names of the files or environment variables that hold them.
 
-An editor that reads JSON schemas completes and checks it with this first line:
+At startup, Chatelaine reports all errors at once, each with its line and key. Errors never quote a value. Unknown keys are
+rejected, so a typo can't silently leave a default in place. Anchors, merge keys (\`<<\`) and a trailing \`---\` are accepted.
+
+For completion and validation in your editor, start the file with this line:
 
 \`\`\`yaml
 # yaml-language-server: $schema=./docs/reference/chatelaine.schema.json
 \`\`\`
 
-## Every key
+## Keys
 
-Durations say their unit in the key. What is not known is refused, so that a slip of the pen is no silent default.
+A key that ends in \`Seconds\`, \`Hours\` or \`Days\` takes a plain number in that unit.
 
 ${keyTable()}
 
-## An example with every key
+## Full example
 
-What is behind a \`#\` is one way of several, or for special cases. Everything else but \`slack.botToken\`,
-\`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\` may be left out.
+Commented-out keys are alternatives, or are rarely needed. A minimal configuration needs only \`slack.botToken\`,
+\`slack.appToken\`, \`vault.address\`, \`vault.auth\`, \`groups\` and \`grants\`.
 
 \`\`\`yaml
 ${exampleConfiguration()}\`\`\`
 
 ---
-This page is made from the schema in \`src/config/schema.ts\` by \`npm run docs\`.
+This page is generated from the schema in \`src/config/schema.ts\` by \`npm run docs\`.
 `;
 }

@@ -5,20 +5,21 @@ import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parse } from 'yaml';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
 import type { SecretSource } from './config/schema.ts';
 import type { Call } from './core/call.ts';
 import { ChatelaineError } from './core/errors.ts';
 import { SecretValue } from './core/secret-value.ts';
+import { decodeText } from './core/yaml.ts';
+import { noAnswers, readAnswers } from './init/answers.ts';
 import type { Checkout } from './init/checkout.ts';
 import { readCheckout, readRemote } from './init/checkout.ts';
 import { parseGitRemote } from './init/configuration.ts';
 import type { InitPorts } from './init/init.ts';
 import { initialise } from './init/init.ts';
 import type { Prompt, PromptOptions } from './init/prompt.ts';
-import { Answers, openPrompt } from './init/prompt.ts';
+import { openPrompt } from './init/prompt.ts';
 import { readRelease } from './init/release.ts';
 import { setUpVault } from './init/vault.ts';
 import type { CheckOptions } from './install-checks.ts';
@@ -37,15 +38,15 @@ export interface InstallOptions extends CheckOptions {
   readonly script: string;
 }
 
-const help = `init: looks at your cluster, asks what it can't see, and writes the folder that has Flux install Chatelaine.
-init vault: shows what Chatelaine needs of Vault, what would change there, and does it if you say so.
-Run it in the clone of the cluster's repository.
+const help = `init: Inspect your cluster, and generate the Flux manifests that install Chatelaine.
+init vault: Show the Vault policy and role that Chatelaine needs, and create them if you confirm.
+Run both commands in a clone of your cluster's repository.
 
-  --repository FOLDER   the clone, if it is another folder than this one
-  --kubeconfig FILE     otherwise KUBECONFIG, or ~/.kube/config
-  --context NAME        which of the kubeconfig's
-  --answers FILE        answers by the names that docs/install.md has; only the others are asked
-  --yes                 asks nothing: takes the default of what --answers leaves out
+  --repository DIR      Path of the clone (default: current directory)
+  --kubeconfig FILE     Kubeconfig file (default: KUBECONFIG or ~/.kube/config)
+  --context NAME        Kubeconfig context (default: current context)
+  --answers FILE        YAML file with answers to the prompts (see docs/install.md)
+  --yes                 Don't prompt; use the default for anything that --answers omits
 `;
 
 /** Runs `chatelaine init` and returns its exit code. */
@@ -57,7 +58,8 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   }
   const { clock, version, signal } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
-  const answers = readAnswers(read.answers && resolveUserPath(options, read.answers));
+  const answers =
+    read.answers === undefined ? noAnswers : readAnswers(resolveUserPath(options, read.answers));
   const readSecret = (source: SecretSource): string => readSecretSource(source, options);
   const prompt = openPrompt({ ...options, answers, yes: read.yes === true, readSecret });
   const call: Call = { signal, requestId: randomUUID().slice(0, 8) };
@@ -154,27 +156,6 @@ function parseInitArguments(words: readonly string[]): InitArguments | 'help' | 
   }
 }
 
-function readAnswers(file: string | undefined): Answers {
-  if (file === undefined) return {};
-  const read = (): unknown => {
-    try {
-      return parse(readFileSync(file, 'utf8')) ?? {};
-    } catch {
-      return undefined;
-    }
-  };
-  const answers = Answers.safeParse(read());
-  if (answers.success) return answers.data;
-  throw new ChatelaineError({
-    code: 'config-invalid',
-    doing: `reading the answers in ${file}`,
-    // Never quote the file's content: someone may have put a token where a file name belongs.
-    wrong: `it can’t be read, or ${answers.error.issues[0]?.path.map(String).join('.') || 'all of it'} is no answer`,
-    state: 'Nothing was written.',
-    next: 'It has one line an answer, `alerts: C0123456789`, and secrets as `botToken: { env: NAME }` or `{ file: /path }`.',
-  });
-}
-
 /**
  * Resolves a path against the user's directory, which can differ from this process's. Expands `~`, because no shell
  * has processed the answers.
@@ -187,7 +168,7 @@ function readSecretSource(source: SecretSource, options: InstallOptions): string
   const text =
     'env' in source
       ? (options.env[source.env] ?? '')
-      : readFileSync(resolveUserPath(options, source.file), 'utf8');
+      : decodeText(readFileSync(resolveUserPath(options, source.file)));
   return text.trim();
 }
 
@@ -218,10 +199,10 @@ function findKubeconfig(options: InstallOptions): string {
   if (existsSync(usual)) return usual;
   throw new ChatelaineError({
     code: 'config-invalid',
-    doing: 'looking for a kubeconfig',
-    wrong: 'there is no kubeconfig',
+    doing: 'finding a kubeconfig',
+    wrong: 'no kubeconfig was found',
     state: 'Nothing was written.',
-    next: 'Name yours with --kubeconfig FILE or KUBECONFIG, as for kubectl, and run it again.',
+    next: 'Pass one with --kubeconfig FILE or KUBECONFIG, then run init again.',
   });
 }
 

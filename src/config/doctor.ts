@@ -44,9 +44,9 @@ export function createConfigurationDoctorCheck({
         ...checkReplicas(configuration),
         ...checkApprovers(configuration),
       ];
-      const well = found.every(({ state }) => state === 'ok' || state === 'unknown');
+      const isHealthy = found.every(({ state }) => state === 'ok' || state === 'unknown');
       return [
-        ...(well ? [findings.ok('the configuration holds', 'it has no error and no warning')] : []),
+        ...(isHealthy ? [findings.ok('the configuration is valid', 'no errors or warnings')] : []),
         ...found,
       ];
     },
@@ -57,9 +57,9 @@ function checkGrants({ grants, groups }: Configuration): readonly Finding[] {
   if (grants.length === 0) {
     return [
       findings.error(
-        'nobody may do anything',
+        'no one has any permissions',
         'the configuration has no grants',
-        'Add one, as manifests/flux/app/helmrelease.yaml has it.',
+        'Add a grant. manifests/flux/app/helmrelease.yaml has an example.',
       ),
     ];
   }
@@ -87,27 +87,27 @@ function checkGrant(
     ...(isEmpty
       ? [
           findings.warning(
-            `${key} names nobody`,
+            `${key} applies to no one`,
             `its groups are empty: ${to.join(', ')}`,
-            'Put Slack user ids into the group, or leave the grant out.',
+            'Add Slack user IDs to the group, or remove the grant.',
           ),
         ]
       : []),
     ...(everybody && wide.length > 0
       ? [
           findings.warning(
-            `${key} lets every full member of the workspace ${wide.join(', ')}`,
+            `${key} gives every full workspace member these permissions: ${wide.join(', ')}`,
             `to: ${to.join(', ')}; namespaces: ${namespaces.join(', ') || 'none'}`,
-            'Name a group instead: whoever joins the workspace, or takes over any account of it, has this right.',
+            'Use a group instead. Otherwise anyone who joins the workspace, or takes over an account in it, gets these permissions.',
           ),
         ]
       : []),
     ...(namespaces.length === 0
       ? [
           findings.warning(
-            `${key} gives no right on any secret`,
-            'it names no namespaces',
-            'Add namespaces to it; `*` is all of them.',
+            `${key} covers no secrets`,
+            'it lists no namespaces',
+            'Add `namespaces` to the grant. Use `*` for all namespaces.',
           ),
         ]
       : []),
@@ -120,9 +120,9 @@ function checkGroups(grants: Configuration['grants'], groups: Configuration['gro
   if (unused.length === 0) return [];
   return [
     findings.warning(
-      'groups are in no grant',
+      'some groups aren’t used in any grant',
       unused.map((name) => `groups.${name}`).join(', '),
-      'Name them in a grant, or leave them out.',
+      'Add the groups to a grant, or remove them.',
     ),
   ];
 }
@@ -135,7 +135,7 @@ function checkNamespaces(
     return [
       findings.unknown(
         'whether the namespaces in the grants exist',
-        'the cluster did not say which there are',
+        'the cluster’s namespaces couldn’t be listed',
       ),
     ];
   }
@@ -147,9 +147,9 @@ function checkNamespaces(
   if (unmatched.length === 0) return [];
   return [
     findings.warning(
-      'grants name namespaces that do not exist',
+      'grants refer to namespaces that don’t exist',
       listSome(unmatched, 5),
-      'Correct the names; `kubectl get namespaces` has them.',
+      'Correct the names. Run `kubectl get namespaces` to list them.',
     ),
   ];
 }
@@ -162,7 +162,7 @@ function tryCheckCoverage(
     return checkCoverage(configuration, readers);
   } catch (error) {
     if (!isKnownError(error, 'cache-not-ready')) throw error;
-    return [findings.unknown('which paths the grants reach', error.wrong)];
+    return [findings.unknown('which Vault paths the grants cover', error.wrong)];
   }
 }
 
@@ -198,19 +198,19 @@ function checkCoverage({ grants }: Configuration, readers: SecretReaders | undef
     if (reachesEveryPath(grant)) {
       return [
         findings.warning(
-          `${key} reaches every path of Vault: whoever may write an ExternalSecret in its namespaces chooses which`,
+          `${key} covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can extend it to other secrets`,
           `namespaces: ${namespaces.join(', ')}; paths: ${paths?.join(', ')}`,
-          ['Name the paths that are theirs: ', { code: pathsToPaste([...own]) }],
+          ['Limit the grant to the team’s own paths: ', { code: pathsToPaste([...own]) }],
         ),
       ];
     }
     if (paths !== undefined || foreign.length === 0) return [];
     return [
       findings.warning(
-        `${key} names no paths, and does not let people write to all that its namespaces read`,
-        `${listSome(foreign, 5)}: read in other namespaces, too, or not as Flux applies it from Git`,
+        `${key} has no paths, so it can’t change some secrets that its namespaces read`,
+        `${listSome(foreign, 5)}: also read in other namespaces, or read by an ExternalSecret that Flux doesn’t deploy from Git`,
         [
-          'If they are to change these for everybody, name all of them: ',
+          'To allow changes to these paths, which affects everything that reads them, list all paths in the grant: ',
           { code: pathsToPaste([...own, ...foreign]) },
         ],
       ),
@@ -244,7 +244,7 @@ export function checkTransport({ vault, slack }: Configuration): readonly Findin
       ? []
       : [
           findings.warning(
-            'Vault is spoken to in clear, outside of the cluster: new values can be listened to',
+            'the connection to Vault outside the cluster is unencrypted, so new values can be intercepted',
             unencrypted.join(', '),
             'Use https:// and vault.caFile.',
           ),
@@ -252,9 +252,9 @@ export function checkTransport({ vault, slack }: Configuration): readonly Findin
     ...('tokenFile' in vault.auth
       ? [
           findings.warning(
-            'the bot logs in to Vault with a token out of a file, which is meant for development',
+            'the bot logs in to Vault with a token file, which is meant for development',
             'vault.auth.tokenFile',
-            'Use vault.auth.kubernetes, with the role that manifests/vault/setup.sh makes.',
+            'Use vault.auth.kubernetes with the role that manifests/vault/setup.sh creates.',
           ),
         ]
       : []),
@@ -284,9 +284,9 @@ function checkSlackAddress(apiUrl: string | undefined): readonly Finding[] {
   if (isLoopback(hostname) || hostname === 'slack.com' || hostname.endsWith('.slack.com')) return [];
   return [
     findings.warning(
-      'Slack’s tokens are sent to another host than Slack',
+      'Slack tokens are sent to a host other than Slack',
       `slack.apiUrl: ${apiUrl}`,
-      'Leave slack.apiUrl out: it is for tests.',
+      'Remove slack.apiUrl. It is only for tests.',
     ),
   ];
 }
@@ -295,10 +295,10 @@ function checkReplicas({ vault }: Configuration): readonly Finding[] {
   if (vault.replicas.length > 0) return [];
   return [
     findings.warning(
-      'Vault’s replicas are not named: a sealed one is not seen',
-      'vault.replicas is empty, and a service hides the sealed ones',
+      'no Vault nodes are configured, so a sealed node may go unnoticed',
+      'vault.replicas is empty, and a Service URL reaches only one node at a time',
       [
-        'Name each by its own address in vault.replicas. For a single Vault: ',
+        'List each node with its own URL in vault.replicas. For a single node: ',
         { code: `replicas: [{ name: vault, address: ${vault.address} }]` },
       ],
     ),
@@ -312,15 +312,15 @@ function checkApprovers({ git }: Configuration): readonly Finding[] {
   if (known >= 2) return [];
   return [
     findings.error(
-      'nobody could approve what is proposed',
-      `git.approval is second-person, and git.people names ${known === 0 ? 'nobody' : 'one person'}`,
-      'If you are alone, set git.approval: anybody, and your merge is the approval. Otherwise name a second person in git.people, with an account of their own on the Git host.',
+      'no one can approve pull requests',
+      `git.approval is second-person, and git.people lists ${known === 0 ? 'no one' : 'only one person'}`,
+      'If you are the only admin, set git.approval: anybody, so that merging counts as approval. Otherwise add a second person and their Git account to git.people.',
     ),
   ];
 }
 
 /** Converts the errors of an invalid file to findings. Each error names its key. */
 export function configurationErrorFindings(faults: readonly string[]): readonly Finding[] {
-  const fix = 'Fix the key that is named; docs/configuration.md describes each.';
+  const fix = 'Fix this key. See docs/configuration.md for all keys.';
   return faults.map((fault) => findings.error(fault, 'the configuration file', fix));
 }

@@ -1,10 +1,12 @@
 /** Loads the configuration file, reporting all its errors at once. */
 
 import { readFileSync } from 'node:fs';
-import { type Document, LineCounter, parseDocument } from 'yaml';
 import { ChatelaineError } from '../core/errors.ts';
+import { decodeText } from '../core/yaml.ts';
 import type { Grant } from '../permissions/permissions.ts';
+import { checkFile, describeReadError } from './checked-file.ts';
 import { Configuration, type SecretSource } from './schema.ts';
+import type { Problem } from './schema-problems.ts';
 
 export interface Environment {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -24,7 +26,10 @@ export interface LoadedConfiguration {
  */
 export type ReadSecret = () => string;
 
-const defaultEnvironment: Environment = { env: process.env, readFile: (path) => readFileSync(path, 'utf8') };
+const defaultEnvironment: Environment = {
+  env: process.env,
+  readFile: (path) => decodeText(readFileSync(path)),
+};
 
 /**
  * Reads and checks a configuration file. Throws config-invalid with all errors at once, each with its key and line.
@@ -48,114 +53,38 @@ export function readConfiguration(
 
 /** The usable part of a configuration, with all its errors. */
 export interface CheckedConfiguration {
-  /** Also set if a secret can't be read or a grant names nobody: everything else can still be inspected. */
+  /** Also set if a secret can't be read or a grant names an unknown group, because everything else can still be inspected. */
   readonly loaded?: LoadedConfiguration;
   /** The errors, one line each, with line number and key. */
   readonly faults: readonly string[];
 }
 
-interface Problem {
-  readonly key: readonly PropertyKey[];
-  /** Never quotes the value: somebody may have put a secret where its name belongs. */
-  readonly wrong: string;
-}
-
 function checkConfiguration(text: string, environment: Environment): CheckedConfiguration {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const [broken] = document.errors;
-  if (broken !== undefined) {
-    return { faults: [`line ${lines.linePos(broken.pos[0]).line}: it is not YAML (${broken.code})`] };
-  }
-  const plain = plainObject(document);
-  if (plain === undefined) return { faults: ['an alias in it has no anchor, or there are too many of them'] };
-  const describe = (faults: readonly Problem[]): readonly string[] =>
-    faults.map(({ key, wrong }) => `${linePrefix(document, lines, key)}${formatKey(key)} ${wrong}`);
-  const result = Configuration.safeParse(plain);
-  if (!result.success) {
-    return {
-      faults: describe(
-        result.error.issues.map((issue) => ({ key: issue.path, wrong: describeIssue(issue) })),
-      ),
-    };
-  }
-  const secrets = environment.terminal === true ? [] : secretProblems(result.data, environment);
+  const checked = checkFile(text, Configuration);
+  if ('errors' in checked) return { faults: checked.errors };
+  const secrets = environment.terminal === true ? [] : secretProblems(checked.value, environment);
   const loaded: LoadedConfiguration = {
-    configuration: result.data,
-    grants: toGrants(result.data),
+    configuration: checked.value,
+    grants: toGrants(checked.value),
     secret: (source) => () => readSecret(source, environment),
   };
   return {
     loaded,
-    faults: describe([...secrets, ...groupProblems(result.data), ...peopleProblems(result.data)]),
+    faults: [...secrets, ...groupProblems(checked.value), ...peopleProblems(checked.value)].map(
+      checked.describe,
+    ),
   };
-}
-
-/**
- * Converts the document to plain data. Threat: nested YAML aliases that expand without limit. The library counts them
- * and throws, and this function then returns undefined.
- */
-function plainObject(document: Document): unknown {
-  try {
-    return document.toJS() ?? {};
-  } catch {
-    return undefined;
-  }
-}
-
-type Lines = Pick<LineCounter, 'linePos'>;
-
-function linePrefix(document: Document, lines: Lines, key: readonly PropertyKey[]): string {
-  for (let length = key.length; length > 0; length -= 1) {
-    const node = document.getIn(key.slice(0, length), true) as
-      | { readonly range?: readonly [number, number, number] | null }
-      | undefined;
-    if (node?.range != null) return `line ${lines.linePos(node.range[0]).line}: `;
-  }
-  return '';
-}
-
-function formatKey(path: readonly PropertyKey[]): string {
-  const key = path.reduce<string>(
-    (text, part) =>
-      typeof part === 'number'
-        ? `${text}[${part}]`
-        : `${text}${text === '' ? '' : '.'}${safeKey(String(part))}`,
-    '',
-  );
-  return key === '' ? 'the file' : key;
-}
-
-/** Quotes a key only if it looks like a word, and not like a secret in the wrong place. */
-function safeKey(key: string): string {
-  return /^[A-Za-z]{1,24}(?:-[A-Za-z]{1,24}){0,3}$/.test(key) ? key : '(a key that is no word)';
-}
-
-interface Issue {
-  readonly code: string | undefined;
-  readonly message: string;
-  readonly keys?: readonly string[];
-}
-
-function describeIssue(issue: Issue): string {
-  if (issue.code === 'unrecognized_keys')
-    return `has unknown keys: ${(issue.keys ?? []).map(safeKey).join(', ')}`;
-  if (issue.code === 'invalid_key') return 'has a name that can’t be used: lower-case words joined by - can';
-  return issue.message
-    .replace(/^Invalid input: /, 'is wrong: ')
-    .replace(/^Invalid option: /, 'is wrong: ')
-    .replace(/^Too (?:small|big): /, 'is wrong: ')
-    .replace(/, received .*$/, '');
 }
 
 function secretProblems(configuration: Configuration, environment: Environment): readonly Problem[] {
   return namedSecrets(configuration).flatMap(([key, source]) => {
     if (source === undefined) return [];
-    const what = 'env' in source ? 'names a variable that' : 'names a file that';
+    const empty =
+      'env' in source ? 'names a variable that is empty or not set' : 'names a file that is empty';
     try {
-      return readSecret(source, environment) === '' ? [{ key, wrong: `${what} is empty` }] : [];
-    } catch {
-      return [{ key, wrong: `${what} can’t be read` }];
+      return readSecret(source, environment) === '' ? [{ key, wrong: empty }] : [];
+    } catch (error) {
+      return [{ key, wrong: `names a file that can’t be read: ${describeReadError(error)}` }];
     }
   });
 }
@@ -203,7 +132,7 @@ function groupProblems({ grants, groups }: Configuration): readonly Problem[] {
         : [
             {
               key: ['grants', index, 'to', at],
-              wrong: 'is neither a group of this file nor a user id (U…), *, terminal or agent',
+              wrong: 'must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
             },
           ],
     ),
@@ -221,7 +150,7 @@ function peopleProblems({ alerts, recovery, groups }: Configuration): readonly P
     names.flatMap((name, at) =>
       slackUserId.test(name) || Object.hasOwn(groups, name)
         ? []
-        : [{ key: [...key, at], wrong: 'is neither a group of this file nor a user id (U…)' }],
+        : [{ key: [...key, at], wrong: 'must be a group defined in groups, or a Slack user ID (U…)' }],
     ),
   );
 }
@@ -232,20 +161,20 @@ function invalid(path: string, faults: readonly string[]): ChatelaineError {
     doing: `reading the configuration ${path}`,
     wrong: `${faults.length} error${faults.length === 1 ? '' : 's'}\n${faults.map((fault) => `  ${fault}`).join('\n')}`,
     state: 'Chatelaine did not start.',
-    next: 'Every key is described in docs/configuration.md.',
+    next: 'See docs/configuration.md for all keys.',
   });
 }
 
 function readText(path: string, { readFile }: Environment): string {
   try {
     return readFile(path);
-  } catch {
+  } catch (error) {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `reading the configuration ${path}`,
-      wrong: 'the file can’t be read',
+      wrong: describeReadError(error),
       state: 'Chatelaine did not start.',
-      next: 'Name the file with --config FILE or CHATELAINE_CONFIG; docs/configuration.md has an example.',
+      next: 'Pass the file with --config FILE or CHATELAINE_CONFIG. docs/configuration.md has an example.',
     });
   }
 }

@@ -59,9 +59,9 @@ function noCheckout(start: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: `looking for your cluster’s repository in ${start}`,
-    wrong: 'this is no clone of a Git repository',
+    wrong: 'this directory isn’t in a Git repository',
     state: 'Nothing was written.',
-    next: 'Run it in the clone of the repository that Flux applies, or name that with --repository FOLDER.',
+    next: 'Run init in a clone of the repository that Flux deploys, or pass its path with --repository DIRECTORY.',
   });
 }
 
@@ -148,9 +148,9 @@ export function writeFiles({ folder, files }: Checkout, changes: readonly NewFil
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `writing to ${folder}`,
-      wrong: `the file system refused it (${errnoCode(error)})`,
+      wrong: `can’t write the files (${errnoCode(error)})`,
       state: 'Nothing was written.',
-      next: 'See that you may write there, and run it again.',
+      next: 'Check that you have write permission there, then run init again.',
     });
   }
   for (const { path } of ordered) renameSync(temporaryPath(path), join(folder, path));
@@ -158,5 +158,5 @@ export function writeFiles({ folder, files }: Checkout, changes: readonly NewFil
 
 function errnoCode(error: unknown): string {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  return typeof code === 'string' && /^\w{1,40}$/.test(code) ? code : 'no code';
+  return typeof code === 'string' && /^\w{1,40}$/.test(code) ? code : 'unknown error';
 }

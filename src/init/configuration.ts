@@ -1,4 +1,4 @@
-/** Builds the bot's configuration from the facts that `init` has gathered. */
+/** Builds the bot's configuration from what `init` has discovered and asked. */
 
 import { basename, join } from 'node:path/posix';
 import { Configuration } from '../config/schema.ts';
@@ -230,9 +230,9 @@ export function completeConfiguration(configuration: Readonly<Record<string, unk
   const keys = checked.error.issues.map(({ path, message }) => `${path.join('.')} ${message}`);
   throw new ChatelaineError({
     code: 'config-invalid',
-    doing: 'putting the bot’s configuration together',
+    doing: 'building the bot’s configuration',
     wrong: keys.join('; '),
     state: 'Nothing was written.',
-    next: 'Correct what is named, in the HelmRelease or in your answers. docs/configuration.md has every key.',
+    next: 'Fix these keys in the HelmRelease or in your answers. See docs/configuration.md for all keys.',
   });
 }

@@ -78,7 +78,7 @@ export interface InitOptions {
  */
 export async function initialise(options: InitOptions): Promise<boolean> {
   const { prompt, checkout, ports, call } = options;
-  prompt.say(`Looking at your cluster, and at ${checkout.folder}. Nothing is changed before you say so.`, '');
+  prompt.say(`Inspecting your cluster and ${checkout.folder}. Nothing is written until you confirm.`, '');
   const survey = await surveyCluster(options);
   const source = sourceOf(survey.deployments, checkout);
   const layout = readLayout(checkout, survey.deployments, source);
@@ -103,7 +103,7 @@ export async function initialise(options: InitOptions): Promise<boolean> {
     ...missingTokens(plan),
     ...missingReplicas(location, vault),
     ...remainingSteps(options, { isRunning, isWritten: changes.length > 0 }),
-    `In Slack, /invite @chatelaine to the channel${answers.alerts === undefined ? '' : ' of alerts'}, then /vault doctor.`,
+    `In Slack, run /invite @chatelaine in ${answers.alerts === undefined ? 'a' : 'the alerts'} channel, then run /vault doctor.`,
   ]);
   return true;
 }
@@ -112,7 +112,7 @@ async function findLocation({ prompt, checkout }: InitOptions, layout: AppLayout
   const known = findRelease(layout);
   if (known === undefined) return chooseLocation(checkout, layout, await askNamespace(prompt));
   const location = chooseLocation(checkout, layout, namespaceOf(known));
-  prompt.say('', `Chatelaine is in ${location.folder} already. What is there stays as it is.`);
+  prompt.say('', `Found an existing installation in ${location.folder}. Its settings will be kept.`);
   return location;
 }
 
@@ -124,22 +124,24 @@ async function chooseChart({ prompt, chart }: InitOptions, { release }: ReleaseL
   return url.startsWith('oci://') ? { url, version } : { url, version, image: await askImage(prompt) };
 }
 
-/** If the cluster is unreachable, `init` continues, and asks for the missing facts or omits them. */
+/** If the cluster is unreachable, `init` continues, and asks for the settings that it would have discovered, or omits them. */
 async function surveyCluster({ prompt, ports, call }: InitOptions): Promise<ClusterSurvey> {
   try {
     const survey = await ports.survey(call);
-    prompt.say(`  ✓ the cluster at ${survey.server}: ${count(survey.namespaces.length, 'namespace')}`);
+    prompt.say(
+      `  ✓ connected to the cluster at ${survey.server}: ${count(survey.namespaces.length, 'namespace')}`,
+    );
     for (const each of survey.unseen) prompt.say(`  ▲ ${each}`);
     if (!survey.hasAdmissionPolicies) {
       prompt.say(
-        '  ✗ this Kubernetes has no ValidatingAdmissionPolicy (it has from 1.30 on): without it the bot restarts nothing, and syncs nothing',
+        '  ✗ this cluster doesn’t support ValidatingAdmissionPolicy (Kubernetes 1.30 or later), so the bot won’t restart workloads or force syncs',
       );
     }
     return survey;
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;
-    prompt.say(`  ✗ the cluster can’t be seen: ${error.wrong}. ${error.next}`);
-    prompt.say('    It goes on without; what the cluster would have said is asked.');
+    prompt.say(`  ✗ can’t connect to the cluster: ${error.wrong}. ${error.next}`);
+    prompt.say('    Continuing without the cluster. You will be asked for the missing settings.');
     return emptySurvey;
   }
 }
@@ -220,7 +222,10 @@ async function askProposals(
 ): Promise<Proposals> {
   const found = source && parseGitRemote(source.url);
   if (found === undefined) {
-    prompt.say('', '▲ Nothing can be proposed here: that takes a repository on GitHub, Gitea or Forgejo.');
+    prompt.say(
+      '',
+      '▲ The bot won’t be able to open pull requests. That requires a repository on GitHub, Gitea or Forgejo.',
+    );
     return withoutProposals(people);
   }
   const remote: GitBase = { ...(await askGitHost(prompt, found)), base: source?.branch ?? 'main' };
@@ -229,7 +234,7 @@ async function askProposals(
   // A sole admin approves by merging, so branch protection only matters with several admins.
   if (people.length > 1 && !git.plan.canProtect) {
     prompt.say(
-      `  ▲ ${remote.base} can’t be protected on this plan: whoever may write there can skip the approval. The bot writes no value then.`,
+      `  ▲ Your plan doesn’t offer branch protection, so anyone with write access to ${remote.base} can merge without approval. The bot writes no value for an unapproved merge.`,
     );
   }
   const logins = people.length > 1 ? await askLogins(prompt, people, remote) : [];
@@ -247,21 +252,21 @@ function findTokensFile(
 ): TokensFile | undefined {
   if (location.hasSecret) return undefined;
   const refuse = (why: string, next: string): undefined => {
-    prompt.say('', `✗ Tokens can’t be kept in this repository: ${why}. ${next}`);
-    prompt.say('  All but the Secret is written now.');
+    prompt.say('', `✗ Can’t store the tokens in this repository: ${why}. ${next}`);
+    prompt.say('  Everything except the Secret can still be written now.');
     return undefined;
   };
   const rules = findSopsRules(checkout, location.folder);
   if (rules === undefined) {
     return refuse(
       'it has no .sops.yaml',
-      'Add one with the public half of your age key (https://fluxcd.io/flux/guides/mozilla-sops/#encrypting-secrets-using-age), and run this again.',
+      'Add one with your age public key (https://fluxcd.io/flux/guides/mozilla-sops/#encrypting-secrets-using-age), then run init again.',
     );
   }
   if (layout.decryption === undefined) {
     return refuse(
-      'Flux opens no encrypted files here, and would apply nothing any more',
-      `Give the Kustomization ${layout.covering?.id.name} spec.decryption with your age key, and run this again.`,
+      'Flux isn’t set up to decrypt files here, so an encrypted file would block the whole Kustomization',
+      `Add spec.decryption with your age key to the Kustomization ${layout.covering?.id.name}, then run init again.`,
     );
   }
   try {
@@ -280,10 +285,10 @@ async function confirmAndWrite(
   changes: readonly PlannedChange[],
 ): Promise<boolean> {
   if (changes.length === 0) {
-    prompt.say('', '✓ Nothing is missing: no file has to change.');
+    prompt.say('', '✓ All files are up to date.');
     return true;
   }
-  prompt.say('', `To write in ${checkout.folder}:`);
+  prompt.say('', `Files to write in ${checkout.folder}:`);
   for (const { path, text, why } of changes) {
     const before = checkout.files.get(path);
     prompt.say(`  ${before === undefined ? 'new' : 'changed'}  ${path}: ${why}`);
@@ -291,8 +296,8 @@ async function confirmAndWrite(
   }
   const isWanted = await prompt.confirm({
     key: 'write',
-    ask: 'Write it?',
-    hint: 'Nothing is committed or pushed: Git shows you first what is new.',
+    ask: 'Write these files?',
+    hint: 'Nothing is committed or pushed, so you can review the changes with Git first.',
     default: true,
   });
   if (!isWanted) {
@@ -326,25 +331,25 @@ function missingTokens(plan: PlanOptions): readonly string[] {
     ...(hasSecret || plan.secret !== undefined
       ? []
       : [
-          `Run this again once you have what the Secret ${tokensSecretName} takes: it asks for that alone. Until then no pod starts.`,
+          `Run init again when you can provide the tokens for the Secret ${tokensSecretName}. The bot’s pods can’t start without it.`,
         ]),
     ...(needsAgeKey(plan)
       ? [
-          `Put the Secret with your age key into the namespace ${namespace}, as your others have it: Flux looks for it there.`,
+          `Copy the Secret with your age key to the namespace ${namespace}. Flux needs it there to decrypt the tokens.`,
         ]
       : []),
   ];
 }
 
-/** The Vault Service hides sealed nodes, so the bot needs each node's own URL. */
+/** A Service URL reaches one node at a time, so the bot needs each node's own URL to find a sealed one. */
 function missingReplicas(location: ReleaseLocation, vault: Configuration['vault']): readonly string[] {
   if (vault.replicas.length > 0) return [];
   return [
     [
-      `Say where Vault’s replicas are, so that a sealed one is noticed. In ${releaseFile(location)}, below spec.values.config.vault:`,
+      `List your Vault nodes, so that the bot can detect a sealed one. In ${releaseFile(location)}, under spec.values.config.vault, add:`,
       'replicas:',
       `  - { name: vault, address: ${vault.address} }`,
-      'This is right for a single Vault. Of several, name each by its own address, such as http://vault-0.vault-internal.security.svc:8200.',
+      'This example is for a single node. If you have several, list each with its own URL, such as http://vault-0.vault-internal.security.svc:8200.',
     ].join('\n'),
   ];
 }
@@ -360,10 +365,12 @@ function remainingSteps(
   return [
     ...(isRunning
       ? []
-      : [`Let Vault know the bot. This shows the commands, and runs them if you say so:\n${command} vault`]),
+      : [
+          `Create the bot’s Vault policy and role. This command shows the changes, and applies them if you confirm:\n${command} vault`,
+        ]),
     ...(isRunning && !isWritten
       ? []
-      : ['Commit and push. Flux applies it within the interval of its source.']),
+      : ['Commit and push. Flux installs the bot at its next reconciliation.']),
   ];
 }
 
@@ -373,9 +380,9 @@ function releaseFile({ folder, release }: ReleaseLocation): string {
 
 function printNextSteps({ prompt }: InitOptions, location: ReleaseLocation, steps: readonly string[]): void {
   const numbered = steps.map((step, index) => `  ${index + 1}. ${step.replaceAll('\n', '\n     ')}`);
-  prompt.say('', 'What is left to you:', ...numbered);
+  prompt.say('', 'Next steps:', ...numbered);
   prompt.say(
     '',
-    `Its configuration is below \`config\` in ${releaseFile(location)}; docs/configuration.md has every key.`,
+    `The bot’s configuration is under \`config\` in ${releaseFile(location)}. See docs/configuration.md for all keys.`,
   );
 }

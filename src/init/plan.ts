@@ -51,7 +51,7 @@ export function planFiles(options: PlanOptions): readonly PlannedChange[] {
 }
 
 function secretChange(secret: NewFile): PlannedChange {
-  return { ...secret, why: 'tokens and signing keys, encrypted by your .sops.yaml' };
+  return { ...secret, why: 'tokens and signing keys, encrypted according to your .sops.yaml' };
 }
 
 /** Infers how this repository formats files of a kind: `---`, the schema comment and the indentation. */
@@ -103,12 +103,12 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
     {
       path: join(location.folder, 'helmrelease.yaml'),
       text: release,
-      why: 'the bot, and its configuration word for word',
+      why: 'the HelmRelease with the bot’s configuration',
     },
     {
       path: join(location.folder, `${source.kind.toLowerCase()}.yaml`),
       text: writeManifest(source.manifest, styleOf(layout, source.kind)),
-      why: 'where its chart comes from',
+      why: 'the source of the Helm chart',
     },
   ];
 }
@@ -119,7 +119,7 @@ function ownKustomization(options: PlanOptions, names: readonly string[]): reado
   const known = kustomizationIn(checkout, location.folder);
   if (known !== undefined) {
     const text = names.reduce((file, name) => ({ ...file, text: addResource(file, name) }), known).text;
-    return [{ path: known.path, text, why: 'lists what is new beside it' }];
+    return [{ path: known.path, text, why: 'adds the new files' }];
   }
   // If an existing directory has no kustomization file, Flux already builds every file in it.
   if (location.release !== undefined) return [];
@@ -132,7 +132,9 @@ function ownKustomization(options: PlanOptions, names: readonly string[]): reado
     resources: resources.map((name) => `./${name}`).toSorted(),
   };
   const path = join(location.folder, 'kustomization.yaml');
-  return [{ path, text: writeManifest(manifest, kustomizationStyle(layout)), why: 'lists them' }];
+  return [
+    { path, text: writeManifest(manifest, kustomizationStyle(layout)), why: 'lists the bot’s manifests' },
+  ];
 }
 
 function kustomizationStyle({ files }: AppLayout): Formatting {
@@ -183,7 +185,7 @@ function addToKustomization(list: TextFile, entry: string): PlannedChange {
   return {
     path: list.path,
     text: addResource(list, relative(dirname(list.path), entry)),
-    why: 'names the new folder',
+    why: 'adds the new directory',
   };
 }
 
@@ -238,7 +240,7 @@ function fluxKustomization({ layout, location }: PlanOptions, path: string): Pla
   return {
     path,
     text: writeManifest(manifest, inferFormatting(neighbours)),
-    why: 'has Flux apply the folder beside it',
+    why: 'the Flux Kustomization that deploys the bot',
   };
 }
 
@@ -264,7 +266,7 @@ function namespaceKustomization(options: PlanOptions, entry: string): PlannedCha
   return {
     path: join(folder, 'kustomization.yaml'),
     text: writeManifest(manifest, inferFormatting(lists)),
-    why: 'lists it, as your other namespaces have it',
+    why: 'the kustomization for the new namespace, modelled on your other namespaces',
   };
 }
 
@@ -321,7 +323,7 @@ function namespaceManifest(layout: AppLayout, { namespace }: ReleaseLocation, fo
   return {
     path: join(folder, 'namespace.yaml'),
     text: writeManifest(manifest, inferFormatting(others)),
-    why: 'its own namespace: whoever may write Leases there could disturb its work',
+    why: 'a dedicated namespace, because anyone who can write Leases there can disrupt the bot',
   };
 }
 
@@ -340,7 +342,7 @@ function extendRelease(
     {
       path,
       text: extended,
-      why: `gets ${missing.map(([key]) => key).join(', ')}; the rest stays as you have it`,
+      why: `adds ${missing.map(([key]) => key).join(', ')}, and keeps your existing settings`,
     },
   ];
 }

@@ -3,17 +3,18 @@
 import type { Interface } from 'node:readline';
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { z } from 'zod';
-import { secretSource } from '../config/schema.ts';
+import { describeReadError } from '../config/checked-file.ts';
+import type { SecretSource } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { oneLine } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { sanitise } from '../terminal/render-card.ts';
+import type { Answers, SecretKey, TextKey } from './answers.ts';
 
 /** One question. `read` validates the input, and the question is repeated until the input is valid. */
 export interface Question<Answer> {
   /** The question's key in an answers file. */
-  readonly key: string;
+  readonly key: TextKey;
   readonly ask: string;
   /** Tells the user where to find the answer. */
   readonly hint: string;
@@ -28,7 +29,8 @@ export type Checked<Answer> = { readonly answer: Answer } | { readonly wrong: st
  * A question for a credential, which is verified with its issuer and then held in a `SecretValue`. An empty line
  * skips it.
  */
-export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'read' | 'default'> {
+export interface SecretQuestion<Answer> extends Omit<Question<Answer>, 'key' | 'read' | 'default'> {
+  readonly key: SecretKey;
   /** The user types the path of a file that contains the secret. */
   readonly isInFile?: true;
   readonly read: (typed: () => string) => Promise<Checked<Answer>>;
@@ -46,23 +48,13 @@ export interface Prompt {
   close(): void;
 }
 
-/**
- * The answers file, keyed by question. It refers to secrets by file or environment variable, and never contains them.
- */
-export const Answers = z.record(
-  z.string().regex(/^[a-zA-Z]{1,40}$/, 'is no name of a question'),
-  z.union([z.string(), z.boolean(), z.array(z.string()), secretSource]),
-);
-
-export type Answers = z.infer<typeof Answers>;
-
 export interface PromptOptions {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly write: (text: string) => void;
   readonly answers: Answers;
   /** Never prompts, and uses the default for any question that the answers file omits. */
   readonly yes: boolean;
-  readonly readSecret: (source: z.infer<typeof secretSource>) => string;
+  readonly readSecret: (source: SecretSource) => string;
   readonly signal: AbortSignal;
 }
 
@@ -90,19 +82,10 @@ export function openPrompt(options: PromptOptions): Prompt {
     key,
     default: fallback,
   }: Pick<Question<unknown>, 'key' | 'default'>): string | undefined => {
-    const answer = Object.hasOwn(answers, key) ? answers[key] : undefined;
-    if (answer !== undefined) return typeof answer === 'object' ? joinList(answer) : String(answer);
-    if (!yes) return undefined;
+    const answer = answers.values[key];
+    if (answer !== undefined || !yes) return answer;
     if (fallback !== undefined) return fallback;
-    throw invalidAnswer(key, 'nothing answers it, and it has no default');
-  };
-
-  const readFile = (file: string): string | undefined => {
-    try {
-      return readSecret({ file });
-    } catch {
-      return undefined;
-    }
+    throw answers.invalid(key, 'an answer is required with --yes, because this question has no default');
   };
 
   return {
@@ -112,7 +95,7 @@ export function openPrompt(options: PromptOptions): Prompt {
       if (given !== undefined) {
         const checked = await question.read(given);
         if ('answer' in checked) return checked.answer;
-        throw invalidAnswer(question.key, checked.wrong);
+        throw answers.invalid(question.key, oneLine(checked.wrong));
       }
       present(question, question.default);
       for (;;) {
@@ -123,16 +106,17 @@ export function openPrompt(options: PromptOptions): Prompt {
       }
     },
     async askSecret(question) {
-      const source = Object.hasOwn(answers, question.key) ? answers[question.key] : undefined;
-      if (source !== undefined) return readSecretAnswer(question, source, readSecret);
+      const source = answers.values[question.key];
+      if (source !== undefined)
+        return source === '' ? undefined : readSecretAnswer(question, source, options);
       if (yes) return undefined;
       present(question, undefined);
       for (;;) {
         const text = (await typed(question.isInFile ? 'shown' : 'hidden')).trim();
         if (text === '') return undefined;
-        const secret = question.isInFile ? readFile(text) : text;
-        const checked =
-          secret === undefined ? { wrong: 'this file can’t be read' } : await checkSecret(question, secret);
+        const checked = await (question.isInFile
+          ? checkSource(question, { file: text }, readSecret)
+          : checkSecret(question, text));
         if ('answer' in checked) return checked.answer;
         say(`  ✗ ${checked.wrong}`);
       }
@@ -143,7 +127,7 @@ export function openPrompt(options: PromptOptions): Prompt {
         default: fallback ? 'yes' : 'no',
         read: (text) => {
           if (/^(?:y|yes|true)$/i.test(text)) return { answer: true };
-          return /^(?:n|no|false)$/i.test(text) ? { answer: false } : { wrong: 'yes or no?' };
+          return /^(?:n|no|false)$/i.test(text) ? { answer: false } : { wrong: 'enter yes or no' };
         },
       });
     },
@@ -164,38 +148,36 @@ async function checkSecret<Answer>(
   return 'answer' in checked ? { answer: { value: new SecretValue(text), answer: checked.answer } } : checked;
 }
 
-/**
- * Reads the secret that the answers file refers to. Throws config-invalid if the file contains the secret itself, or
- * if the secret is invalid.
- */
+async function checkSource<Answer>(
+  question: SecretQuestion<Answer>,
+  source: SecretSource,
+  readSecret: PromptOptions['readSecret'],
+): Promise<Checked<CheckedSecret<Answer>>> {
+  const name = 'env' in source ? 'the environment variable' : describePath(source.file);
+  let text: string;
+  try {
+    text = readSecret(source);
+  } catch (error) {
+    return { wrong: `can’t read ${name}: ${describeReadError(error)}` };
+  }
+  if (text === '') return { wrong: `${name} is empty${'env' in source ? ' or not set' : ''}` };
+  return checkSecret(question, text);
+}
+
+/** Shows a path only if it looks like one, because someone may have put the token in its place. */
+function describePath(path: string): string {
+  return /^(?:~|\.{0,2})\/|^[\w./-]{1,80}\.[a-z]{3,5}$/.test(path) ? path : 'the file';
+}
+
+/** Reads the secret that the answers file refers to. Throws config-invalid if it is unreadable or invalid. */
 async function readSecretAnswer<Answer>(
   question: SecretQuestion<Answer>,
-  source: Answers[string],
-  readSecret: PromptOptions['readSecret'],
-): Promise<CheckedSecret<Answer> | undefined> {
-  if (source === '') return undefined;
-  if (typeof source !== 'object' || !('env' in source || 'file' in source))
-    throw invalidAnswer(
-      question.key,
-      'it has to be `file: /path` or `env: NAME`, and never the secret itself',
-    );
-  const checked = await checkSecret(question, readSecret(source));
+  source: SecretSource,
+  { answers, readSecret }: PromptOptions,
+): Promise<CheckedSecret<Answer>> {
+  const checked = await checkSource(question, source, readSecret);
   if ('answer' in checked) return checked.answer;
-  throw invalidAnswer(question.key, checked.wrong);
-}
-
-function joinList(answer: object): string {
-  return Array.isArray(answer) ? answer.join(', ') : '';
-}
-
-function invalidAnswer(key: string, wrong: string): ChatelaineError {
-  return new ChatelaineError({
-    code: 'config-invalid',
-    doing: `taking the answer ${key}`,
-    wrong: oneLine(wrong),
-    state: 'Nothing was written.',
-    next: 'Put it into the file that --answers names; docs/install.md lists every question.',
-  });
+  throw answers.invalid(question.key, oneLine(checked.wrong));
 }
 
 /**
@@ -239,10 +221,10 @@ class LineReader {
   #end(): void {
     this.#ended ??= new ChatelaineError({
       code: 'stopping',
-      doing: 'asking',
-      wrong: 'it was interrupted',
+      doing: 'waiting for an answer',
+      wrong: 'init was interrupted',
       state: 'Nothing was written.',
-      next: 'Run it again whenever you like.',
+      next: 'Run init again to start over.',
     });
     this.#pending?.reject(this.#ended);
     this.#pending = undefined;

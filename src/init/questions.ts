@@ -1,5 +1,11 @@
 /** Defines the questions that `chatelaine init` asks. */
 
+import {
+  channelIdOf,
+  channelRequirement,
+  selectsVaultNamespace,
+  withoutVaultUiPath,
+} from '../config/pasted-values.ts';
 import type { Call } from '../core/call.ts';
 import { closestMatch } from '../core/closest-match.ts';
 import { GitLogin } from '../core/git-names.ts';
@@ -58,8 +64,8 @@ export async function askStore(
     namespace === undefined ? name : `${namespace}/${name}`;
   return prompt.ask({
     key: 'store',
-    ask: 'Which store reads the secrets that Chatelaine is to keep?',
-    hint: `${stores.map((store) => `${nameOf(store)}: ${store.server}, ${store.paths.length} paths`).join('; ')}. One Chatelaine keeps one mount.`,
+    ask: 'Which secret store should Chatelaine manage?',
+    hint: `${stores.map((store) => `${nameOf(store)}: ${store.server}, ${store.paths.length} paths`).join('; ')}. Each installation manages one KV mount.`,
     default: nameOf(first),
     read: (typed) => {
       const found = stores.find((store) => nameOf(store) === typed);
@@ -71,21 +77,25 @@ export async function askStore(
 export function askVaultAddress(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
     key: 'vault',
-    ask: 'Where is Vault or OpenBao, as pods reach it?',
-    hint: 'The address of its service, with namespace and port. The ClusterSecretStore of External Secrets has it, too.',
+    ask: 'What is the in-cluster URL of Vault or OpenBao?',
+    hint: 'The URL of its Service, with namespace and port. You can copy it from your ClusterSecretStore.',
     default: 'http://vault.security.svc:8200',
-    read: (typed) =>
-      /^https?:\/\/[^\s/@?#]+$/.test(trimEndSlashes(typed)) && URL.canParse(typed)
-        ? { answer: trimEndSlashes(typed) }
-        : { wrong: 'this has to be an address such as http://vault.security.svc:8200' },
+    read: (typed) => {
+      const url = trimEndSlashes(withoutVaultUiPath(typed));
+      if (selectsVaultNamespace(typed))
+        return { wrong: 'enter the URL without its path and namespace, and set vault.namespace afterwards' };
+      return /^https?:\/\/[^\s/@?#]+$/.test(url) && URL.canParse(url)
+        ? { answer: url }
+        : { wrong: 'enter a URL such as http://vault.security.svc:8200' };
+    },
   });
 }
 
 export function askNamespace(prompt: Prompt): Promise<Namespace> {
   return prompt.ask<Namespace>({
     key: 'namespace',
-    ask: 'In which namespace shall it run?',
-    hint: 'One of its own is best: whoever may write Leases beside it could disturb its work.',
+    ask: 'Which namespace should the bot run in?',
+    hint: 'Use a dedicated namespace, because anyone who can write Leases there can disrupt the bot.',
     default: 'chatelaine',
     read: (typed) => {
       const namespace = Namespace.safeParse(typed);
@@ -110,15 +120,15 @@ export const noSlack: SlackAnswers = { people: [], values: new Map() };
 export async function askSlack(prompt: Prompt, checks: CredentialChecks): Promise<SlackAnswers> {
   const bot = await prompt.askSecret({
     key: 'botToken',
-    ask: 'Slack’s bot token (not shown; Enter leaves Slack for later)',
-    hint: `${slackAppsUrl}: “Create New App”, “From a manifest”, paste manifests/slack/app-manifest.yaml, install it. Then “OAuth & Permissions”: xoxb-…`,
+    ask: 'Slack bot token (input is hidden; press Enter to set up Slack later)',
+    hint: `At ${slackAppsUrl}, choose “Create New App”, then “From a manifest”. Paste manifests/slack/app-manifest.yaml and install the app. The token (xoxb-…) is under “OAuth & Permissions”.`,
     read: (typed) => checks.slackMembers(typed),
   });
   if (bot === undefined) return noSlack;
   const app = await prompt.askSecret({
     key: 'appToken',
-    ask: 'Slack’s app-level token (not shown)',
-    hint: `${slackAppsUrl}: “Basic Information”, “App-Level Tokens”, with the scope connections:write: xapp-…`,
+    ask: 'Slack app-level token (input is hidden)',
+    hint: `At ${slackAppsUrl}, open “Basic Information”, then “App-Level Tokens”. Generate a token (xapp-…) with the scope connections:write.`,
     read: (typed) => checks.appToken(typed),
   });
   if (app === undefined) return { ...noSlack, people: bot.answer };
@@ -143,11 +153,11 @@ export function askAdministrators(prompt: Prompt, people: readonly Person[]): Pr
   const more = people.length > maxListed ? ` and ${people.length - maxListed} more` : '';
   const hint =
     people.length === 0
-      ? 'Their Slack ids, U…, with commas between them: in a person’s profile, ⋮, “Copy member ID”. Enter to say it later.'
-      : `With commas between them. Members: ${list.join(', ')}${more}.`;
+      ? 'Slack user IDs (U…), separated by commas. In a Slack profile, choose ⋮, then “Copy member ID”. Press Enter to add admins later.'
+      : `Separate names with commas. Members: ${list.join(', ')}${more}.`;
   return prompt.ask({
     key: 'administrators',
-    ask: 'Who administrates the secrets?',
+    ask: 'Who are the admins?',
     hint,
     default: others.length > 0 ? undefined : (only?.handle ?? ''),
     read: (typed) => (typed === '' && people.length === 0 ? { answer: [] } : findPeople(typed, people)),
@@ -163,38 +173,33 @@ function findPeople(typed: string, people: readonly Person[]): Checked<readonly 
     const isThis = (text: string): boolean => text.toLowerCase() === name.toLowerCase();
     const matching = people.filter(({ id, name: full, handle }) => [id, full, handle].some(isThis));
     if (matching.length > 1)
-      return `${quote(name)} is the name of ${matching.length} people: give the id of one`;
+      return `${matching.length} people are called ${quote(name)}. Enter a user ID instead`;
     if (matching[0] !== undefined) return matching[0];
     if (people.length === 0) {
       const isId = /^[UW][A-Z0-9]{2,20}$/.test(name);
-      return isId ? { id: name, name, handle: name } : `${quote(name)} is no id of Slack: U…`;
+      return isId ? { id: name, name, handle: name } : `${quote(name)} is not a Slack user ID (U…)`;
     }
     const close = closestMatch(
       name.toLowerCase(),
       people.map(({ handle }) => handle.toLowerCase()),
     );
-    return `nobody is called ${quote(name)}${close === undefined ? '' : `; did you mean ${close}?`}`;
+    return `no member is called ${quote(name)}${close === undefined ? '' : `; did you mean ${close}?`}`;
   });
   const wrong = found.find((each) => typeof each === 'string');
   if (wrong !== undefined) return { wrong };
-  return found.length === 0 ? { wrong: 'somebody has to' } : { answer: found as readonly Person[] };
+  return found.length === 0 ? { wrong: 'enter at least one admin' } : { answer: found as readonly Person[] };
 }
 
 export function askAlerts(prompt: Prompt): Promise<string | undefined> {
   return prompt.ask({
     key: 'alerts',
-    ask: 'Which channel shall hear of a sealed Vault, or of secrets that fail?',
-    hint: 'Its link or its id, since the bot may not look up names. In Slack: right-click the channel, “Copy”, “Copy link”. Enter for none.',
+    ask: 'Which Slack channel should receive alerts?',
+    hint: 'Enter the channel’s link or ID. In Slack, right-click the channel and choose “Copy”, then “Copy link”. Press Enter for no alerts.',
     default: '',
     read: (typed) => {
       if (typed === '') return { answer: undefined };
-      const id =
-        /^(?:https:\/\/[a-z0-9.-]+\/(?:archives|client\/T[A-Z0-9]+)\/)?([CG][A-Z0-9]{2,20})(?:[/?].*)?$/.exec(
-          typed,
-        )?.[1];
-      return id === undefined
-        ? { wrong: 'this has to be the channel’s link, or its id, C…: the bot may not look up names' }
-        : { answer: id };
+      const id = channelIdOf(typed);
+      return id === undefined ? { wrong: `the answer ${channelRequirement}` } : { answer: id };
     },
   });
 }
@@ -205,11 +210,11 @@ export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<Git
   if (hostname === 'github.com') return remote;
   const host = await prompt.ask<GitRemote['host']>({
     key: 'gitHost',
-    ask: `What is ${hostname}? (gitea, github)`,
-    hint: 'gitea: Gitea or Forgejo. github: an Enterprise Server of GitHub.',
+    ask: `Which Git server does ${hostname} run? (gitea, github)`,
+    hint: 'gitea: Gitea or Forgejo. github: GitHub Enterprise Server.',
     default: remote.host,
     read: (typed) =>
-      typed === 'gitea' || typed === 'github' ? { answer: typed } : { wrong: 'gitea or github' },
+      typed === 'gitea' || typed === 'github' ? { answer: typed } : { wrong: 'enter gitea or github' },
   });
   return { ...remote, host };
 }
@@ -230,20 +235,20 @@ export async function askGit(
   const methods = remote.host === 'github' ? ['token', 'app', 'none'] : ['token', 'none'];
   const method = await prompt.ask({
     key: 'git',
-    ask: `How does it sign in to ${hostname}, to propose new secrets as pull requests? (${methods.join(', ')})`,
+    ask: `How should the bot sign in to ${hostname} to open pull requests? (${methods.join(', ')})`,
     hint:
       remote.host === 'github'
-        ? 'app: a GitHub App of yours. token: a token of an account that is the bot’s alone. docs/install.md has the rights of both.'
-        : 'token: of an account that is the bot’s alone, which may write to the repository.',
+        ? 'app: your own GitHub App. token: an access token of a dedicated bot account. docs/install.md lists the permissions for both.'
+        : 'token: an access token of a dedicated bot account with write access to the repository.',
     default: 'token',
     read: (typed) =>
-      methods.includes(typed) ? { answer: typed } : { wrong: `one of ${methods.join(', ')}` },
+      methods.includes(typed) ? { answer: typed } : { wrong: `enter one of ${methods.join(', ')}` },
   });
   if (method === 'app') return askGitApp(prompt, checks, { remote, call });
   if (method === 'none') return undefined;
   const token = await prompt.askSecret({
     key: 'gitToken',
-    ask: `The token of the bot’s account on ${hostname} (not shown; Enter leaves it out)`,
+    ask: `Access token of the bot account on ${hostname} (input is hidden; press Enter to skip)`,
     hint:
       remote.host === 'github'
         ? 'https://github.com/settings/personal-access-tokens, as the bot: Contents and Pull requests, read and write'
@@ -259,23 +264,23 @@ async function askGitApp(
   { remote, call }: { readonly remote: GitBase; readonly call: Call },
 ): Promise<GitAnswers | undefined> {
   const number = (typed: string): Checked<string> =>
-    /^[0-9]{1,20}$/.test(typed) ? { answer: typed } : { wrong: 'this has to be a number' };
+    /^[0-9]{1,20}$/.test(typed) ? { answer: typed } : { wrong: 'enter a number' };
   const id = await prompt.ask({
     key: 'gitAppId',
-    ask: 'The app’s id',
-    hint: `${remote.address}/settings/apps: your app, “About”, App ID`,
+    ask: 'GitHub App ID',
+    hint: `At ${remote.address}/settings/apps, open your app. The App ID is under “About”.`,
     read: number,
   });
   const installation = await prompt.ask({
     key: 'gitAppInstallation',
-    ask: 'The id of its installation',
-    hint: `${remote.address}/settings/installations: “Configure”; the number at the end of that page’s address`,
+    ask: 'Installation ID',
+    hint: `At ${remote.address}/settings/installations, choose “Configure”. The ID is the number at the end of the URL.`,
     read: number,
   });
   const key = await prompt.askSecret({
     key: 'gitAppKey',
-    ask: 'The file with its private key (Enter leaves the Git host out)',
-    hint: 'Your app, “Private keys”, “Generate a private key”: the .pem file that your browser has saved',
+    ask: 'Path of the app’s private key file (press Enter to skip Git setup)',
+    hint: 'In your app’s settings, under “Private keys”, choose “Generate a private key”. Your browser downloads a .pem file.',
     isInFile: true,
     read: (privateKey) => checks.git(remote, { app: { id, installation }, privateKey }, call),
   });
@@ -296,17 +301,18 @@ export function askLogins(
 ): Promise<readonly GitLogin[]> {
   return prompt.ask<readonly GitLogin[]>({
     key: 'gitAccounts',
-    ask: `Which accounts on ${new URL(address).hostname} are theirs? In this order: ${people.map(({ name }) => name).join(', ')}`,
-    hint: 'With commas between them. A change counts as approved if the account of somebody else has approved it. Enter to add them later.',
+    ask: `What are the admins’ usernames on ${new URL(address).hostname}? Use this order: ${people.map(({ name }) => name).join(', ')}`,
+    hint: 'Separate them with commas. The bot uses them to check that someone other than the requester approved a pull request. Press Enter to add them later.',
     default: '',
     read: (typed) => {
       const names = typed.split(',').map((name) => name.trim().replace(/^@/, ''));
       if (typed === '') return { answer: [] };
-      if (names.length !== people.length) return { wrong: `${people.length} accounts, one for each` };
+      if (names.length !== people.length)
+        return { wrong: `enter ${people.length} usernames, one for each admin` };
       const logins = names.flatMap((name) => GitLogin.safeParse(name).data ?? []);
       return logins.length === names.length
         ? { answer: logins }
-        : { wrong: 'one of these is no name of an account' };
+        : { wrong: 'one of these is not a valid username' };
     },
   });
 }
@@ -315,15 +321,15 @@ export function askLogins(
 export function askChart(prompt: Prompt, known: string | undefined): Promise<string> {
   return prompt.ask<string>({
     key: 'chart',
-    ask: 'Whose releases of Chatelaine do you use?',
-    hint: 'The account on GitHub that you have Chatelaine from. If you don’t know it: `git remote -v`, in the folder of Chatelaine, shows github.com/ACCOUNT/chatelaine. If it has published none: the address of that repository, https://…',
+    ask: 'Where should Flux get the Helm chart? (GitHub owner, oci:// URL or Git URL)',
+    hint: 'Enter the GitHub owner of the Chatelaine repository that you use: the OWNER in github.com/OWNER/chatelaine. If it has no published releases, enter the repository’s https:// URL.',
     default: known,
     read: (typed) => {
       if (/^https?:\/\/[^\s@?#]{1,300}$/.test(typed)) return { answer: typed };
       if (/^oci:\/\/[a-z0-9.:-]+\/[a-z0-9._/-]{1,200}$/.test(typed)) return { answer: typed };
       return /^[A-Za-z0-9][A-Za-z0-9-]{0,38}$/.test(typed)
         ? { answer: `oci://ghcr.io/${typed.toLowerCase()}/charts/chatelaine` }
-        : { wrong: 'this has to be the name of an account on GitHub, or begin with oci:// or https://' };
+        : { wrong: 'enter a GitHub owner, or a URL that starts with oci:// or https://' };
     },
   });
 }
@@ -332,11 +338,11 @@ export function askChart(prompt: Prompt, known: string | undefined): Promise<str
 export function askImage(prompt: Prompt): Promise<string> {
   return prompt.ask<string>({
     key: 'image',
-    ask: 'Which image of Chatelaine have you built?',
-    hint: 'With `npm run image`, and pushed to where your nodes can pull it: registry.example.org/chatelaine:0.1.0',
+    ask: 'Which Chatelaine image should the chart use?',
+    hint: 'Build it with `npm run image`, and push it to a registry that your nodes can reach. Example: registry.example.org/chatelaine:0.1.0',
     read: (typed) =>
       /^[a-z0-9][a-z0-9.:/_-]{0,200}:[\w][\w.-]{0,127}$/.test(typed)
         ? { answer: typed }
-        : { wrong: 'this has to be the name of an image with its tag' },
+        : { wrong: 'enter an image name with a tag' },
   });
 }

@@ -31,12 +31,18 @@ export function reportRepository(
   const { survey, source, remote } = seen;
   const { say } = prompt;
   if (remote === undefined)
-    say('  ▲ this clone has no remote: nothing can be proposed until `git` is in the configuration');
+    say(
+      '  ▲ this clone has no remote, so the bot can’t open pull requests until you add `git` to its configuration',
+    );
   if (!isClusterReachable(survey)) return;
   if (survey.deployments === undefined) {
-    say('  ✗ Flux was not seen in the cluster. The files are for Flux: https://fluxcd.io/flux/installation');
+    say(
+      '  ✗ Flux was not found in the cluster. The generated manifests require it: https://fluxcd.io/flux/installation',
+    );
   } else if (covering === undefined) {
-    say(`  ▲ no Kustomization of Flux applies ${root} of ${remote ?? 'this repository'}: see that one does`);
+    say(
+      `  ▲ no Flux Kustomization applies ${root} from ${remote ?? 'this repository'}. Add one, or the bot won’t be deployed`,
+    );
   } else {
     say(`  ✓ Flux applies ${root} from the branch ${source?.branch}`);
   }
@@ -52,13 +58,15 @@ export function describeStore({
   hasOwnAuthority,
 }: VaultStore): readonly string[] {
   return [
-    `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} of ${server}, mount ${mount}`,
+    `  ✓ ${kind} ${name} reads ${count(paths.length, 'path')} from ${server}, mount ${mount}`,
     ...(version === 'v1'
-      ? ['  ✗ that mount is KV v1: the bot needs versions. Enable versioning on it, or give it another mount']
+      ? [
+          '  ✗ that mount is KV v1, but the bot requires KV v2. Enable versioning on the mount, or use another one',
+        ]
       : []),
     ...(hasOwnAuthority
       ? [
-          '  ▲ Vault’s certificate has an authority of its own: mount that as a file, and name it in vault.caFile',
+          '  ▲ Vault uses a private CA. Mount the CA certificate in the bot’s pods, and set vault.caFile to its path',
         ]
       : []),
   ];
@@ -66,13 +74,13 @@ export function describeStore({
 
 export function describeVault(replicas: readonly VaultPod[], address: string): readonly string[] {
   if (replicas.length === 0)
-    return [`  ▲ no pod of Vault was found behind ${address}: what to write for it comes at the end`];
+    return [`  ▲ no Vault pods were found behind ${address}. The next steps explain how to add them`];
   const sealed = replicas.filter(({ state }) => state === 'sealed').map(({ name }) => name);
   return [
     `  ${replicas.some(({ state }) => state === 'active') ? '✓' : '▲'} Vault runs as ${describeReplicas(replicas)}`,
     ...(sealed.length > 0
       ? [
-          `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. The files can be written all the same.`,
+          `  ✗ ${sealed.join(', ')} ${plural(sealed.length, 'is', 'are')} sealed. You can still generate the manifests.`,
         ]
       : []),
   ];
@@ -85,7 +93,7 @@ function describeReplicas(replicas: readonly VaultPod[]): string {
       const how =
         state === 'unreachable'
           ? ''
-          : `, unsealed by ${unsealKey === undefined ? 'shares' : `a ${unsealKey}`}`;
+          : `, unsealed with ${unsealKey === undefined ? 'unseal keys' : `a ${unsealKey}`}`;
       return `${name}${where} (${state}${how})`;
     })
     .join('; ');

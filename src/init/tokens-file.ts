@@ -66,9 +66,9 @@ export async function encryptTokens(
   if (wrong === undefined) return { path, text };
   throw new ChatelaineError({
     code: 'sops-rule-unusable',
-    doing: `encrypting ${path} by ${rule.name}`,
+    doing: `encrypting ${path} with ${rule.name}`,
     wrong,
     state: 'Nothing was written.',
-    next: 'Give that rule `encrypted_regex: ^(data|stringData)$`, which is what Flux can read.',
+    next: 'Add `encrypted_regex: ^(data|stringData)$` to that rule, so that Flux can read the file.',
   });
 }

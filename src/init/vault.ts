@@ -111,17 +111,17 @@ function requiredSettings({ mount, login, namespace }: VaultSetupTarget): readon
   const fields = Object.entries(role).map(([key, value]) => `${key}=${value}`);
   return [
     {
-      what: 'the policy chatelaine: it writes secrets, and reads none',
+      what: 'policy chatelaine: can write secrets, but not read them',
       command: `bao policy write chatelaine - <<'END'\n${policy}\nEND`,
       path: 'sys/policies/acl/chatelaine',
       body: { policy },
       differences: (found) =>
         normalisePolicy(textOf(found['policy'])) === normalisePolicy(policy)
           ? []
-          : ['it has other rules now, and gets these'],
+          : ['the existing rules differ, and will be replaced'],
     },
     {
-      what: `the role chatelaine: only the bot’s ServiceAccount in ${namespace} logs in by it`,
+      what: `role chatelaine: only the bot’s ServiceAccount in ${namespace} can log in with it`,
       command: `bao write auth/${login}/role/chatelaine ${fields.join(' ')}`,
       path: `auth/${login}/role/chatelaine`,
       body: role,
@@ -130,20 +130,18 @@ function requiredSettings({ mount, login, namespace }: VaultSetupTarget): readon
           const [actual, expected] = [normaliseSetting(found[key]), normaliseSetting(wanted)];
           return actual === expected
             ? []
-            : [
-                `${key}: ${actual === 'undefined' || actual === '' ? 'nothing' : actual} now, would be ${expected}`,
-              ];
+            : [`${key}: ${actual === 'undefined' || actual === '' ? 'not set' : actual} → ${expected}`];
         }),
     },
     ...headers.map((name) => ({
-      what: `the header ${name}, in clear in the audit log: who asked`,
+      what: `audit header ${name}: logged in plaintext, to trace each request to its requester`,
       command: `bao write sys/config/auditing/request-headers/${name} hmac=false`,
       path: `sys/config/auditing/request-headers/${name}`,
       body: { hmac: false },
       differences: (found: Readonly<Record<string, unknown>>) => {
         const [setting] = Object.entries(found).filter(([key]) => key.toLowerCase() === name.toLowerCase());
         const { hmac } = (setting?.[1] ?? {}) as { readonly hmac?: unknown };
-        return hmac === false ? [] : ['it is hashed now, and would be readable'];
+        return hmac === false ? [] : ['the header is hashed now, and will be logged in plaintext'];
       },
     })),
   ];
@@ -182,29 +180,25 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
   const { say } = prompt;
   const all = requiredSettings(target);
   if (settings === undefined) {
-    say(
-      'Chatelaine needs this of Vault or OpenBao. Run it as somebody who may:',
-      '',
-      ...all.map(({ command }) => command),
-    );
+    say('Run these commands as a Vault or OpenBao admin:', '', ...all.map(({ command }) => command));
     say(
       '',
       'If you use HashiCorp Vault, run the same commands with the vault CLI.',
-      'With BAO_ADDR and BAO_TOKEN in place (or VAULT_ADDR and VAULT_TOKEN) this also says what is there already, and can run it for you.',
+      'If you set BAO_ADDR and BAO_TOKEN (or VAULT_ADDR and VAULT_TOKEN), init vault shows what is missing, and can apply it for you.',
     );
     return true;
   }
   const missing = await reportDifferences(all, settings, options);
   if (missing.length === 0) {
-    say('', '✓ Vault has all that Chatelaine needs.');
+    say('', '✓ Vault is already set up for Chatelaine.');
     return true;
   }
   const product = await settings.product(options.call);
-  say('', 'These commands would do it:', '', ...missing.map(({ command }) => commandFor(product, command)));
+  say('', 'These commands make the changes:', '', ...missing.map(({ command }) => commandFor(product, command)));
   const isConfirmed = await prompt.confirm({
     key: 'vaultWrite',
-    ask: 'Do it now, with your own token?',
-    hint: 'Nothing else is changed: no secret, no mount, no login, no role of others.',
+    ask: 'Apply the changes now, using your Vault token?',
+    hint: 'Secrets, mounts, auth methods and other roles are not changed.',
     default: false,
   });
   if (!isConfirmed) {

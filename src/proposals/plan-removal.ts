@@ -11,7 +11,7 @@ import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Workload } from '../ports/workloads.ts';
 import type { Category, Plan, RepositorySnapshot } from './manifests/manifests.ts';
 import { kindByCategory } from './manifests/manifests.ts';
-import { mentions } from './manifests/references.ts';
+import { isSearchable, maxFilesSearched, mentions } from './manifests/references.ts';
 import { propertiesRead, vaultPathOf } from './plan-addition.ts';
 import { parseTarget } from './plan-new.ts';
 import { proposalText, stateForChange } from './planned-state.ts';
@@ -58,6 +58,7 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     ownPath !== undefined && isWhole && (await isReadInGit(base.snapshot, filePlan, ownPath))
       ? ownPath
       : undefined;
+  await assertCanDelete(base.snapshot, vault.mount, path);
   const users = cluster.health().ready
     ? workloads.workloadsUsing(target.namespace, filePlan.object.secret)
     : [];
@@ -85,6 +86,22 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
     text: proposalText(context, gitops, facts),
   };
   return { state: { ...state, path }, workloads: users };
+}
+
+/**
+ * After the merge, the path is deleted only if a search of the whole repository finds no reference to it. Throws
+ * manifest-refused if that search could never finish.
+ */
+async function assertCanDelete({ repository }: RepositorySnapshot, mount: string, path: VaultPath | undefined): Promise<void> {
+  if (path === undefined || (await isSearchable(repository))) return;
+  const where = `${mount}/${path}`;
+  throw new ChatelaineError({
+    code: 'manifest-refused',
+    doing: 'planning a removal',
+    wrong: `the repository has more than ${maxFilesSearched} YAML files, so Chatelaine can’t verify that nothing else uses ${where}`,
+    state: 'Nothing changed.',
+    next: `Remove the manifest in your own pull request. Once nothing refers to ${where}, delete it in Vault yourself.`,
+  });
 }
 
 interface ParsedRequest {
@@ -145,11 +162,13 @@ async function planFiles(
   if (properties.length === 0) return manifests.remove(snapshot, { kind: kindByCategory[category], target });
   if (kindByCategory[category] !== 'ExternalSecret')
     throw refused(
-      'only an ExternalSecret has properties to take out; a certificate or an encrypted file goes whole',
+      'keys can only be removed from an ExternalSecret. A certificate or an encrypted file must be removed as a whole',
     );
   const secret = path === undefined ? undefined : context.secretSync.externalSecret(target);
   if (path === undefined || secret === undefined)
-    throw refused(`the cluster has no ExternalSecret ${formatObjectName(target)}, or can’t be reached`);
+    throw refused(
+      `the ExternalSecret ${formatObjectName(target)} doesn’t exist, or the cluster is unreachable`,
+    );
   return manifests.removeProperties(snapshot, {
     target,
     path,
@@ -164,14 +183,14 @@ function refused(wrong: string): ChatelaineError {
     doing: 'planning a removal',
     wrong,
     state: 'Nothing changed.',
-    next: say`${suggest('/secret remove --help')} shows what it can do. Otherwise edit it in a pull request of your own.`,
+    next: say`See ${suggest('/secret remove --help')} for what the command supports, or make the change in your own pull request.`,
   });
 }
 
 function workloadNotes(workloads: readonly Workload[], { object }: Plan): readonly string[] {
   if (workloads.length === 0) return [];
   const names = workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
-  return [`${names} may not work any more without the Secret ${object.secret}.`];
+  return [`${names} may stop working without the Secret ${object.secret}.`];
 }
 
 function vaultNotes(
@@ -181,9 +200,11 @@ function vaultNotes(
   if (kindByCategory[category] !== 'ExternalSecret') return [];
   if (properties.length > 0)
     return [
-      `The value stays in Vault beside the others at ${ownPath ?? 'its path'}; whoever may write there takes it out.`,
+      `The value stays in Vault at ${ownPath ?? 'its path'}. To delete it, ask someone with write access to that path.`,
     ];
   return ownPath === undefined
-    ? ['What it reads is not its own alone, or not known: all of it stays in Vault.']
+    ? [
+        'Nothing will be deleted from Vault, because Chatelaine can’t tell which path belongs to this secret alone.',
+      ]
     : [];
 }

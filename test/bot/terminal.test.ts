@@ -84,7 +84,7 @@ describe.concurrent('the exit code and the words', () => {
     const over = { grants: [], groups: {}, alerts: undefined, recovery: {} };
     const { code, out } = await run('doctor', { over });
     expect(code).toBe(1);
-    expect(out).toContain('✗ Configuration: nobody may do anything');
+    expect(out).toContain('✗ Configuration: no one has any permissions');
   });
 
   test('a cluster that can not be reached', async () => {
@@ -149,13 +149,13 @@ describe.concurrent('a configuration that is wrong', () => {
     expect(code).toBe(1);
     expect(out).toBe('');
     for (const words of [
-      'line 1: slack.botToken must be `file: /path` or `env: NAME`, and never the secret itself',
-      'line 2: vault.address must not have a name or password in it',
+      'line 1: slack.botToken must be `file: /path` or `env: NAME`, not the secret itself',
+      'line 2: vault.address must not contain a username or password',
       'line 2: vault.auth must be `kubernetes:',
       'line 3: kubernetes.namespace can only contain lowercase letters',
       'line 4: grants[0].may[0]',
       'line 5: limits.pauseSeconds',
-      'the file has unknown keys: (a key that is no word)',
+      '<hidden> is not a known key',
       'Chatelaine did not start.',
     ]) {
       expect(err).toContain(words);

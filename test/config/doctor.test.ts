@@ -47,62 +47,62 @@ describe('the configuration’s inspector', () => {
   });
 
   test.each<[what: string, changes: object, wanted: string]>([
-    ['no grants', { grants: [] }, 'error: nobody may do anything'],
+    ['no grants', { grants: [] }, 'error: no one has any permissions'],
     [
       'one person, who would wait for another',
       { git: { ...git, people: { U0ADMIN: ['ada'] } } },
-      'error: nobody could approve what is proposed (git.approval is second-person, and git.people names one person)',
+      'error: no one can approve pull requests (git.approval is second-person, and git.people lists only one person)',
     ],
     [
       'a grant to an empty group',
       { groups: { admins: [] }, grants: [{ ...grants[0], to: ['admins'] }] },
-      'warning: grants[0] names nobody (its groups are empty: admins)',
+      'warning: grants[0] applies to no one (its groups are empty: admins)',
     ],
     [
       'a group in no grant',
       { groups: { others: ['U0OTHER'] } },
-      'warning: groups are in no grant (groups.others)',
+      'warning: some groups aren’t used in any grant (groups.others)',
     ],
     [
       'rotations by everybody',
       { grants: [{ ...grants[0], to: ['*'] }] },
-      'warning: grants[0] lets every full member of the workspace rotate (to: *; namespaces: media, home-*)',
+      'warning: grants[0] gives every full workspace member these permissions: rotate (to: *; namespaces: media, home-*)',
     ],
     [
       'everybody in a group',
       { groups: { all: ['*'] }, grants: [{ ...grants[0], may: ['read', 'sync', 'inspect'], to: ['all'] }] },
-      'warning: grants[0] lets every full member of the workspace sync, inspect',
+      'warning: grants[0] gives every full workspace member these permissions: sync, inspect',
     ],
     [
       'a grant without namespaces',
       { grants: [{ to: ['U0ADMIN'], may: ['read'] }] },
-      'warning: grants[0] gives no right on any secret',
+      'warning: grants[0] covers no secrets',
     ],
     [
       'namespaces that are not there',
       { grants: [{ ...grants[0], namespaces: ['media', 'medai', 'web-*'] }] },
-      'warning: grants name namespaces that do not exist (grants[0]: medai, grants[0]: web-*)',
+      'warning: grants refer to namespaces that don’t exist (grants[0]: medai, grants[0]: web-*)',
     ],
     [
       'a grant that reaches all of Vault from one namespace',
       { grants: [{ ...grants[0], paths: ['**'] }] },
-      'warning: grants[0] reaches every path of Vault: whoever may write an ExternalSecret in its namespaces chooses which (namespaces: media, home-*; paths: **)',
+      'warning: grants[0] covers every Vault path, so anyone who can create an ExternalSecret in its namespaces can extend it to other secrets (namespaces: media, home-*; paths: **)',
     ],
-    ['no replicas', { vault: { ...vault, replicas: [] } }, 'warning: Vault’s replicas are not named'],
+    ['no replicas', { vault: { ...vault, replicas: [] } }, 'warning: no Vault nodes are configured'],
     [
       'plain HTTP to another machine',
       { vault: { ...vault, address: 'http://vault.example.org:8200' } },
-      'warning: Vault is spoken to in clear, outside of the cluster: new values can be listened to (vault.address: http://vault.example.org:8200)',
+      'warning: the connection to Vault outside the cluster is unencrypted, so new values can be intercepted (vault.address: http://vault.example.org:8200)',
     ],
     [
       'plain HTTP to an address',
       { vault: { ...vault, replicas: [{ name: 'a', address: 'http://10.0.0.7:8200' }] } },
-      'warning: Vault is spoken to in clear, outside of the cluster: new values can be listened to (vault.replicas[0]: http://10.0.0.7:8200)',
+      'warning: the connection to Vault outside the cluster is unencrypted, so new values can be intercepted (vault.replicas[0]: http://10.0.0.7:8200)',
     ],
     [
       'a token in a file',
       { vault: { ...vault, auth: { tokenFile: '/token' } } },
-      'warning: the bot logs in to Vault with a token out of a file',
+      'warning: the bot logs in to Vault with a token file',
     ],
     [
       'another Slack',
@@ -113,7 +113,7 @@ describe('the configuration’s inspector', () => {
           apiUrl: 'https://slack.example.org/api/',
         },
       },
-      'warning: Slack’s tokens are sent to another host',
+      'warning: Slack tokens are sent to a host other than Slack',
     ],
   ])('finds %s', async (_what, changes, wanted) => {
     const wrong = await problemsIn(changes);

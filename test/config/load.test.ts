@@ -102,9 +102,9 @@ describe('a valid configuration', () => {
 });
 
 test.each([
-  ['http://secrets.example.org', 'must be https: values go there'],
-  ['https://example.org/secrets', 'must be an address without a path'],
-  ['https://me:word@example.org', 'must not have a name or password in it'],
+  ['http://secrets.example.org', 'must use https, because people submit secret values to it'],
+  ['https://example.org/secrets', 'must be a URL without a path'],
+  ['https://me:word@example.org', 'must not contain a username or password'],
 ])('a one-time page is not offered at %s', (publicUrl, wrong) => {
   const web = `web: { port: 8080, page: { publicUrl: '${publicUrl}' } }`;
   expect(errorsIn(`vault: { address: http://vault:8200, auth: { kubernetes: {} } }\n${web}\n`)).toEqual([
@@ -113,9 +113,9 @@ test.each([
 });
 
 test.each([
-  ['port: 8081', 'web.page.port must be another one than web.port'],
-  ['port: 8083, metrics: {}', 'web.metrics.port must be another one than web.port'],
-  ['port: 8080, metrics: { port: 8081 }', 'web.metrics.port must be another one than web.page.port'],
+  ['port: 8081', 'web.page.port must be different from web.port'],
+  ['port: 8083, metrics: {}', 'web.metrics.port must be different from web.port'],
+  ['port: 8080, metrics: { port: 8081 }', 'web.metrics.port must be different from web.page.port'],
 ])('health, metrics and the one-time page can’t share a port: %s', (ports, wrong) => {
   const web = `web: { ${ports}, page: { publicUrl: 'https://secrets.example.org' } }`;
   expect(errorsIn(`vault: { address: http://vault:8200, auth: { kubernetes: {} } }\n${web}\n`)).toEqual([
@@ -126,7 +126,7 @@ test.each([
 test('two replicas of Vault can’t have the same name', () => {
   const twice = 'replicas: [{ name: a, address: http://a:8200 }, { name: a, address: http://b:8200 }]';
   expect(errorsIn(`vault: { address: http://vault:8200, auth: { kubernetes: {} }, ${twice} }\n`)).toEqual([
-    'line 1: vault.replicas has two of the same name',
+    'line 1: vault.replicas must not have two nodes with the same name',
   ]);
 });
 
@@ -151,18 +151,18 @@ limits: { rotationsPerDay: 0 }
 surprise: 1
 `;
     expect(errorsIn(text)).toEqual([
-      'line 2: slack.mode is wrong: expected one of "socket"|"http"',
-      'line 4: slack.editsPerMinute is wrong: expected number',
-      'line 2: slack has unknown keys: colour',
-      'line 7: vault.address must be a URL that begins with http:// or https://',
+      'line 2: slack.mode must be one of socket, http',
+      'line 4: slack.editsPerMinute must be a number',
+      'line 5: slack.colour is not a known key. Valid keys: mode, botToken, appToken, signingSecret, port, commands, quietHours, editsPerMinute, apiUrl',
+      'line 7: vault.address must be a URL that starts with http:// or https://',
       'line 8: vault.mount has two dots in a row',
-      'line 9: vault.auth must be `kubernetes: { mount, role, tokenFile }`, all of them optional, or `tokenFile: /path`',
-      'line 11: groups.Admins has a name that can’t be used: lower-case words joined by - can',
-      'line 12: groups.media[0] must be a Slack user id (U…), *, terminal or agent',
-      'line 14: grants[0].to is wrong: expected array to have >=1 items',
-      `line 15: grants[0].may[0] is wrong: expected one of ${permissionNames.map((each) => `"${each}"`).join('|')}`,
-      'line 16: limits.rotationsPerDay is wrong: expected number to be >=1',
-      'the file has unknown keys: surprise',
+      'line 9: vault.auth must be `kubernetes: { mount, role, tokenFile }` (each key is optional) or `tokenFile: /path`',
+      'line 11: groups.Admins is not a valid name. It must start with a lowercase letter and contain only lowercase letters, digits, - and _, such as platform-admins',
+      'line 12: groups.media[0] must be a Slack user ID (U…), *, terminal or agent',
+      'line 14: grants[0].to must have at least 1 item',
+      `line 15: grants[0].may[0] must be one of ${permissionNames.join(', ')}`,
+      'line 16: limits.rotationsPerDay must be at least 1',
+      expect.stringContaining('line 17: surprise is not a known key'),
     ]);
   });
 
@@ -175,25 +175,25 @@ ${vault}grants:
     may: [read]
 `;
     expect(errorsIn(text)).toEqual([
-      'line 2: slack.botToken names a file that can’t be read',
-      'line 3: slack.appToken names a variable that is empty',
-      'line 8: grants[0].to[0] is neither a group of this file nor a user id (U…), *, terminal or agent',
-      'line 8: grants[0].to[2] is neither a group of this file nor a user id (U…), *, terminal or agent',
-      'line 8: grants[0].to[3] is neither a group of this file nor a user id (U…), *, terminal or agent',
+      'line 2: slack.botToken names a file that can’t be read: read error',
+      'line 3: slack.appToken names a variable that is empty or not set',
+      'line 8: grants[0].to[0] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[2] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
+      'line 8: grants[0].to[3] must be a group defined in groups, a Slack user ID (U…), *, terminal or agent',
     ]);
   });
 
   test.each([
-    ['slack:\n  botToken: { file: /bot }\n', 'line 2: slack.appToken is needed for mode: socket'],
+    ['slack:\n  botToken: { file: /bot }\n', 'line 1: slack.appToken is required for mode: socket'],
     [
       'slack:\n  mode: http\n  botToken: { file: /bot }\n',
-      'line 2: slack.signingSecret is needed for mode: http',
+      'line 1: slack.signingSecret is required for mode: http',
     ],
     [
       'slack:\n  botToken: { file: /empty }\n  appToken: { file: /a }\n',
       'line 2: slack.botToken names a file that is empty',
     ],
-    ['kubernetes: { kubeconfig: /a, server: "https://b" }\n', 'kubernetes.server is instead of kubeconfig'],
+    ['kubernetes: { kubeconfig: /a, server: "https://b" }\n', 'kubernetes.server can’t be used together'],
   ])('%j: %s', (text, fault) => {
     expect(errorsIn(`${text}${vault}`).join('\n')).toContain(fault);
   });
@@ -202,17 +202,17 @@ ${vault}grants:
     const faults = errorsIn(
       `vault:\n  address: http://root:${canary}@vault:8200\n  auth: { tokenFile: /t }\n`,
     );
-    expect(faults).toEqual(['line 2: vault.address must not have a name or password in it']);
+    expect(faults).toEqual(['line 2: vault.address must not contain a username or password']);
   });
 
   test.each([
-    ['a: "open', 'it is not YAML'],
-    ['a: 1\na: 2', 'it is not YAML (DUPLICATE_KEY)'],
-    ['a: 1\n---\nb: 2', 'it is not YAML (MULTIPLE_DOCS)'],
-    ['a: *nobody', 'an alias in it has no anchor'],
-    ['- 1', 'the file is wrong: expected object'],
-    ['', 'vault is wrong: expected object'],
-    ['just text', 'the file is wrong: expected object'],
+    ['a: "open', 'invalid YAML'],
+    ['a: 1\na: 2', 'line 2: invalid YAML: a key appears twice'],
+    ['a: 1\n---\nb: 2', 'line 2: the file must contain one YAML document'],
+    ['a: *nobody', 'an alias has no anchor'],
+    ['- 1', 'the file must be a map'],
+    ['', 'vault is required'],
+    ['just text', 'the file must be a map'],
   ])('%j: %s', (text, fault) => {
     expect(errorsIn(text).join('\n')).toContain(fault);
   });
@@ -229,7 +229,7 @@ ${vault}grants:
     expect(() => loadConfiguration('missing.yaml', environment)).toThrow(
       expect.objectContaining({
         code: 'config-invalid',
-        wrong: 'the file can’t be read',
+        wrong: 'read error',
         next: expect.stringContaining('--config FILE') as string,
       }) as Error,
     );

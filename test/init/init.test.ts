@@ -51,7 +51,7 @@ function replies(): Readonly<Record<string, string>> {
     administrates: 'ada',
     'Which channel': 'https://homelab.slack.com/archives/C0PLATFORM',
     'token of the bot’s account': world.gitHost.botToken,
-    'Whose releases': 'Somebody',
+    'Where should Flux get': 'Somebody',
   };
 }
 
@@ -209,7 +209,7 @@ describe('run again', () => {
     const before = await laptop.files();
     const again = await laptop.init({});
     expect(again.asked).toEqual([]);
-    expect(again.text).toContain(`Chatelaine is in ${folder}/app already`);
+    expect(again.text).toContain(`Found an existing installation in ${folder}/app`);
     expect(again.text).toContain('✓ Nothing is missing');
     expect(await laptop.files()).toEqual(before);
   });
@@ -217,14 +217,14 @@ describe('run again', () => {
   test('lists no step that the running bot shows to be done', async () => {
     const laptop = await open();
     await laptop.init(replies());
-    const steps = /Let Vault know the bot|Commit and push/;
+    const steps = /Create the bot’s Vault policy|Commit and push/;
     expect((await laptop.init({})).text).toMatch(steps);
     const metadata = { namespace: 'chatelaine', name: 'chatelaine' };
     const status = { replicas: 1, availableReplicas: 1 };
     world.kubernetes.put({ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: {}, status });
     const { text } = await laptop.init({});
     world.kubernetes.remove('Deployment', 'chatelaine', 'chatelaine');
-    expect(text).toContain('1. In Slack, /invite @chatelaine');
+    expect(text).toContain('1. In Slack, run /invite @chatelaine');
     expect(text).not.toMatch(steps);
   });
 
@@ -236,7 +236,7 @@ describe('run again', () => {
     const again = await laptop.init({ 'Which channel': 'C0PLATFORM' });
     expect(again.asked).toEqual([
       expect.stringContaining('Which channel'),
-      expect.stringContaining('Write it?'),
+      expect.stringContaining('Write these files?'),
     ]);
     expect(again.text).toContain('+         channel: C0PLATFORM');
     const after = (await laptop.files()).get(release) ?? '';
@@ -285,7 +285,7 @@ describe('without questions', () => {
       const laptop = await open();
       return (await laptop.answer({ ...tokens, administrators, chart: 'somebody' }, { env })).text;
     };
-    const line = '▲ main can’t be protected on this plan';
+    const line = '▲ Your plan doesn’t offer branch protection';
     world.gitHost.faults.freePlan = true;
     expect(await answer(['ada', 'robin'])).toContain(line);
     expect(await answer(['ada'])).not.toContain(line);
@@ -306,7 +306,7 @@ describe('without questions', () => {
     const before = await laptop.files();
     const { code, text } = await laptop.answer(answers, { env: { BOT: app.botToken, APP: app.appToken } });
     expect(code).toBeUndefined();
-    expect(text).toContain(`taking the answer ${key}`);
+    expect(text).toContain(`: ${key}`);
     expect(text).toContain('Nothing was written.');
     expect(text).not.toContain(app.botToken);
     expect(await laptop.files()).toEqual(before);
@@ -331,7 +331,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     [
       'no kubeconfig',
       { env: { KUBECONFIG: '/nowhere' } },
-      'there is no kubeconfig. Name yours with --kubeconfig',
+      'no kubeconfig was found. Pass one with --kubeconfig',
     ],
     ['no .sops.yaml', { files: '.sops.yaml' }, 'it has no .sops.yaml. Add one'],
   ])('%s', async (_what, { env = {}, files: without }, line) => {
@@ -348,7 +348,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
       'http://vault-active.security.svc:8200',
     );
     expect(files.has(`${folder}/app/secret.sops.yaml`)).toBe(without === undefined);
-    expect(text.includes('what the Secret chatelaine-tokens takes')).toBe(without !== undefined);
+    expect(text.includes('the tokens for the Secret chatelaine-tokens')).toBe(without !== undefined);
   });
 
   test('no rights in the cluster', async () => {
@@ -365,8 +365,8 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
   test('no pod of Vault: what to write, and where', async () => {
     const laptop = await open();
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig('ended'));
-    const { text } = await laptop.init({ ...replies(), 'Where is Vault': 'http://vault.example.org:8200' });
-    expect(text).toContain(`In ${folder}/app/helmrelease.yaml, below spec.values.config.vault:
+    const { text } = await laptop.init({ ...replies(), 'URL of Vault': 'http://vault.example.org:8200' });
+    expect(text).toContain(`In ${folder}/app/helmrelease.yaml, under spec.values.config.vault, add:
      replicas:
        - { name: vault, address: http://vault.example.org:8200 }
 `);
@@ -392,7 +392,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     const laptop = await open();
     const { text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', administrates: '' });
     expect(text).toContain('✗ Slack refuses the bot token (it answers invalid_auth)');
-    expect(text).toContain('what the Secret chatelaine-tokens takes');
+    expect(text).toContain('the tokens for the Secret chatelaine-tokens');
     expect(text).not.toContain('xoxb-wrong');
   });
 });
@@ -400,7 +400,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
 test('a channel is named by its link or its id', async () => {
   const laptop = await open();
   const { text } = await laptop.init({ ...replies(), 'Which channel': '#alerts|C0PLATFORM' });
-  expect(text).toContain('✗ this has to be the channel’s link, or its id, C…');
+  expect(text).toContain('✗ the answer must be a Slack channel ID (C…) or link');
 });
 
 test.each([
@@ -427,7 +427,7 @@ test('two stores: the person says which', async () => {
   });
   const { asked } = await laptop.init({ ...replies(), 'Which store': 'other' });
   world.kubernetes.remove('ClusterSecretStore', undefined, 'other');
-  expect(asked[0]).toBe('Which store reads the secrets that Chatelaine is to keep? [vault]');
+  expect(asked[0]).toBe('Which secret store should Chatelaine manage? [vault]');
   const configuration = configurationIn((await laptop.files()).get(`${folder}/app/helmrelease.yaml`));
   expect(configuration).toMatchObject({
     vault: { address: 'https://vault.example.org', mount: 'team' },

@@ -52,15 +52,15 @@ test('with one it says what would change, changes it for a yes, and nothing else
   await setting(role, { ...body, token_policies: 'admin', audience: 'vault', token_ttl: '15m' });
   const config = await setting('kv/config');
 
-  const refused = await laptop.init({ 'Do it now': '' }, asRoot());
+  const refused = await laptop.init({ 'Apply the changes': '' }, asRoot());
   expect(refused.code).toBe(1);
-  expect(refused.text).toContain('bound_service_account_namespaces: default now, would be chatelaine');
-  expect(refused.text).toContain('token_policies: admin now, would be chatelaine');
+  expect(refused.text).toContain('bound_service_account_namespaces: default → chatelaine');
+  expect(refused.text).toContain('token_policies: admin → chatelaine');
   expect(refused.text).not.toContain('token_ttl:');
   expect(refused.text).toContain('Nothing was changed in Vault.');
   expect(await setting(role)).toMatchObject({ token_policies: ['admin'] });
 
-  const done = await laptop.init({ 'Do it now': 'yes' }, asRoot());
+  const done = await laptop.init({ 'Apply the changes': 'yes' }, asRoot());
   expect(done.code).toBe(0);
   expect(await setting(role)).toMatchObject({
     bound_service_account_namespaces: ['chatelaine'],
@@ -73,7 +73,7 @@ test('with one it says what would change, changes it for a yes, and nothing else
 
   const again = await laptop.init({}, asRoot());
   expect(again).toMatchObject({ code: 0, asked: [] });
-  expect(again.text).toContain('✓ Vault has all that Chatelaine needs.');
+  expect(again.text).toContain('✓ Vault is already set up for Chatelaine.');
 });
 
 test('who may not is told so, and a sealed Vault too', async () => {
@@ -81,7 +81,7 @@ test('who may not is told so, and a sealed Vault too', async () => {
     words,
     env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.tokenFor(['default']) },
   };
-  const denied = await laptop.init({ 'Do it now': 'yes' }, weak);
+  const denied = await laptop.init({ 'Apply the changes': 'yes' }, weak);
   expect(denied.text).toContain('your token may not update sys/policies/acl/chatelaine, or has ended');
   for (const { name } of world.vault.replicas) world.vault.seal(name);
   const sealed = await laptop.init({}, asRoot());

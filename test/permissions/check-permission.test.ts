@@ -31,7 +31,7 @@ function refusalOf(run: () => void): ChatelaineError {
 }
 
 describe('permissions', () => {
-  test('without a grant nobody may do anything', () => {
+  test('without a grant no one has any permissions', () => {
     const permissions = permissionsOf([]);
     for (const actor of [admin, stranger, shell]) {
       for (const right of permissionNames) {

@@ -143,7 +143,7 @@ describe('a change of an existing encrypted file', () => {
     await house.ask(ask);
     push(house, await inClear(house));
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(shownText(lastOf(house))).toContain('a value in it is not encrypted');
+    expect(shownText(lastOf(house))).toContain('a value in the file is not encrypted');
     expect(shownText(lastOf(house))).toContain('it is exposed');
     const branch = push(house, await encrypted(house, ['token', 'smtp']));
     house.gitHost.openBy('robin', branch, 'Change it');
@@ -192,7 +192,7 @@ describe('a change of an existing encrypted file', () => {
       'apiVersion: v1\nkind: Secret\nmetadata:\n  name: jellyseerr\nstringData:\n  token: x\n',
     );
     const text = shownText(await house.ask(ask));
-    expect(text).toContain('isn’t fully encrypted: it was not encrypted by SOPS');
+    expect(text).toContain('isn’t fully encrypted: the file is not encrypted with SOPS');
     expect(text).not.toContain('token: x');
   });
 });
@@ -233,6 +233,6 @@ describe('the secrets of Talos', () => {
     expect(shownText(card)).toContain(`sops edit ${path}`);
     const [, branch = ''] = /switch -c (\S+)/.exec(shownText(card)) ?? [];
     house.gitHost.pushTo(BranchName.parse(branch), path, text.replace(`- ${sealed}`, '- in-clear-7f12'));
-    await house.follow(() => shownText(lastOf(house)).includes('a value in it is not encrypted'));
+    await house.follow(() => shownText(lastOf(house)).includes('a value in the file is not encrypted'));
   });
 });

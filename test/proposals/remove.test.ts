@@ -282,7 +282,7 @@ describe('removing a property', () => {
   test('is refused for the last property', async () => {
     const house = openProposingHouse();
     const card = await house.ask('secret remove media/jellyfin api-key --confirm');
-    expect(JSON.stringify(card)).toContain('Nothing would be left');
+    expect(JSON.stringify(card)).toContain('would have no keys left');
     expect(house.gitHost.did).toEqual([]);
   });
 });

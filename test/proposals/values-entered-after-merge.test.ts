@@ -135,7 +135,7 @@ describe('a value that only a person has, for an existing secret', () => {
     house.vault.put('media/plex', { claim: 'x' });
     house.cluster.add(externalSecret('media/plex', ['media/plex']));
     const asked = 'secret new media/plex token smtp-password --category application --kind typed';
-    const note = 'until somebody enters smtp-password, the Secret has it with nothing in it';
+    const note = 'smtp-password will be empty in the Secret until someone enters its value';
     expect(shownText(await house.ask(asked))).toContain(note);
     expect(house.gitHost.texts.join().replaceAll('\\', '')).toContain(note);
     house.gitHost.merge(1);

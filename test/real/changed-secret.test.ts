@@ -286,7 +286,7 @@ describe('a property whose value only a person has', () => {
     await until(isEmpty, { what: 'the template to be filled in without the property' });
     expect(await noted.inSecret('kavita-secret', 'smtp-password')).toBe('');
     expect(await card(/need their values/)).toContain(
-      'until somebody enters smtp-password, the Secret has it with nothing in it',
+      'smtp-password will be empty in the Secret until someone enters its value',
     );
 
     const set = await asker.ask('/secret set media/kavita smtp-user smtp-password');

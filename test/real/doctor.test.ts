@@ -479,9 +479,9 @@ describe('the rest', () => {
     const grants = [{ to: ['*'], may: ['rotate'], namespaces: ['media', 'no-such'] }];
     const found = wrongIn(await examine({ grants }));
     expect(found).toEqual([
-      expect.stringContaining('grants[0] lets every full member of the workspace rotate'),
-      expect.stringContaining('grants name namespaces that do not exist (grants[0]: no-such)'),
-      expect.stringContaining('grants[0] names no paths, and does not let people write'),
+      expect.stringContaining('grants[0] gives every full workspace member these permissions: rotate'),
+      expect.stringContaining('grants refer to namespaces that don’t exist (grants[0]: no-such)'),
+      expect.stringContaining('grants[0] has no paths, so it can’t change some secrets'),
     ]);
   });
 

@@ -114,8 +114,8 @@ async function followThePage(person: Stranger, { flux }: Homelab): Promise<void>
   const written = await person.type(commands.withAnswers);
   expect(written).not.toContain('✗');
   await person.type('rm answers.yaml');
-  expect(await person.type(commands.vault, 'yes\n')).toContain('✓ the role chatelaine');
-  expect(await person.type(commands.vault)).toContain('✓ Vault has all that Chatelaine needs');
+  expect(await person.type(commands.vault, 'yes\n')).toContain('✓ role chatelaine');
+  expect(await person.type(commands.vault)).toContain('✓ Vault is already set up for Chatelaine');
   const asRobin = 'git -c user.name=robin -c user.email=robin@example.org';
   await person.type(
     `git add --all && ${asRobin} commit --quiet --message 'Add Chatelaine' && git push --quiet`,

@@ -131,7 +131,7 @@ describe('chatelaine doctor', () => {
 
   test('reports all errors of a configuration that is too incomplete to continue', async () => {
     const { code, text } = await run(await configured({ vault: {}, surprise: 1 }));
-    expect(text).toContain('✗ Configuration: the file has unknown keys: surprise');
+    expect(text).toContain('surprise is not a known key');
     expect(text).toContain('vault.address');
     expect(text).toContain('? Configuration: not seen, everything else');
     expect(code).toBe(exitCodes.failed);
@@ -139,7 +139,7 @@ describe('chatelaine doctor', () => {
 
   test('reports a missing file and a missing cluster', async () => {
     const none = await run(join(folder, 'no-such.yaml'));
-    expect(none.text).toContain('✗ Configuration: the file can’t be read');
+    expect(none.text).toContain('✗ Configuration: file not found');
     expect(none.code).toBe(exitCodes.failed);
     const lost = await run(await configured({ kubernetes: { kubeconfig: '/no/such/file' } }), ['--all']);
     expect(lost.text).toContain('✗ Kubernetes: the kubeconfig can not be read');

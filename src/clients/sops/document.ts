@@ -7,14 +7,14 @@ import {
   isNode,
   isScalar,
   isSeq,
-  LineCounter,
   type Node,
-  parseAllDocuments,
   type Scalar,
   type YAMLMap,
   type YAMLSeq,
   type Pair as YamlPair,
 } from 'yaml';
+import type { ParsedYaml } from '../../core/yaml.ts';
+import { parseYaml } from '../../core/yaml.ts';
 import { sopsError } from './rules.ts';
 
 /** A YAML map. SOPS calls it a branch. */
@@ -33,7 +33,6 @@ export interface Pair {
  * A document as SOPS models it: ordered, with comments among the entries. JavaScript objects can't represent this,
  * because they reorder keys like `10`, and the file's MAC covers the leaves in order.
  */
-
 export type Tree = Branch | List | Leaf;
 
 export interface List {
@@ -67,31 +66,27 @@ export function readDocument(text: string): Branch {
   return new Reader(text).read();
 }
 
-const taggedMessage = 'it has a tag, which an encrypted file has no place for';
+const taggedMessage = 'YAML tags aren’t supported in an encrypted file';
 
 /** YAML parsers only look this far for the colon of a key. */
 const maxKeyLength = 1000;
 
 class Reader {
-  readonly #text: string;
-  readonly #lines = new LineCounter();
+  readonly #parsed: ParsedYaml;
 
   constructor(text: string) {
-    this.#text = text;
+    this.#parsed = parseYaml(text, { schema: 'failsafe' });
   }
 
   read(): Branch {
-    const parsed = parseAllDocuments(this.#text, { schema: 'failsafe', lineCounter: this.#lines });
-    const documents = Array.isArray(parsed) ? parsed : [];
-    const [document] = documents;
-    if (document === undefined) return this.#refuse('it is empty');
-    if (documents.length > 1) return this.#refuse('it holds several documents; each is a file of its own');
-    const [error] = document.errors;
-    if (error !== undefined) return this.#refuse('it is no YAML that can be read', error.pos[0]);
-    const [warning] = document.warnings;
-    if (warning !== undefined) return this.#refuse(taggedMessage, warning.pos[0]);
+    const [first, ...others] = this.#parsed.documents;
+    if (first === undefined) return this.#refuse('the document is empty');
+    if (others.length > 0) return this.#refuse('the text has several documents, and each needs its own file');
+    const { tree: document, problem, warning } = first;
+    if (problem !== undefined) return this.#refuse(`invalid YAML: ${problem.cause} (line ${problem.line})`);
+    if (warning !== undefined) return this.#refuse(`${taggedMessage} (line ${warning.line})`);
     const { contents } = document;
-    if (!isMap(contents)) return this.#refuse('its top level is no map');
+    if (!isMap(contents)) return this.#refuse('the top level of the document must be a map');
     const branch = this.#branch(contents);
     const entries = [
       ...commentsOf(document.commentBefore),
@@ -99,16 +94,15 @@ class Reader {
       ...commentsOf(document.comment),
     ];
     const own = entries.some((entry) => entry.kind === 'pair' && entry.key === 'sops');
-    return own ? this.#refuse('it has a key sops: it is encrypted already') : { kind: 'branch', entries };
+    return own
+      ? this.#refuse('the document has a sops key, so it is already encrypted')
+      : { kind: 'branch', entries };
   }
 
   #tree(node: unknown): Tree {
     if (!isNode(node)) return { kind: 'leaf', type: 'null', text: '' };
     if (isAlias(node) || node.anchor !== undefined) {
-      return this.#refuse(
-        'it has an anchor or an alias, which an encrypted file has no place for',
-        offsetOf(node),
-      );
+      return this.#refuse('anchors and aliases aren’t supported in an encrypted file', offsetOf(node));
     }
     if (isCollection(node)) return isSeq(node) ? this.#list(node) : this.#branch(node);
     return this.#leaf(node);
@@ -123,8 +117,7 @@ class Reader {
   }
 
   #pair({ key, value }: YamlPair): readonly (Pair | Comment)[] {
-    if (!isScalar(key))
-      return this.#refuse('it has a key that is no text', isNode(key) ? offsetOf(key) : undefined);
+    if (!isScalar(key)) return this.#refuse('a key is not a string', isNode(key) ? offsetOf(key) : undefined);
     this.#assertUntagged(key);
     const name = this.#keyName(key);
     return [
@@ -140,7 +133,7 @@ class Reader {
     const name = String(key.value);
     const plain = key.type === 'PLAIN';
     if (plain && (name === '<<' || resolvePlain(name)?.type === 'null')) {
-      return this.#refuse('it has a key that is no text', offsetOf(key));
+      return this.#refuse('a key is not a string', offsetOf(key));
     }
     if (name.length > maxKeyLength)
       return this.#refuse(`a key has more than ${maxKeyLength} characters`, offsetOf(key));
@@ -164,7 +157,10 @@ class Reader {
     if (scalar.type !== 'PLAIN') return { kind: 'leaf', type: 'str', text: value };
     const leaf = resolvePlain(value);
     if (leaf !== undefined) return leaf;
-    return this.#refuse('a number is not written in decimals: do so, or put it in quotes', offsetOf(scalar));
+    return this.#refuse(
+      'a number is not in decimal notation. Write it in decimal, or put it in quotes',
+      offsetOf(scalar),
+    );
   }
 
   #assertUntagged(node: Node): void {
@@ -172,16 +168,16 @@ class Reader {
   }
 
   #wellFormed(text: string, node: Node): string {
-    return text.isWellFormed() ? text : this.#refuse('a text is no Unicode', offsetOf(node));
+    return text.isWellFormed() ? text : this.#refuse('a string is not valid Unicode', offsetOf(node));
   }
 
   /** Never quotes the document, which may contain secrets. */
   #refuse(wrong: string, offset?: number): never {
-    const line = offset === undefined ? '' : ` (line ${this.#lines.linePos(offset).line})`;
+    const line = offset === undefined ? '' : ` (line ${this.#parsed.lineAt(offset)})`;
     throw sopsError('sops-document', {
       doing: 'encrypting a document',
       wrong: `${wrong}${line}`,
-      next: 'Write it in plain YAML, and ask again.',
+      next: 'Simplify the YAML, then try again.',
     });
   }
 }

@@ -83,7 +83,7 @@ export function createTextEncrypter(key: Uint8Array, random: Random): EncryptTex
   return (type, text, location) => {
     if (text === '') return '';
     const iv = Buffer.from(random(ivSize));
-    if (iv.length !== ivSize) throw new Error('the source of randomness gave another number of bytes');
+    if (iv.length !== ivSize) throw new Error('the random source returned the wrong number of bytes');
     const cipher = createCipheriv('aes-256-gcm', key, iv);
     cipher.setAAD(Buffer.from(location, 'utf8'));
     const data = Buffer.concat([cipher.update(text, 'utf8'), cipher.final()]);
@@ -143,8 +143,8 @@ export function createSelector({ by, pattern }: Selection): Select {
 function invalidPattern(by: SelectionKind): Error {
   return sopsError('sops-rule-unusable', {
     doing: 'encrypting a file',
-    wrong: `the rule's ${by} is no regular expression`,
-    next: 'Fix the rule first.',
+    wrong: `the rule’s ${by} is not a valid regular expression`,
+    next: 'Fix the rule in .sops.yaml, then try again.',
   });
 }
 
@@ -182,8 +182,8 @@ function assertNoTrailingComment(
 ): void {
   if (!selection.by.endsWith('comment_regex') || entries.at(-1)?.kind !== 'comment') return;
   throw sopsError('sops-document', {
-    doing: `encrypting by ${name}`,
-    wrong: `a comment stands at the end of a map or list, and its ${selection.by} goes by what stands below comments`,
+    doing: `encrypting with ${name}`,
+    wrong: `a map or list ends with a comment, so it is unclear which values ${selection.by} selects`,
     next: 'Move the comment above an entry.',
   });
 }
@@ -228,10 +228,10 @@ function authenticatedPath({ path }: Position): string {
 
 function patternMatchesCiphertext(rule: EncryptionRule): Error {
   return sopsError('sops-rule-unusable', {
-    doing: `encrypting by ${rule.name}`,
+    doing: `encrypting with ${rule.name}`,
     wrong:
-      'its unencrypted_comment_regex is found in encrypted comments as well, which could not be decrypted',
-    next: 'Choose a pattern that no ENC[…] holds.',
+      'the rule’s unencrypted_comment_regex also matches encrypted comments, so sops couldn’t decrypt the file',
+    next: 'Use a pattern that doesn’t match ENC[…] text.',
   });
 }
 
@@ -262,9 +262,9 @@ function encryptLeaf({ rule, select, encryptText, hash }: Walk, leaf: Leaf, posi
 
 function plaintextValueError(rule: EncryptionRule, { path }: Position): Error {
   return sopsError('sops-left-clear', {
-    doing: `encrypting by ${rule.name}`,
-    wrong: `its ${rule.selection.by} ${oneLine(rule.selection.pattern)} would leave ${oneLine(path.join('.'))} in clear`,
-    next: 'Change the rule so that it encrypts stringData, as encrypted_regex: ^(data|stringData)$ does.',
+    doing: `encrypting with ${rule.name}`,
+    wrong: `the rule’s ${rule.selection.by} ${oneLine(rule.selection.pattern)} would leave ${oneLine(path.join('.'))} in plaintext`,
+    next: 'Change the rule to encrypt stringData, for example with encrypted_regex: ^(data|stringData)$.',
   });
 }
 

@@ -2,9 +2,10 @@
 
 import { Encrypter } from 'age-encryption';
 import { RE2JS } from 're2js';
-import { isMap, isSeq, type Node, parseDocument } from 'yaml';
+import { isSeq, type Node } from 'yaml';
 import { z } from 'zod';
 import { ChatelaineError, type ErrorCode } from '../../core/errors.ts';
+import { describeYamlProblem, parseYaml } from '../../core/yaml.ts';
 import {
   type EncryptionRule,
   type Selection,
@@ -23,9 +24,9 @@ export function chooseRule(rules: SopsRules, path: string): EncryptionRule {
   const found = findRule(rules, { all: file.creation_rules ?? [], texts }, path);
   const refuse = (wrong: string): never => {
     throw sopsError('sops-rule-unusable', {
-      doing: `encrypting ${oneLine(path)} by ${found.name}`,
+      doing: `encrypting ${oneLine(path)} with ${found.name}`,
       wrong: `${wrong}. The rule: ${oneLine(found.text)}`,
-      next: 'Write this file with sops itself, or give it a rule with age recipients alone.',
+      next: 'Encrypt this file with the sops CLI, or add a rule for it that has only age recipients.',
     });
   };
   return {
@@ -42,8 +43,9 @@ function assertNoPrivateKey({ path, text }: SopsRules): void {
   if (!containsPrivateKey(text)) return;
   throw sopsError('age-key-exposed', {
     doing: `reading ${path}`,
-    wrong: '.sops.yaml holds an age private key, which lets everybody with the repository decrypt',
-    next: 'Take that key for exposed: make a new one, encrypt every file anew with `sops updatekeys FILE` and `sops rotate -i FILE`, then rotate what those files hold.',
+    wrong:
+      '.sops.yaml contains an age private key, so anyone who can read the repository can decrypt its files',
+    next: 'Treat that key as compromised. Generate a new one, re-encrypt every file with `sops updatekeys FILE` and `sops rotate -i FILE`, then rotate the secrets in those files.',
   });
 }
 
@@ -70,16 +72,12 @@ const RulesFile = z.object({
 
 /** Returns the parsed file and the source text of each rule. */
 function readRules(rules: SopsRules): { file: z.infer<typeof RulesFile>; texts: readonly string[] } {
-  const document = parseDocument(rules.text, { stringKeys: true });
-  const [error] = document.errors;
-  if (error !== undefined) {
-    const line = error.linePos?.[0].line;
-    throw unreadable(rules, `it is no YAML${line === undefined ? '' : `: line ${line} can't be read`}`);
-  }
-  const parsed = RulesFile.safeParse(resolveAliases(rules, () => document.toJS() as unknown) ?? {});
-  if (!parsed.success)
-    throw unreadable(rules, `${issuePath(parsed.error)} is not of the form that sops reads`);
-  const list = isMap(document.contents) ? document.contents.get('creation_rules') : undefined;
+  // Like `sops`, read only the first document.
+  const [document] = parseYaml(rules.text).documents;
+  if (document?.problem !== undefined) throw unreadable(rules, describeYamlProblem(document.problem));
+  const parsed = RulesFile.safeParse(document?.value ?? {});
+  if (!parsed.success) throw unreadable(rules, `${issuePath(parsed.error)} has the wrong type`);
+  const list = document?.tree.get('creation_rules');
   const items = isSeq<Node>(list) ? list.items : [];
   return { file: parsed.data, texts: items.map((item) => sourceText(rules.text, item)) };
 }
@@ -88,17 +86,8 @@ function unreadable({ path }: SopsRules, wrong: string): Error {
   return sopsError('sops-rules-unreadable', {
     doing: `reading ${path}`,
     wrong,
-    next: `Fix ${path} first: sops itself refuses it too.`,
+    next: `Fix ${path}, then try again.`,
   });
-}
-
-/** Resolves YAML aliases. Throws if an alias is undefined or they are nested too deeply. */
-function resolveAliases(rules: SopsRules, read: () => unknown): unknown {
-  try {
-    return read();
-  } catch {
-    throw unreadable(rules, 'its anchors and aliases lead nowhere');
-  }
 }
 
 function issuePath(error: z.ZodError): string {
@@ -163,12 +152,13 @@ function findRule(
     const at = `creation_rules[${index}]`;
     const parsed = CreationRule.safeParse(each);
     if (!parsed.success) {
-      throw unreadable(rules, `${at}.${issuePath(parsed.error)} is not of the form that sops reads`);
+      throw unreadable(rules, `${at}.${issuePath(parsed.error)} has the wrong type`);
     }
     const pattern = parsed.data.path_regex ?? '';
-    const name = `${at} of ${rules.path} (${pattern === '' ? 'for every path' : `path_regex ${oneLine(pattern)}`})`;
+    const name = `${at} in ${rules.path} (${pattern === '' ? 'for every path' : `path_regex ${oneLine(pattern)}`})`;
     const matches =
-      pattern === '' || compilePattern(pattern, () => unreadable(rules, `${name} is no regular expression`));
+      pattern === '' ||
+      compilePattern(pattern, () => unreadable(rules, `${name} is not a valid regular expression`));
     if (matches === true || matches(relative)) return { rule: parsed.data, name, text: texts[index] ?? '' };
   }
   throw noRule(rules, relative, texts);
@@ -214,8 +204,8 @@ function noRule(rules: SopsRules, path: string, texts: readonly string[]): Error
     wrong:
       list === ''
         ? `${rules.path} has no creation_rules`
-        : `none of ${rules.path} matches that path. ${list}`,
-    next: `Choose a path that a rule is for, or add one to ${rules.path}.`,
+        : `no rule in ${rules.path} matches that path. ${list}`,
+    next: `Use a path that matches a rule, or add a rule to ${rules.path}.`,
   });
 }
 
@@ -233,16 +223,19 @@ type Refuse = (wrong: string) => never;
 export function readRecipients(rule: KeyRule, refuse: Refuse): readonly string[] {
   const groups = rule.key_groups ?? [];
   if (groups.length > 1) {
-    refuse(`it takes ${groups.length} key groups together to decrypt, and the writer makes files for one`);
+    refuse(`the rule has ${groups.length} key groups, but Chatelaine supports only one`);
   }
   const group = groups[0] ?? rule;
-  if ((rule.shamir_threshold ?? 0) > 1) refuse('its shamir_threshold takes more than its one key group');
+  if ((rule.shamir_threshold ?? 0) > 1)
+    refuse('the rule’s shamir_threshold is higher than its number of key groups');
   const others = nonAgeKeyKinds(group);
   const recipients = [...new Set(ageRecipients(group))];
   if (others.length > 0) {
-    refuse(`it names ${others.join(' and ')}, whose holders could not read what is encrypted to age alone`);
+    refuse(
+      `the rule has ${others.join(' and ')} keys, but Chatelaine encrypts only with age, so those keys couldn’t decrypt the file`,
+    );
   }
-  if (recipients.length === 0) refuse('it names no age recipient');
+  if (recipients.length === 0) refuse('the rule has no age recipient');
   for (const each of recipients) assertRecipient(each, refuse);
   return recipients;
 }
@@ -267,11 +260,11 @@ function ageRecipients(group: KeyGroup): readonly string[] {
 function assertRecipient(recipient: string, refuse: Refuse): void {
   const shown = recipient.slice(0, 12).replace(/[^\w-]/g, '?');
   if (recipient.startsWith('ssh-'))
-    refuse(`${shown}… is an SSH key; the writer encrypts to age1… recipients`);
+    refuse(`${shown}… is an SSH key, but Chatelaine supports only age1… recipients`);
   try {
     new Encrypter().addRecipient(recipient);
   } catch {
-    refuse(`${shown}… is no age recipient that can be encrypted to`);
+    refuse(`${shown}… is not a supported age recipient`);
   }
 }
 
@@ -284,12 +277,16 @@ function readSelection(rule: CreationRule, refuse: (wrong: string) => never): Se
     return typeof pattern === 'string' && pattern !== '' ? [{ by, pattern }] : [];
   });
   if (given.length > 1) {
-    return refuse(`it has ${given.map(({ by }) => by).join(' and ')}, and sops takes one of them`);
+    return refuse(
+      `the rule has ${given.map(({ by }) => by).join(' and ')}, but sops allows only one of them`,
+    );
   }
   const selection = given[0] ?? defaultSelection;
   if (selection.by.endsWith('_regex')) {
     // `sops` treats an invalid pattern as one that matches nothing, and leaves values unencrypted.
-    compilePattern(selection.pattern, () => refuse(`its ${selection.by} is no regular expression`));
+    compilePattern(selection.pattern, () =>
+      refuse(`the rule’s ${selection.by} is not a valid regular expression`),
+    );
   }
   return selection;
 }
@@ -298,7 +295,7 @@ const defaultIndent = 4;
 
 /** Follows `sops`: 0 selects the default, and unsupported values become 2. */
 function readIndent(rules: SopsRules, indent: number): number {
-  if (indent < 0) throw unreadable(rules, 'stores.yaml.indent is below zero');
+  if (indent < 0) throw unreadable(rules, 'stores.yaml.indent is negative');
   if (indent === 0) return defaultIndent;
   return indent < 2 || indent > 9 ? 2 : indent;
 }

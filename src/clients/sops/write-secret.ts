@@ -38,8 +38,9 @@ function assertNoPrivateKey({ name, type, labels }: PlainSecret): void {
   if (![name, type, ...Object.entries(labels).flat()].some(containsPrivateKey)) return;
   throw sopsError('age-key-exposed', {
     doing: 'encrypting a Secret',
-    wrong: 'the type or a label of the Secret holds an age private key, which would stay in clear',
-    next: 'Take that key for exposed, and make a new one.',
+    wrong:
+      'the Secret’s type or one of its labels contains an age private key, which would stay in plaintext',
+    next: 'Treat that key as compromised, and generate a new one.',
   });
 }
 

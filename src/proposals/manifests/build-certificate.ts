@@ -10,9 +10,9 @@ export function checkDnsNames(names: readonly string[]): void {
   if (wrong === undefined) return;
   throw planRefused({
     code: 'bad-argument',
-    doing: 'looking at the DNS names',
+    doing: 'checking the DNS names',
     wrong,
-    next: 'Give names as `jellyfin.example.org` or `*.example.org`, each once.',
+    next: 'Use names such as `jellyfin.example.org` or `*.example.org`, without duplicates.',
     argument: 'dns',
   });
 }
@@ -21,15 +21,15 @@ export function checkDnsNames(names: readonly string[]): void {
 const maxDnsNames = 100;
 
 function dnsNamesProblem(names: readonly string[]): string | undefined {
-  if (names.length === 0) return 'none was given';
+  if (names.length === 0) return 'no DNS name was given';
   if (names.length > maxDnsNames)
-    return `${names.length} are more than the ${maxDnsNames} that authorities take`;
+    return `${names.length} DNS names were given, but certificate authorities accept at most ${maxDnsNames}`;
   const at = names.findIndex(
     (each, index) => dnsNameProblem(each) !== undefined || names.indexOf(each) !== index,
   );
   if (at === -1) return undefined;
   const name = names[at] ?? '';
-  return `${quote(name)} ${dnsNameProblem(name) ?? 'is there twice'}`;
+  return `${quote(name)} ${dnsNameProblem(name) ?? 'is listed twice'}`;
 }
 
 type Check = (name: string, labels: readonly string[]) => boolean;
@@ -39,13 +39,13 @@ const dnsLabel = /^[a-z0-9_](?:[a-z0-9_-]{0,61}[a-z0-9_])?$/;
 /** Only the first problem that matches is reported. */
 const dnsNameChecks: readonly (readonly [Check, string])[] = [
   [(name) => name.length > 253, 'is longer than 253 characters'],
-  [(name) => name !== name.toLowerCase(), 'has upper-case letters: DNS makes no difference, authorities do'],
+  [(name) => name !== name.toLowerCase(), 'has uppercase letters, which certificate authorities may reject'],
   [(_, labels) => labels.length < 2, 'has no dot'],
-  [(name) => name.replace(/^\*\./, '').includes('*'), 'has a * elsewhere than alone in front'],
+  [(name) => name.replace(/^\*\./, '').includes('*'), 'has a * that isn’t the whole first label'],
   [([first], labels) => first === '*' && labels.length < 3, 'is a wildcard for a whole top-level domain'],
   [
     ([first], labels) => !labels.slice(first === '*' ? 1 : 0).every((each) => dnsLabel.test(each)),
-    'has a part that is empty, longer than 63 characters, or holds other than letters, digits and -',
+    'has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -',
   ],
   [(_, labels) => /^[0-9]+$/.test(labels.at(-1) ?? ''), 'is an IP address'],
 ];

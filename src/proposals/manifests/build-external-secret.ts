@@ -130,22 +130,22 @@ export function checkProperties(properties: NewExternalSecret['properties']): vo
   if (problem === undefined) return;
   throw planRefused({
     code: 'bad-argument',
-    doing: 'looking at the properties',
+    doing: 'checking the keys',
     wrong: problem,
-    next: 'Name each property once, and its key in the Secret with letters, digits and . _ -.',
+    next: 'List each key once. Secret keys can contain letters, digits and . _ -.',
     argument: 'properties',
   });
 }
 
 function propertiesProblem(properties: NewExternalSecret['properties']): string | undefined {
-  if (properties.length === 0) return 'none was named';
-  if (properties.length > 100) return `${properties.length} are more than one secret should hold`;
+  if (properties.length === 0) return 'no key was given';
+  if (properties.length > 100) return `${properties.length} keys were given, but the limit is 100`;
   const names = properties.map(({ property }) => property);
   const keys = properties.map(({ property, secretKey }) => secretKey ?? property);
   const twice =
     names.find((each, at) => names.indexOf(each) !== at) ??
     keys.find((each, at) => keys.indexOf(each) !== at);
-  if (twice !== undefined) return `${twice} is there twice`;
+  if (twice !== undefined) return `${twice} is listed twice`;
   const wrong = keys.find((each) => !isSecretKey(each));
   return wrong === undefined ? undefined : 'a key isn’t valid in a Secret';
 }

@@ -16,31 +16,34 @@ export function checkEncrypted(
   substituted: boolean,
 ): readonly string[] {
   const [secret, ...more] = plainDocuments(text) ?? [];
-  const wrong = more.length > 0 ? 'it holds several documents' : encryptedSecretProblem(secret, target);
+  const wrong =
+    more.length > 0 ? 'the file contains several documents' : encryptedSecretProblem(secret, target);
   if (wrong !== undefined) {
     throw planRefused({
       code: 'manifest-refused',
-      doing: `looking at the encrypted ${path}`,
+      doing: `checking the encrypted file ${path}`,
       wrong,
-      next: 'Check `encrypted_regex` in .sops.yaml. If that is right, it is a bug of Chatelaine.',
+      next: 'Check `encrypted_regex` in .sops.yaml. If it is correct, report this as a bug in Chatelaine.',
     });
   }
   return substituted && isRecord(secret) && 'stringData' in secret
-    ? ['Flux fills in variables here, in stringData too: a value that holds ${…} would be changed. Use data.']
+    ? [
+        'Flux substitutes variables in this directory, which would change any stringData value that contains ${…}. Use data instead.',
+      ]
     : [];
 }
 
 function encryptedSecretProblem(secret: unknown, { name }: ObjectName): string | undefined {
-  if (!isRecord(secret) || secret['kind'] !== 'Secret') return 'it holds no Secret';
+  if (!isRecord(secret) || secret['kind'] !== 'Secret') return 'the file contains no Secret';
   if (!isRecord(secret['metadata']) || secret['metadata']['name'] !== name)
-    return 'the Secret has another name';
+    return 'the Secret has a different name';
   if (!isRecord(secret['sops']) || typeof secret['sops']['mac'] !== 'string')
-    return 'it was not encrypted by SOPS';
+    return 'the file is not encrypted with SOPS';
   const values = ['data', 'stringData'].flatMap((each) =>
     Object.values(isRecord(secret[each]) ? secret[each] : {}),
   );
-  if (values.length === 0) return 'the Secret holds nothing';
-  return values.every(isEncryptedText) ? undefined : 'a value in it is not encrypted';
+  if (values.length === 0) return 'the Secret has no values';
+  return values.every(isEncryptedText) ? undefined : 'a value in the file is not encrypted';
 }
 
 /**
@@ -52,7 +55,8 @@ export function encryptionProblem(text: string, { kind, target }: ManifestName):
   const secrets = (plainDocuments(text) ?? []).filter((each) => isRecord(each) && each['kind'] === 'Secret');
   const nameOf = (each: unknown): unknown =>
     isRecord(each) && isRecord(each['metadata']) && each['metadata']['name'];
-  if (!secrets.some((each) => nameOf(each) === target.name)) return `it holds no Secret ${target.name}`;
+  if (!secrets.some((each) => nameOf(each) === target.name))
+    return `the file contains no Secret named ${target.name}`;
   return secrets
     .map((each) => encryptedSecretProblem(each, { ...target, name: nameOf(each) as ObjectName['name'] }))
     .find((problem) => problem !== undefined);
@@ -61,9 +65,9 @@ export function encryptionProblem(text: string, { kind, target }: ManifestName):
 /** Checks that every value in a file is encrypted, except under keys ending in `_unencrypted`, which SOPS skips. */
 function encryptedFileProblem(file: unknown): string | undefined {
   if (!isRecord(file) || !isRecord(file['sops']) || typeof file['sops']['mac'] !== 'string')
-    return 'it was not encrypted by SOPS';
+    return 'the file is not encrypted with SOPS';
   const { sops: _, ...content } = file;
-  return isEncrypted(content) ? undefined : 'a value in it is not encrypted';
+  return isEncrypted(content) ? undefined : 'a value in the file is not encrypted';
 }
 
 function isEncrypted(value: unknown): boolean {

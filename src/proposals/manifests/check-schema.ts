@@ -14,7 +14,8 @@ import { isRecord } from './yaml.ts';
 export async function checkAgainstCluster(manifest: PlainMap, schemaOf: FetchSchema): Promise<PlainMap> {
   const kind = manifest['kind'] === 'Certificate' ? 'Certificate' : 'ExternalSecret';
   const schema = await schemaOf(kind);
-  if (schema === undefined) throw schemaMismatch(kind, [`the cluster has no kind ${kind} of this version`]);
+  if (schema === undefined)
+    throw schemaMismatch(kind, [`the cluster has no ${kind} CRD with this API version`]);
   const whole = withDefaults(schema, manifest) as PlainMap;
   const violations = await findViolations(schema, whole);
   if (violations.length > 0) throw schemaMismatch(kind, violations);
@@ -24,9 +25,9 @@ export async function checkAgainstCluster(manifest: PlainMap, schemaOf: FetchSch
 function schemaMismatch(kind: string, violations: readonly string[]): Error {
   return planRefused({
     code: 'manifest-refused',
-    doing: `checking the new ${kind} against the cluster’s own schema`,
+    doing: `validating the new ${kind} against the cluster’s CRD`,
     wrong: violations.join('; '),
-    next: 'This version of Chatelaine may not know the operator’s version in the cluster.',
+    next: 'Check that the operator is installed, and that this version of Chatelaine supports its version.',
   });
 }
 
@@ -108,5 +109,5 @@ function describeViolation({ instancePath, keyword, params, message }: ErrorObje
       .replaceAll('/', '.') || 'the object';
   if (keyword === 'additionalProperties')
     return `${where} has no field ${String(params['additionalProperty'])}`;
-  return `${where} ${message ?? 'is wrong'}`;
+  return `${where} ${message ?? 'is invalid'}`;
 }

@@ -39,28 +39,29 @@ function proposalTitle({ change, target, properties, category }: ProposalFacts):
     first === undefined ? '' : `${first.property}${more.length > 0 ? ` and ${more.length} more` : ''}`;
   if (change === 'new') return `Add the ${category === 'certificate' ? 'certificate' : 'secret'} ${name}`;
   if (change === 'add') return `Add ${named} to the secret ${name}`;
-  if (change === 'overlap') return `Have ${name} log in as one of two database users in turn`;
-  if (change === 'adopt') return `Have the database take ${named} from the secret ${name}`;
+  if (change === 'overlap') return `Switch ${name} to two alternating database users`;
+  if (change === 'adopt') return `Set the database password from ${named} in the secret ${name}`;
   return named === '' ? `Remove the secret ${name}` : `Remove ${named} from the secret ${name}`;
 }
 
 function opening({ requestedBy, reason, path, change }: ProposalFacts): string {
-  const requester = `**${escapeMarkdown(requestedBy.name, 80)}** (${inCode(requestedBy.id)}) asked Chatelaine for this.`;
+  const requester = `**${escapeMarkdown(requestedBy.name, 80)}** (${inCode(requestedBy.id)}) requested this change through Chatelaine.`;
   const why =
     reason === undefined || toOneLine(reason) === ''
       ? 'No reason was given.'
-      : `Why, in their words: ${escapeMarkdown(reason)}`;
-  return `${requester} ${why}\n\nNo value is in here, nor in any file of it.${path === undefined ? '' : valueSentences[change]}`;
+      : `Reason: ${escapeMarkdown(reason)}`;
+  return `${requester} ${why}\n\nThis pull request contains no plaintext secret values.${path === undefined ? '' : valueSentences[change]}`;
 }
 
-const generatedAfterMerge = ' Its values are made after the merge; closing this leaves nothing behind.';
+const generatedAfterMerge =
+  ' The values are written to Vault after the merge, so closing it leaves nothing behind.';
 
 /** For each kind of change, the sentence that explains what happens to the values in Vault. */
 const valueSentences: Readonly<Record<ProposalFacts['change'], string>> = {
   new: generatedAfterMerge,
   add: generatedAfterMerge,
-  adopt: ' The password stays as it is; from then on it can be rotated on both sides at once.',
-  overlap: ' The database stays as it is; apps get the first of the two users at their next restart.',
+  adopt: ' The password doesn’t change. After the merge, a rotation updates both the app and the database.',
+  overlap: ' The database doesn’t change. Apps switch to the first of the two users at their next restart.',
   remove: '',
 };
 
@@ -71,8 +72,8 @@ function factTable({ category, plan, path, readers, dnsNames, requestId }: Propo
     ['Object', `${object.kind} ${inCode(formatObjectName(object.target))}`],
     ['Files', codeList(plan.files.map(({ path }) => path))],
     ['Kubernetes Secret', inCode(object.secret)],
-    ['Path in Vault', path === undefined ? undefined : inCode(path)],
-    ['Read already by', codeList(readers?.map(formatObjectName))],
+    ['Vault path', path === undefined ? undefined : inCode(path)],
+    ['Already read by', codeList(readers?.map(formatObjectName))],
     ['DNS names', codeList(dnsNames)],
     ['Request', inCode(requestId)],
   ];
@@ -98,30 +99,29 @@ function propertyTable({ properties = [] }: ProposalFacts): readonly string[] {
     inCode(property),
     made === undefined ? '' : escapeMarkdown(made),
   ]);
-  return [table(['Property', 'How its value is made'], rows)];
+  return [table(['Key', 'Source of the value'], rows)];
 }
 
 function noteList({ plan }: ProposalFacts): readonly string[] {
   if (plan.notes.length === 0) return [];
-  return [`Look at this as well:\n${plan.notes.map((each) => `- ${escapeMarkdown(each, 500)}`).join('\n')}`];
+  return [`Notes:\n${plan.notes.map((each) => `- ${escapeMarkdown(each, 500)}`).join('\n')}`];
 }
 
-const encryptedCheck = 'the file is encrypted to your own age recipients, and to no other';
+const encryptedCheck = 'the file is encrypted only to your own age recipients';
 
-const certificateCheck = 'the DNS names are yours, and the issuer is the one you want';
+const certificateCheck = 'you control the DNS names, and the issuer is correct';
 
 const checksByChange: Readonly<Record<ProposalFacts['change'], readonly string[]>> = {
-  new: [
-    'the namespace, and the Secret’s name, are where the app looks',
-    'the path in Vault is this app’s own',
-  ],
-  add: ['the app that reads the Secret should see this property', 'the path in Vault is this app’s own'],
+  new: ['the app expects this Secret name in this namespace', 'the Vault path belongs to this app'],
+  add: ['the app that reads the Secret should have access to this key', 'the Vault path belongs to this app'],
   adopt: [
-    'the app logs in to this database as this user, with this password: the database gets it again after the merge',
+    'the app logs in to this database with this user and password, because the database applies the password after the merge',
   ],
-  overlap: ['both users may do the same in the database, and own what either makes'],
+  overlap: [
+    'both users have the same database privileges, and share ownership of the objects that either creates',
+  ],
   remove: [
-    'nothing needs it any more: what only it used in Vault is deleted after the merge, so that a person can bring it back',
+    'nothing still needs it. After the merge, a Vault path that only this secret used is soft-deleted, and can be restored',
   ],
 };
 
@@ -132,6 +132,9 @@ function reviewList({ change, category }: ProposalFacts): string {
   };
   const categoryChecks =
     change === 'remove' ? checksByChange.remove : (byCategory[category] ?? checksByChange[change]);
-  const list = [...categoryChecks, 'only the files named above change, and you know why it was asked for'];
-  return `Before you approve, see that\n${list.map((each) => `- ${each}`).join('\n')}`;
+  const list = [
+    ...categoryChecks,
+    'only the files listed above change, and you know why the change was requested',
+  ];
+  return `Before you approve, check that:\n${list.map((each) => `- ${each}`).join('\n')}`;
 }

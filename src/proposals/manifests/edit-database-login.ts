@@ -20,7 +20,7 @@ import {
 import type { ObjectInFile } from './edit-object.ts';
 import { addAt, applyChecked, isNonEmptyMap, openObject, recordAt, requireMap } from './edit-object.ts';
 import { notEditable, planRefused } from './errors.ts';
-import { inferFormatting, writeYaml } from './formatting.ts';
+import { inferFormatting, writeFlowYaml, writeYaml } from './formatting.ts';
 import type { AdoptedPassword } from './manifests.ts';
 import type { PlainMap } from './yaml.ts';
 import { findPair, insertItem, insertPair, isRecord, mapsIn, nodeAt, nodeStart, textOf } from './yaml.ts';
@@ -48,8 +48,8 @@ function templateNameOf({ spec, target }: OpenExternalSecret, property: string):
   throw planRefused({
     code: 'manifest-missing',
     doing: `looking for ${property} in ${target.file}`,
-    wrong: 'the ExternalSecret doesn’t read it there',
-    next: 'If somebody has just changed it, ask again once Flux has applied that.',
+    wrong: 'the ExternalSecret in Git doesn’t read this key',
+    next: 'If the file was just changed, wait for Flux to apply it, then try again.',
   });
 }
 
@@ -62,7 +62,7 @@ interface Keys {
 function addKeys(opened: OpenExternalSecret, { name, user }: Keys): string {
   const { text, target, spec } = opened;
   if (mapsIn(recordAt(spec, 'target', 'template')['templateFrom']).length > 0)
-    throw notEditable(target.file, 'its template comes from elsewhere (templateFrom)');
+    throw notEditable(target.file, 'its template is defined elsewhere (templateFrom)');
   const { username, password } = recordAt(spec, 'target', 'template', 'data');
   assertSameUser(target, username, user);
   const withUser =
@@ -81,8 +81,8 @@ function assertSameUser({ file }: ObjectInFile, username: unknown, user: string)
   throw planRefused({
     code: 'manifest-exists',
     doing: `changing ${file}`,
-    wrong: `its Secret is for the user ${textOf(username)}, not for ${user}`,
-    next: 'See which of them the app logs in as, and name that one.',
+    wrong: `the Secret is for the user ${textOf(username)}, not ${user}`,
+    next: 'Check which user the app logs in as, and specify that one.',
   });
 }
 
@@ -115,7 +115,7 @@ function addCopiedKeys(opened: OpenExternalSecret, { name, user }: Keys): string
 function copiedKeys({ spec, target }: OpenExternalSecret): readonly string[] {
   const extracts = mapsIn(spec['dataFrom']);
   if (extracts.some((each) => !isRecord(each['extract']) || 'rewrite' in each))
-    throw notEditable(target.file, 'what its Secret has already can’t be told');
+    throw notEditable(target.file, 'the keys of its Secret can’t be determined');
   return [
     ...mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey)),
     ...extracts.flatMap((each) => target.propertiesAt(textOf(recordAt(each, 'extract')['key']))),
@@ -184,9 +184,11 @@ export function addRole(text: string, target: ObjectInFile, { user, secret }: Ro
   const role = { name: user, login: true, passwordSecret };
   if (roles.length === 0) return addAt(opened, ['managed'], { roles: [role] });
   const pair = findPair(nodeAt(doc.contents, 'spec', 'managed'), 'roles');
-  if (!isSeq(pair?.value)) throw notEditable(target.file, 'its list of roles can’t be told apart safely');
+  if (!isSeq(pair?.value))
+    throw notEditable(target.file, 'spec.managed.roles is an alias, or comes from a merge key');
   const location = { text, list: pair.value, keyAt: nodeStart(pair.key) };
-  const lines = writeYaml(role, inferFormatting([{ path: target.file, text }]));
+  const formatting = inferFormatting([{ path: target.file, text }]);
+  const lines = pair.value.flow === true ? [writeFlowYaml(role)] : writeYaml(role, formatting);
   const edit = insertItem(location, roles.length, lines);
   return applyChecked(opened, edit, withRoles([...roles, role]));
 }
@@ -195,7 +197,7 @@ function otherSecretError({ file }: ObjectInFile, user: string, secret: string):
   return planRefused({
     code: 'manifest-exists',
     doing: `changing ${file}`,
-    wrong: `the password of ${user} comes from the Secret ${secret} there`,
-    next: 'Change what makes that Secret, or have its role name another one, in a pull request of your own.',
+    wrong: `the role ${user} already gets its password from the Secret ${secret}`,
+    next: 'In your own pull request, change the source of that Secret, or point the role at a different Secret.',
   });
 }

@@ -40,8 +40,8 @@ export function convertToDualLogin(
     throw planRefused({
       code: 'manifest-missing',
       doing: `looking for the password of ${role} in ${target.file}`,
-      wrong: 'the ExternalSecret doesn’t read it there by name',
-      next: 'Write it as docs/databases.md has it, in a pull request of your own.',
+      wrong: 'the ExternalSecret has no data entry for this password',
+      next: 'Make the change in your own pull request, as described in docs/databases.md.',
     });
   }
   const taken = entries.map(({ secretKey }) => textOf(secretKey));
@@ -102,7 +102,7 @@ function selectLoginInTemplates(
   )
     throw notEditable(
       target.file,
-      'its Secret gets more than a template names, so it would have both passwords',
+      'its Secret also gets keys that the template doesn’t list, so it would contain both passwords',
     );
   const keys = mapsIn(spec['data']).map(({ secretKey }) => textOf(secretKey));
   const templates = isRecord(data)
@@ -144,7 +144,10 @@ function withLoginSelection(
   });
   const left = old.find(({ secretKey }) => usesName(chosen, textOf(secretKey)));
   if (left === undefined) return chosen;
-  throw notEditable(file, `its template does more with ${textOf(left['secretKey'])} than to name it`);
+  throw notEditable(
+    file,
+    `its template uses ${textOf(left['secretKey'])} in an expression that is too complex to rewrite`,
+  );
 }
 
 function replaceTemplate(opened: OpenExternalSecret, key: string, template: string): string {

@@ -9,7 +9,7 @@ import { writesDefaults } from './conventions.ts';
 import type { ObjectInFile, OpenObject } from './edit-object.ts';
 import { applyChecked, hasAnchorOrTag, openObject, requireMap } from './edit-object.ts';
 import { notEditable, planRefused } from './errors.ts';
-import { defaultFormatting, inferFormatting, writeYaml } from './formatting.ts';
+import { defaultFormatting, inferFormatting, writeFlowYaml, writeYaml } from './formatting.ts';
 import type { RequestedProperty } from './manifests.ts';
 import type { ListInText, PlainMap } from './yaml.ts';
 import {
@@ -73,7 +73,7 @@ export function addProperty(text: string, target: EditTarget, requested: Request
   return {
     text,
     notes: [
-      `${requested.property} comes with the whole path (extract)${name === requested.property ? '' : ` as ${name}`}: nothing changes in ${target.file}.`,
+      `${target.file} doesn’t need to change, because dataFrom.extract already syncs ${requested.property}${name === requested.property ? '' : ` as ${name}`}.`,
     ],
   };
 }
@@ -107,7 +107,7 @@ export function extractedNames(spec: PlainMap, target: EditTarget, property: str
   if (hidden === undefined) return names;
   throw notEditable(
     target.file,
-    `it reads something else that is called ${hidden}, and one would hide the other`,
+    `it already reads another value named ${hidden}, and one would overwrite the other`,
   );
 }
 
@@ -118,14 +118,14 @@ function rewriteName(target: EditTarget, rewrite: readonly PlainMap[], property:
     if (!isRecord(regexp))
       throw notEditable(
         target.file,
-        `what its rewrite (${Object.keys(step).join(', ')}) makes of a new name can’t be told`,
+        `the result of its rewrite (${Object.keys(step).join(', ')}) can’t be predicted for a new key`,
       );
     const [source, replacement] = [regexp['source'], regexp['target']].map((each) =>
       afterSubstitution(target, textOf(each)),
     );
     const renamed = replaceAllAsGo(name, source ?? '', replacement ?? '');
     if (renamed !== undefined && isSecretKey(renamed)) return renamed;
-    throw notEditable(target.file, `its rewrite makes no key that a Secret may have of ${property}`);
+    throw notEditable(target.file, `its rewrite doesn’t turn ${property} into a valid Secret key`);
   }, property);
 }
 
@@ -137,7 +137,7 @@ function afterSubstitution(target: EditTarget, text: string): string {
   if (!target.substituted) return text;
   return text.replace(/\$\$|\$\{/g, (found) => {
     if (found === '$$') return '$';
-    throw notEditable(target.file, 'its rewrite has a variable that Flux fills in');
+    throw notEditable(target.file, 'its rewrite contains a variable that Flux substitutes');
   });
 }
 
@@ -172,8 +172,8 @@ export function keyTaken({ file }: EditTarget, key: string): Error {
   return planRefused({
     code: 'manifest-exists',
     doing: `adding to ${file}`,
-    wrong: `the Secret has another ${key} already`,
-    next: 'Choose another key for it.',
+    wrong: `the Secret already has a different value under the key ${key}`,
+    next: 'Use a different key name.',
   });
 }
 
@@ -185,7 +185,8 @@ function remoteKey(sibling: PlainMap | undefined, { key }: EditTarget): string {
 export function appendDataEntry(opened: OpenExternalSecret, entry: object): string {
   const location = dataList(opened);
   const { list } = location;
-  const lines = writeYaml(entry, inferFormatting([{ path: opened.target.file, text: opened.text }]));
+  const formatting = inferFormatting([{ path: opened.target.file, text: opened.text }]);
+  const lines = list.flow === true ? [writeFlowYaml(entry)] : writeYaml(entry, formatting);
   const data = [...mapsIn(opened.spec['data']), entry];
   return applyChecked(opened, insertItem(location, list.items.length, lines), { ...opened.spec, data });
 }
@@ -193,13 +194,10 @@ export function appendDataEntry(opened: OpenExternalSecret, entry: object): stri
 function dataList({ text, target, doc }: OpenExternalSecret): ListInText & { readonly list: YAMLSeq } {
   const pair = findPair(nodeAt(doc.contents, 'spec'), 'data');
   const list: unknown = pair?.value;
-  if (isSeq(list) && list.flow !== true && list.items.length > 0 && !hasAnchorOrTag(list)) {
+  if (isSeq(list) && !hasAnchorOrTag(list)) {
     return { text, list, keyAt: nodeStart(pair?.key) };
   }
-  throw notEditable(
-    target.file,
-    'its list of data isn’t written one entry after the other, or holds anchors',
-  );
+  throw notEditable(target.file, 'spec.data is not a plain list, or uses an anchor, an alias or a merge key');
 }
 
 function addDataList(opened: OpenExternalSecret, entry: object): string {
@@ -226,7 +224,7 @@ export function dataTemplate(spec: PlainMap): PlainMap | undefined {
 export function addTemplateLine(opened: OpenExternalSecret, key: string, value: string): string {
   const { text, target, doc, spec } = opened;
   const data = dataTemplate(spec)?.['data'];
-  if (!isRecord(data)) throw notEditable(target.file, 'its template comes from elsewhere (templateFrom)');
+  if (!isRecord(data)) throw notEditable(target.file, 'its template is defined elsewhere (templateFrom)');
   if (data[key] === value) return text;
   if (key in data) throw keyTaken(target, key);
   const map = requireMap(target, nodeAt(doc.contents, 'spec', 'target', 'template', 'data'));
@@ -260,7 +258,7 @@ export function emptyValueNotes(
   return !isValuePending || isGoIdentifier(name)
     ? []
     : [
-        `From when Flux applies this until somebody enters ${property}, the Secret has it with nothing in it.`,
+        `After Flux applies this change, ${property} will be empty in the Secret until someone enters its value.`,
       ];
 }
 
@@ -277,7 +275,7 @@ export function removeProperty(text: string, target: EditTarget, property: strin
   if (extracted.length > 0 && dataTemplate(spec) === undefined) {
     return {
       text,
-      notes: [`${property} comes with the whole path (extract): ${target.file} doesn’t name it.`],
+      notes: [`${target.file} doesn’t list ${property}, because dataFrom.extract syncs the whole path.`],
     };
   }
   const names = [...keys, ...extracted];
@@ -286,7 +284,7 @@ export function removeProperty(text: string, target: EditTarget, property: strin
     (current) => removeDataEntry(openObject(current, target), property),
     withoutLines,
   );
-  return { text: result, notes: result === text ? [`${target.file} doesn’t name ${property}.`] : [] };
+  return { text: result, notes: result === text ? [`${target.file} doesn’t refer to ${property}.`] : [] };
 }
 
 /**
@@ -299,7 +297,7 @@ export function removeTemplateLines(text: string, target: EditTarget, name: stri
   const users = lines.filter(([, value]) => usesName(textOf(value), name));
   const combined = users.find(([, value]) => !usesOnlyName(textOf(value), name));
   if (combined !== undefined) {
-    throw notEditable(target.file, `its template uses ${name} in ${combined[0]} together with others`);
+    throw notEditable(target.file, `its template combines ${name} with other values in ${combined[0]}`);
   }
   if (users.length > 0 && users.length === lines.length) throw lastPropertyRefused(target, name);
   return users.reduce((current, [key]) => removeTemplateLine(openObject(current, target), key), text);
@@ -338,8 +336,8 @@ export function usesOnlyName(template: string, name: string): boolean {
 export function lastPropertyRefused({ file }: EditTarget, property: string): Error {
   return planRefused({
     code: 'manifest-refused',
-    doing: `taking ${property} out of ${file}`,
-    wrong: 'nothing would be left of it',
+    doing: `removing ${property} from ${file}`,
+    wrong: 'the secret would have no keys left',
     next: 'Remove the whole secret instead.',
   });
 }
@@ -350,7 +348,7 @@ function removeTemplateLine(opened: OpenExternalSecret, key: string): string {
   const edit = removePair(text, map, key);
   const data = dataTemplate(spec)?.['data'];
   if (edit === undefined || !isRecord(data)) {
-    throw notEditable(target.file, `something else stands in the line of ${key}`);
+    throw notEditable(target.file, `${key} shares its line with other content`);
   }
   const { [key]: _, ...rest } = data;
   return applyChecked(opened, edit, withTemplateData(spec, rest));
@@ -377,7 +375,10 @@ export function removeEntryAt(opened: OpenExternalSecret, index: number): string
       : removeItem(location, index);
   if (edit === undefined) {
     const { secretKey } = entries[index] ?? {};
-    throw notEditable(target.file, `the entry of ${textOf(secretKey)} doesn’t stand by itself`);
+    throw notEditable(
+      target.file,
+      `the entry for ${textOf(secretKey)} is the only one in spec.data, has an anchor, or shares its line with other content`,
+    );
   }
   return applyChecked(opened, edit, { ...spec, data: entries.toSpliced(index, 1) });
 }

@@ -7,6 +7,7 @@ import { inferFormatting, writeYaml } from './formatting.ts';
 import type { Edit, PlainMap, YamlDocument } from './yaml.ts';
 import {
   applyEdits,
+  describeInvalidYaml,
   detectEol,
   insertPair,
   isRecord,
@@ -36,7 +37,7 @@ export function openObject<Target extends ObjectInFile>(text: string, target: Ta
   const doc = readDocuments(text)?.[target.documentIndex];
   const plain = plainDocuments(text)?.[target.documentIndex];
   if (doc === undefined || !isRecord(plain) || !isRecord(plain['spec'])) {
-    throw notEditable(target.file, 'it is not YAML that can be read without doubt');
+    throw notEditable(target.file, describeInvalidYaml(text));
   }
   const { metadata, spec } = plain;
   return { text, target, doc, metadata: isRecord(metadata) ? metadata : {}, spec };
@@ -57,13 +58,16 @@ export function applyChecked({ text, target }: OpenObject, edit: Edit, spec: Pla
     index === target.documentIndex && isRecord(each) ? { ...each, spec } : each,
   );
   if (parsesTo(result, expected)) return result;
-  throw notEditable(target.file, 'an edit of it would change more than was asked');
+  throw notEditable(target.file, 'the edit would change more than was requested');
 }
 
 /** Returns the node if it is a non-empty block map without an anchor or tag. Throws manifest-not-editable otherwise. */
 export function requireMap({ file }: ObjectInFile, map: unknown): YAMLMap {
   if (isMap(map) && map.flow !== true && map.items.length > 0 && !hasAnchorOrTag(map)) return map;
-  throw notEditable(file, 'what should change in it isn’t written one key a line, or holds anchors');
+  throw notEditable(
+    file,
+    'the map to change is empty, is written inline ({ … }), or uses an anchor, an alias or a merge key',
+  );
 }
 
 /** Adds keys to a map under `spec`, creating any missing parent maps. Throws manifest-not-editable. */

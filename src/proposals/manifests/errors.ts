@@ -8,8 +8,8 @@ export function notEditable(path: string, wrong: string): ChatelaineError {
   return planRefused({
     code: 'manifest-not-editable',
     doing: `changing ${path}`,
-    wrong: `${path} can’t be changed by program: ${wrong}`,
-    next: 'Make this change in a pull request of your own.',
+    wrong: `can’t edit ${path} automatically: ${wrong}`,
+    next: 'Make this change in your own pull request.',
   });
 }
 
@@ -21,7 +21,7 @@ interface Refusal {
   readonly argument?: string;
 }
 
-/** Creates a planning error. Planning writes nothing, so the error always says that nothing was proposed. */
+/** Creates a planning error. Planning writes nothing, so the error always says that no pull request was opened. */
 export function planRefused(fault: Refusal): ChatelaineError {
-  return new ChatelaineError({ ...fault, state: 'Nothing was proposed.' });
+  return new ChatelaineError({ ...fault, state: 'No pull request was opened.' });
 }

@@ -1,4 +1,4 @@
-/** Looks up objects among the files of a survey. */
+/** Looks up objects among the manifests that `surveyAround` has read. */
 
 import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
@@ -6,9 +6,9 @@ import { cleanPath } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import { unescapeHelm } from './helm-chart.ts';
 import type { ManifestKind, ObjectInGit, RepositorySnapshot } from './manifests.ts';
-import { kustomizationsReferencing } from './references.ts';
+import { kustomizationsReferencing, mentions } from './references.ts';
 import type { FoundObject, ManifestFile, Survey } from './survey.ts';
-import { isRecord } from './yaml.ts';
+import { describeInvalidYaml, isRecord, plainDocuments } from './yaml.ts';
 
 export interface LocatedObject {
   readonly file: ManifestFile;
@@ -30,12 +30,12 @@ export function requireObject(survey: Survey, { kind, target }: ObjectInGit): Lo
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     wrong:
       first === undefined
-        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : `, nor in what Flux builds with it`}`
-        : `several files make the ${kind} ${formatObjectName(target)}: ${others}`,
+        ? `there is no ${kind} ${formatObjectName(target)} in ${survey.folder}${survey.covering === undefined ? '' : ' or in the files that Flux builds with it'}`
+        : `several files define the ${kind} ${formatObjectName(target)}: ${others}`,
     next:
       first === undefined
-        ? 'If the cluster has it, see who made it: the annotation meta.helm.sh/release-name is that of a chart.'
-        : 'See which of them makes it, and change it by hand in a pull request of your own.',
+        ? 'If it exists in the cluster, check what created it. The annotation meta.helm.sh/release-name means that it comes from a Helm chart.'
+        : 'Check which file is deployed, and edit it in your own pull request.',
   });
 }
 
@@ -51,6 +51,21 @@ function assertNotInHelmTemplate({ files }: Survey, { kind, target }: ObjectInGi
     doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
     wrong: `it may come from a Helm template that Chatelaine can’t evaluate: ${templates.map(({ path }) => path).join(', ')}`,
     next: 'Edit the template in your own pull request.',
+  });
+}
+
+/** Throws manifest-missing, with the file and line, if a file that can't be parsed may define the object. */
+export function assertNotInInvalidFile(files: readonly ManifestFile[], { kind, target }: ObjectInGit): void {
+  const file = files.find(
+    ({ isInChart, text }) =>
+      !isInChart && mentions(text, kind) && text.includes(target.name) && plainDocuments(text) === undefined,
+  );
+  if (file === undefined) return;
+  throw planRefused({
+    code: 'manifest-missing',
+    doing: `looking for the ${kind} ${formatObjectName(target)} in the repository`,
+    wrong: `can’t read ${file.path}, ${describeInvalidYaml(file.text)}`,
+    next: 'Fix the file, then try again.',
   });
 }
 
@@ -118,9 +133,9 @@ export function checkNameIsFree(
     code: 'manifest-exists',
     doing: `proposing the ${kind} ${formatObjectName(target)}`,
     wrong: isSame
-      ? `${file.path} has one of this name already`
-      : `the Secret ${secret} is made already, by the ${object.kind} of ${file.path}`,
-    next: 'Choose another name, or add a property to the one that is there.',
+      ? `${file.path} already defines one with this name`
+      : `the ${object.kind} in ${file.path} already creates the Secret ${secret}`,
+    next: 'Use a different name, or add a key to the existing secret.',
   });
 }
 

@@ -59,3 +59,8 @@ export function writeYaml(
     .trimEnd()
     .split('\n');
 }
+
+/** Like `writeYaml`, on one line: `{ name: app, login: true }`. */
+export function writeFlowYaml(value: unknown): string {
+  return stringify(value, { version: '1.1', lineWidth: 0, collectionStyle: 'flow' }).trimEnd();
+}

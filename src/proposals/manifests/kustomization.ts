@@ -2,10 +2,12 @@
 
 import type { YAMLSeq } from 'yaml';
 import { isMap, isScalar, isSeq, Scalar } from 'yaml';
+import { isEmptyDocument } from '../../core/yaml.ts';
 import { notEditable } from './errors.ts';
 import type { Edit, ListInText, PlainMap, YamlDocument } from './yaml.ts';
 import {
   applyEdits,
+  describeInvalidYaml,
   findPair,
   hasAnchorsOrTags,
   insertItem,
@@ -59,6 +61,8 @@ export function localEntries({ text }: TextFile, key: 'resources' | 'components'
 export interface OpenKustomization extends TextFile {
   /** Undefined if the file is empty. */
   readonly document: YamlDocument | undefined;
+  /** Where the document ends. Empty documents may follow, after a trailing `---`. */
+  readonly end: number;
   readonly plain: PlainMap;
   /** The entries of `resources`. */
   readonly entries: readonly string[];
@@ -69,13 +73,16 @@ type Problem = (file: TextFile, documents: readonly YamlDocument[]) => string | 
 /** The reasons why a file can't be edited. Only the first that applies is reported. */
 const problems: readonly Problem[] = [
   ({ text }) => (/\{\{|\{%/.test(text) ? 'it is a template' : undefined),
-  (_, documents) => (documents.length > 1 ? 'it holds several documents' : undefined),
+  (_, documents) =>
+    !documents.slice(1).every(isEmptyDocument) ? 'it contains several documents' : undefined,
   (_, [document]) => (isMapOrEmpty(document) ? undefined : 'it is not a map'),
   (_, [document]) =>
-    findPair(document?.contents, '<<') === undefined ? undefined : 'it merges other maps into itself',
+    findPair(document?.contents, '<<') === undefined
+      ? undefined
+      : 'it uses a merge key (<<) at the top level',
   ({ text }) =>
     textOf(firstDocument(text)['apiVersion']).startsWith('kustomize.toolkit.fluxcd.io/')
-      ? 'it is a Kustomization of Flux, which lists no files'
+      ? 'it is a Flux Kustomization, which has no resources list'
       : undefined,
 ];
 
@@ -92,8 +99,8 @@ function firstDocument(text: string): PlainMap {
 /** Parses a kustomization for editing. Throws manifest-not-editable. */
 export function openKustomization(file: TextFile): OpenKustomization {
   const documents = readDocuments(file.text);
-  if (documents === undefined || plainDocuments(file.text) === undefined) {
-    throw notEditable(file.path, 'it is not YAML that can be read without doubt');
+  if (documents === undefined) {
+    throw notEditable(file.path, describeInvalidYaml(file.text));
   }
   for (const problem of problems) {
     const wrong = problem(file, documents);
@@ -104,6 +111,7 @@ export function openKustomization(file: TextFile): OpenKustomization {
   return {
     ...file,
     document: documents[0],
+    end: documents[1]?.range[0] ?? file.text.length,
     plain,
     entries: Array.isArray(entries) ? entries.map(textOf) : [],
   };
@@ -118,11 +126,10 @@ function resourceList({ path, text, document }: OpenKustomization): ListInText |
   const pair = findPair(document?.contents, 'resources');
   const list: unknown = pair?.value ?? undefined;
   if (pair === undefined || list === undefined || isEmptyValue(list)) return undefined;
-  if (!isSeq(list)) throw notEditable(path, 'its resources are not a list');
-  if (hasAnchorsOrTags(list))
-    throw notEditable(path, 'its list of resources holds an anchor, an alias or a tag');
+  if (!isSeq(list)) throw notEditable(path, 'resources is not a list');
+  if (hasAnchorsOrTags(list)) throw notEditable(path, 'resources contains an anchor, an alias or a tag');
   if (stringItems(list) === undefined) {
-    throw notEditable(path, 'its list of resources holds more than names of files');
+    throw notEditable(path, 'resources contains an item that isn’t a path');
   }
   return { text, list, keyAt: nodeStart(pair.key) };
 }
@@ -149,11 +156,11 @@ function addResourceList(opened: OpenKustomization, entry: string): string {
   const item = `${isListIndented(text) ? '  ' : ''}- ${entry}`;
   const key = findPair(document?.contents, 'resources')?.key;
   if (key === undefined && !canAppendKey(opened)) {
-    throw notEditable(path, 'there is no safe place in it for a list of resources');
+    throw notEditable(path, 'a resources list can’t be added to it safely');
   }
   const edit =
     key === undefined
-      ? insertLines(text, text.length, ['resources:', item])
+      ? insertLines(text, opened.end, ['resources:', item])
       : insertLines(text, nextLineStart(text, nodeStart(key)), [item]);
   return applyChecked(opened, edit, { ...plain, resources: [entry] });
 }
@@ -173,9 +180,10 @@ function canAppendKey({ text, document }: OpenKustomization): boolean {
 function applyChecked({ path, text }: TextFile, edit: Edit, expected: PlainMap): string {
   const result = applyEdits(text, [edit]);
   const isEmpty = Object.keys(expected).length === 0;
-  if (parsesTo(result, [expected]) || (isEmpty && (parsesTo(result, []) || parsesTo(result, [null]))))
-    return result;
-  throw notEditable(path, 'an edit of its list would change more than that');
+  const trailing = (plainDocuments(text) ?? []).slice(1);
+  const forms = isEmpty ? [[expected], [], [null]] : [[expected]];
+  if (forms.some((first) => parsesTo(result, [...first, ...trailing]))) return result;
+  throw notEditable(path, 'editing resources would also change something else');
 }
 
 function insertEntry(opened: OpenKustomization, location: ListInText, entry: string): string {
@@ -219,7 +227,7 @@ export function removeResource(file: TextFile, entry: string): string {
   const resources = opened.entries.toSpliced(at, 1);
   if (resources.length === 0 && location.list.flow !== true) return removeKey(opened, location);
   const edit = removeItem(location, at);
-  if (edit === undefined) throw notEditable(file.path, `something else stands in the line of ${entry}`);
+  if (edit === undefined) throw notEditable(file.path, `${entry} shares its line with other content`);
   return applyChecked(opened, edit, { ...opened.plain, resources });
 }
 
@@ -228,7 +236,10 @@ function removeKey(opened: OpenKustomization, { list, keyAt }: ListInText): stri
   const end = lineStartAfter(text, nodeEnd(list));
   const lines = text.slice(keyAt, end).trimEnd().split('\n');
   if (lines.length !== 2 || lineStart(text, keyAt) !== keyAt) {
-    throw notEditable(path, 'it would list nothing, and something else stands in its list');
+    throw notEditable(
+      path,
+      'resources would be empty, and removing it would also remove comments or other content',
+    );
   }
   const { resources: _, ...rest } = plain;
   return applyChecked(opened, removeLines(text, keyAt, end), rest);

@@ -27,7 +27,7 @@ export function listFile(survey: Survey, path: string): Listing {
   return {
     files: [],
     notes: [
-      `No Kustomization of Flux is known to build ${folder}, and nothing there lists files: see that it is applied.`,
+      `No known Flux Kustomization builds ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ],
   };
 }
@@ -40,7 +40,7 @@ const chartNote =
  * later gets a Flux Kustomization, two Kustomizations would apply the same object and keep overwriting each other.
  */
 function listedAboveNote({ folder }: Survey, { path }: TextFile): string {
-  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. There is nothing to do about that now; only if the folder gets its own Flux Kustomization one day, remove that line first.`;
+  return `${folder} has no kustomization.yaml, so the file is listed in ${path}. If the directory gets its own Flux Kustomization later, remove that entry first.`;
 }
 
 /** Returns a file's path relative to the kustomization file's directory. */
@@ -75,7 +75,7 @@ export function unlistFile(survey: Survey, path: string): Listing {
   if (text === kustomization.text) {
     return {
       files: [],
-      notes: [`${kustomization.path} doesn’t list ${path}: see whether something else does.`],
+      notes: [`${kustomization.path} doesn’t list ${path}. Check whether another kustomization does.`],
     };
   }
   if (entries.length === 1 && !otherSources.some((each) => each in plain)) {
@@ -87,6 +87,6 @@ export function unlistFile(survey: Survey, path: string): Listing {
 function lastFileRefused(path: string, where: string): Error {
   return notEditable(
     path,
-    `it is the last thing that ${where} builds, and Flux refuses to build nothing: it would never be taken out`,
+    `it is the last resource in ${where}. Flux fails on an empty build, so it would never delete the object`,
   );
 }

@@ -9,7 +9,7 @@ import type { Applier } from '../../ports/deployer.ts';
 import { cleanPath } from './built-paths.ts';
 import { planRefused } from './errors.ts';
 import type { LocatedObject } from './find-object.ts';
-import { requireObject, secretNameOf, sharedWith } from './find-object.ts';
+import { assertNotInInvalidFile, requireObject, secretNameOf, sharedWith } from './find-object.ts';
 import type {
   Category,
   FoundManifest,
@@ -21,7 +21,7 @@ import type {
   RepositorySnapshot,
 } from './manifests.ts';
 import { appliedObject, bootstrapFolder, configuredPath } from './manifests.ts';
-import type { Survey } from './survey.ts';
+import type { ManifestFile, Survey } from './survey.ts';
 import { surveyAround } from './survey.ts';
 import { isRecord, plainDocuments } from './yaml.ts';
 
@@ -59,8 +59,10 @@ export async function locate(
     ...[...configured].map((path) => () => surveyAround(snapshot, path, target)),
   ];
   let missing: unknown;
+  const searched: ManifestFile[] = [];
   for (const search of searches) {
     const survey = await search();
+    searched.push(...survey.files);
     try {
       return { survey, found: requireObject(survey, name) };
     } catch (error) {
@@ -68,6 +70,7 @@ export async function locate(
       missing ??= error;
     }
   }
+  assertNotInInvalidFile(searched, name);
   throw applied === undefined ? missing : notInRepositoryError(name, applied);
 }
 
@@ -84,8 +87,8 @@ export async function locateUnshared(
   throw planRefused({
     code: 'manifest-not-editable',
     doing: `changing ${file.path}`,
-    wrong: `${shared}, and each would change`,
-    next: `Change it in a pull request of your own, if all of them should. Otherwise give ${formatObjectName(name.target)} a secret of its own with ${commandExample('/secret new')}.`,
+    wrong: `the file is shared: ${shared}`,
+    next: `To change it for all of them, edit it in your own pull request. Otherwise create a separate secret for ${formatObjectName(name.target)} with ${commandExample('/secret new')}.`,
   });
 }
 
@@ -109,14 +112,14 @@ function notInRepositoryError({ kind, target }: ObjectInGit, applied: Applier): 
   const [wrong, next] =
     covering === undefined
       ? [
-          `${applier} from ${source ?? 'elsewhere'}, which doesn’t follow this branch of this repository`,
+          `${applier} from ${source ?? 'another source'}, which doesn’t track this branch of this repository`,
           isFromArtifact === true
-            ? 'If that is packed from this repository, git.artifacts of the configuration says so. Otherwise change it where it is kept.'
-            : 'Change it where that is kept.',
+            ? 'If that artifact is built from this repository, add it to git.artifacts in the configuration. Otherwise make the change in its own repository.'
+            : 'Make the change in that source.',
         ]
       : [
-          `${applier}, and no file that it builds has this name: a generator, a patch or a variable makes it`,
-          `Look for those in ${cleanPath(covering.path) || 'the root'}, and change it by hand, in a pull request of your own.`,
+          `${applier}, but none of its files defines this name. It must come from a generator, a patch or a variable`,
+          `Look for it in ${cleanPath(covering.path) || 'the repository root'}, and make the change in your own pull request.`,
         ];
   return planRefused({
     code: 'manifest-missing',

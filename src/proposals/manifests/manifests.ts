@@ -96,11 +96,11 @@ export interface Manifests {
 
 export interface RepositorySnapshot {
   readonly repository: RepositoryView;
-  /** The unit that builds a path; undefined if none does, or none is known. */
+  /** The deploy unit, such as a Flux Kustomization, that builds a path; undefined if none does, or none is known. */
   covering(path: string): DeployUnit | undefined | Promise<DeployUnit | undefined>;
   /** The unit that has applied an object; undefined if none has, or none is known. */
   appliedBy(object: AppliedObject): Promise<Applier | undefined>;
-  /** The units of this repository that build a folder: it is their path, or one of their components. */
+  /** The deploy units of this repository that build a directory, as their path or as one of their components. */
   buildersOf(folder: string): Promise<readonly string[]>;
   /**
    * Lists the deployer's objects that can't work without a Secret. With 'working', lists them only if the Secret is known

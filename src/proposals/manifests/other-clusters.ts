@@ -33,7 +33,7 @@ export async function otherClusterNotes(
   if (others.length === 0) return [];
   const names = others.slice(0, 5).join(', ');
   return [
-    `${names} ${plural(others.length, 'builds', 'build')} ${path} as well: this changes ${plural(others.length, 'that cluster', 'those clusters')} too.`,
+    `${names} also ${plural(others.length, 'builds', 'build')} ${path}, so this change affects ${plural(others.length, 'that cluster', 'those clusters')} too.`,
   ];
 }
 

@@ -13,7 +13,6 @@ import type { Survey } from './survey.ts';
 import { checkPlace, surveyAround } from './survey.ts';
 
 /** The location chosen for a new object's file. */
-
 export interface Placement {
   readonly survey: Survey;
   readonly path: string;
@@ -42,7 +41,7 @@ export async function choosePlacement(
 }
 
 const appliedByHandNote =
-  'Flux needs this Secret before it can apply anything, so a person applies the file. How is shown after the merge.';
+  'Flux needs this Secret before it can apply anything, so you must apply the file manually. Chatelaine shows the command after the merge.';
 
 /** The names that `flux bootstrap` and common cluster templates give to the keys that Flux needs to start. */
 const fluxKeyNames = /^(?:.+-)?(?:deploy-key|sops-age|sops-gpg)$/;
@@ -71,7 +70,9 @@ async function chooseFolder(
       ...found,
       notes: isOwn
         ? []
-        : [`${target.name} has no folder of its own, so this goes to that of ${app.name}: ${found.folder}.`],
+        : [
+            `${target.name} has no directory of its own, so the file goes in the directory of ${app.name}: ${found.folder}.`,
+          ],
     };
   }
   return { folder: dirname(configuredPath(settings, category, target)), notes: [] };
@@ -133,8 +134,8 @@ async function freePath(survey: Survey, preferred: string, { name }: ObjectName)
   }
   throw planRefused({
     code: 'manifest-exists',
-    doing: `looking for a place in ${survey.folder}`,
-    wrong: `${preferred} and the names next to it are taken`,
-    next: 'Set gitops.paths in the configuration to another place.',
+    doing: `choosing a file name in ${survey.folder}`,
+    wrong: `${preferred} and its alternative names already exist`,
+    next: 'Set gitops.paths in the configuration to a different location.',
   });
 }

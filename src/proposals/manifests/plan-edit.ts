@@ -163,6 +163,6 @@ export function blockedKustomizationNotes(
   if (pending.length === 0 || holdsUp.length === 0) return [];
   const names = pending.map(({ property }) => property).join(', ');
   return [
-    `Have ${names} at hand when this is merged: until it is entered, Flux applies nothing new of ${holdsUp.join(', ')}.`,
+    `Be ready to enter ${names} when this is merged. Until then, Flux can’t apply changes to ${holdsUp.join(', ')}.`,
   ];
 }

@@ -118,7 +118,8 @@ type Manifest = Readonly<Record<string, unknown>>;
 function planFile(kind: ManifestKind, { survey, path, notes }: Placement, content: Content): Plan {
   const { manifest, neighbours, secret, request } = content;
   const text = writeManifest(manifest, inferFormatting(neighbours));
-  if (!parsesTo(text, [manifest])) throw new Error('a new manifest reads otherwise than it was built');
+  if (!parsesTo(text, [manifest]))
+    throw new Error('the new manifest doesn’t parse to the object that it was written from');
   const listing = listFile(survey, path);
   return {
     files: [{ path, text: survey.isInChart ? escapeForHelm(text) : text }, ...listing.files],
@@ -143,7 +144,7 @@ export async function planWrittenFile(
   const [object] = objectsIn(text);
   const secret = object && ResourceName.safeParse(secretNameOf(survey, object)).data;
   if (secret === undefined || (await snapshot.repository.readFile(path)) !== undefined)
-    throw notEditable(path, 'it has changed since');
+    throw notEditable(path, 'it has changed since the request was made');
   if (survey.isInChart && unescapeHelm(text).expressions.length > 0)
     throw notEditable(path, 'it is now part of a Helm chart, and its template expressions aren’t escaped');
   checkNameIsFree(survey, kind, target, secret);
@@ -157,8 +158,8 @@ export async function planWrittenFile(
 
 function incompleteNote({ folder, covering }: Survey): string {
   return covering === undefined
-    ? `Only ${folder} was looked through for the same names.`
-    : `${covering.path} builds more files than were looked through for the same names.`;
+    ? `Only ${folder} was checked for name conflicts.`
+    : `${covering.path} builds too many files to check all of them for name conflicts.`;
 }
 
 /** Chooses the file's path and kustomization entry. The caller supplies the encrypted text. */
@@ -193,9 +194,9 @@ function checkDecryption({ covering }: Survey, path: string): void {
   if (covering?.decrypts !== false) return;
   throw planRefused({
     code: 'manifest-refused',
-    doing: `looking for a place for ${path}`,
-    wrong: `the Kustomization of ${covering.path === '' ? 'the root' : covering.path} doesn’t decrypt files, and would fail on one`,
-    next: 'Give it spec.decryption with provider: sops and the secret of the age key, then ask again.',
+    doing: `planning the encrypted file ${path}`,
+    wrong: `the Flux Kustomization for ${covering.path === '' ? 'the repository root' : covering.path} has no decryption configured, so an encrypted file would make it fail`,
+    next: 'Add spec.decryption with provider: sops and the Secret that holds your age key, then try again.',
   });
 }
 
@@ -227,7 +228,7 @@ function noIssuer(target: ObjectName): Error {
   return planRefused({
     code: 'bad-argument',
     doing: `proposing the Certificate ${formatObjectName(target)}`,
-    wrong: 'no issuer was named, and none is configured',
-    next: 'Name one, or set gitops.issuer of the configuration.',
+    wrong: 'no issuer was given, and no default is configured',
+    next: 'Specify an issuer, or set gitops.issuer in the configuration.',
   });
 }

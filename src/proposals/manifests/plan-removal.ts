@@ -7,7 +7,7 @@ import { unlistFile } from './listing.ts';
 import { locateUnshared, plannedObject } from './locate.ts';
 import type { ManifestName, ManifestSettings, Plan, RepositorySnapshot } from './manifests.ts';
 import { otherClusterNotes } from './other-clusters.ts';
-import { kustomizationsReferencing, referencesFile } from './references.ts';
+import { isSearchable, kustomizationsReferencing, maxFilesSearched, referencesFile } from './references.ts';
 import type { Survey } from './survey.ts';
 import { surveyAround } from './survey.ts';
 import { parsesTo, plainDocuments, readDocuments } from './yaml.ts';
@@ -36,10 +36,16 @@ export async function planRemovedObject(
   await assertNoOtherReferences(survey, file.path, listing);
   return {
     files: [{ path: file.path, remove: true }, ...listing.files],
-    notes: [...notes, ...listing.notes],
+    notes: [
+      ...notes,
+      ...listing.notes,
+      ...((await isSearchable(snapshot.repository)) ? [] : [partialSearchNote]),
+    ],
     object: planned,
   };
 }
+
+const partialSearchNote = `The repository has more than ${maxFilesSearched} YAML files, so not all of them were searched. Check that no other kustomization file refers to the removed file.`;
 
 /** Threat: without its deploy key or age key, Flux can't apply anything, including a revert of this change. */
 async function assertNotNeededByFlux(
@@ -50,9 +56,9 @@ async function assertNotNeededByFlux(
   if (users.length === 0) return;
   throw planRefused({
     code: 'manifest-refused',
-    doing: `taking out the Secret ${target.namespace}/${secret}`,
+    doing: `removing the Secret ${target.namespace}/${secret}`,
     wrong: `${users.join(', ')} can’t work without it`,
-    next: 'Switch Flux to another one first.',
+    next: 'Switch Flux to a different Secret first.',
   });
 }
 
@@ -63,7 +69,7 @@ async function assertNoOtherReferences(survey: Survey, path: string, { files }: 
     return after === undefined || referencesFile(after, path);
   });
   if (others.length > 0)
-    throw notEditable(path, `${others.join(', ')} would still name it, and could build nothing then`);
+    throw notEditable(path, `${others.join(', ')} would still refer to it, and would fail to build`);
 }
 
 /** Warns about files that still mention a Secret that is being removed. */
@@ -90,6 +96,6 @@ function withoutDocument({ path, text }: LocatedObject['file'], documentIndex: n
   const end = documents[documentIndex + 1]?.range[0] ?? text.length;
   const result = text.slice(0, start) + text.slice(end);
   if (!parsesTo(result, plain.toSpliced(documentIndex, 1)))
-    throw notEditable(path, 'its documents can’t be told apart safely');
+    throw notEditable(path, 'removing this document would also change the others in the file');
   return result;
 }

@@ -11,7 +11,12 @@ import type { ManifestSettings, References, RepositoryView } from './manifests.t
 import { isRecord, plainDocuments } from './yaml.ts';
 
 /** The maximum number of files to search. */
-const maxFilesSearched = 2_000;
+export const maxFilesSearched = 2_000;
+
+/** Whether a search can cover the whole repository. It lists directories, but reads no files. */
+export async function isSearchable(repository: RepositoryView): Promise<boolean> {
+  return (await yamlFiles(repository)).files.length <= maxFilesSearched;
+}
 
 /**
  * Finds the files that refer to a Vault path: with a remote key, with a `find` on a parent path, or with the full

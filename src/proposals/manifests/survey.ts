@@ -241,13 +241,13 @@ async function filesListed(repository: RepositoryView, kustomization: TextFile):
 
 /** Throws manifest-refused if the object would get a different name or namespace in this directory. */
 export function checkPlace({ kustomization, namespace, folder }: Survey, target: ObjectName): void {
-  const doing = `looking at ${folder}`;
+  const doing = `checking ${folder}`;
   if (namespace !== undefined && namespace !== target.namespace) {
     throw planRefused({
       code: 'manifest-refused',
       doing,
-      wrong: `everything in this folder goes to the namespace ${namespace}, not to ${target.namespace}`,
-      next: 'Ask for it in that namespace, or set gitops.paths in the configuration to another place.',
+      wrong: `everything in this directory is deployed to the namespace ${namespace}, not ${target.namespace}`,
+      next: 'Use that namespace, or set gitops.paths in the configuration to a different location.',
     });
   }
   if (kustomization === undefined) return;
@@ -257,8 +257,8 @@ export function checkPlace({ kustomization, namespace, folder }: Survey, target:
     throw planRefused({
       code: 'manifest-refused',
       doing,
-      wrong: `${kustomization.path} renames what it lists (${renaming})`,
-      next: 'Set gitops.paths in the configuration to another place, or write the manifest by hand.',
+      wrong: `${kustomization.path} renames its resources (${renaming})`,
+      next: 'Set gitops.paths in the configuration to a different location, or write the manifest yourself.',
     });
   }
 }

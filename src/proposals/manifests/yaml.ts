@@ -3,7 +3,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
 import type { Document, YAMLMap, YAMLSeq } from 'yaml';
-import { isAlias, isCollection, isMap, isPair, isScalar, isSeq, parseAllDocuments, visit } from 'yaml';
+import { isAlias, isCollection, isMap, isPair, isScalar, isSeq, visit } from 'yaml';
+import type { ParsedDocument, YamlProblem } from '../../core/yaml.ts';
+import { describeYamlProblem, parseYaml } from '../../core/yaml.ts';
 
 export type YamlDocument = Document.Parsed;
 
@@ -11,15 +13,18 @@ export type YamlDocument = Document.Parsed;
  * The documents of a text, with their source tokens; undefined if it isn't valid YAML, or the parser warns about it.
  */
 export function readDocuments(text: string): readonly YamlDocument[] | undefined {
-  const documents = parseAllDocuments(text, {
-    keepSourceTokens: true,
-    prettyErrors: false,
-    logLevel: 'silent',
-  });
-  if (!Array.isArray(documents)) return [];
-  return documents.some(({ errors, warnings }) => errors.length + warnings.length > 0)
-    ? undefined
-    : documents;
+  const { documents } = parseYaml(text, { keepSourceTokens: true });
+  return firstProblem(documents) === undefined ? documents.map(({ tree }) => tree) : undefined;
+}
+
+function firstProblem(documents: readonly ParsedDocument[]): YamlProblem | undefined {
+  return documents.map(({ problem, warning }) => problem ?? warning).find((each) => each !== undefined);
+}
+
+/** Says where and why a text can't be read, such as `line 4: invalid YAML: …`. */
+export function describeInvalidYaml(text: string): string {
+  const problem = firstProblem(parseYaml(text).documents);
+  return problem === undefined ? 'the document has an unexpected structure' : describeYamlProblem(problem);
 }
 
 /** Caches parsed files. A plan reads the same files several times, and parsing is most of its work. */
@@ -39,13 +44,8 @@ export function plainDocuments(text: string): readonly unknown[] | undefined {
 }
 
 function parseDocuments(text: string): readonly unknown[] | undefined {
-  const documents = readDocuments(text);
-  if (documents === undefined) return undefined;
-  try {
-    return documents.map((each) => each.toJS({ maxAliasCount: 50 }) as unknown);
-  } catch {
-    return undefined;
-  }
+  const { documents } = parseYaml(text);
+  return firstProblem(documents) === undefined ? documents.map(({ value }) => value) : undefined;
 }
 
 /** Whether a node contains anchors, aliases or tags, in which case its meaning depends on more than its own text. */
@@ -217,8 +217,10 @@ function insertInFlow({ text, list }: ListInText, at: number, item: string): Edi
 
 /** Returns the line break and indentation before this position if it starts a line, and otherwise a space. */
 function separatorLike(text: string, at: number): string {
-  const blank = /\r?\n[ \t]*$/.exec(text.slice(0, at));
-  return blank === null ? ' ' : blank[0];
+  const start = lineStart(text, at);
+  const indent = text.slice(start, at);
+  if (start === 0 || !/^[ \t]*$/.test(indent)) return ' ';
+  return `${text[start - 2] === '\r' ? '\r\n' : '\n'}${indent}`;
 }
 
 function removeFromFlow({ text, list }: ListInText, at: number): Edit | undefined {

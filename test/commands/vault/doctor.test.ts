@@ -14,7 +14,7 @@ function finding(...found: readonly Finding[]): DoctorCheck {
 }
 
 const good = [vault.ok('the bot can log in', 'role chatelaine'), kubernetes.ok('it answers', 'v1.34.4')];
-const doubt = configuration.warning('grants[0] names nobody', 'its groups are empty: a', 'Fill it.');
+const doubt = configuration.warning('grants[0] applies to no one', 'its groups are empty: a', 'Fill it.');
 const bad = vault.error('the bot may read values', 'kv/data/a: read', [
   { code: 'bao policy write chatelaine x.hcl' },
 ]);
@@ -29,7 +29,7 @@ describe('vault doctor', () => {
       "✗ This installation has 1 error and 1 warning
         ✗ Vault: the bot may read values (kv/data/a: read)
            → bao policy write chatelaine x.hcl
-        ▲ Configuration: grants[0] names nobody (its groups are empty: a)
+        ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
            → Fill it.
         1 more check needs your own login to the cluster or the Git host. Run them when you have time: /vault doctor --all
         ? Vault: not seen, whether the audit log names who asked (reading it takes sudo)

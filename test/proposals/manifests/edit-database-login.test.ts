@@ -169,7 +169,7 @@ test.each([
   [
     'it is written in brackets',
     externalSecret('  target: { template: { data: { username: paperless } } }\n'),
-    'can’t be changed by program',
+    'can’t edit',
   ],
   [
     'a rewrite makes its keys',

@@ -82,7 +82,7 @@ describe('adding a property to an ExternalSecret', () => {
         .notes;
     };
     expect(await notesFor('db-password')).toEqual([
-      'From when Flux applies this until somebody enters db-password, the Secret has it with nothing in it.',
+      'After Flux applies this change, db-password will be empty in the Secret until someone enters its value.',
     ]);
     // External Secrets renders nothing at all if a template refers to a missing field.
     expect(await notesFor('PORT')).toEqual([]);
@@ -93,7 +93,7 @@ describe('adding a property to an ExternalSecret', () => {
     const plan = await added(text, 'token');
     expect(plan).toMatchObject({
       files: [],
-      notes: [`token comes with the whole path (extract): nothing changes in ${file}.`],
+      notes: [`${file} doesn’t need to change, because dataFrom.extract already syncs token.`],
       object: { kind: 'ExternalSecret', path: file, secret: 'jellyfin' },
     });
   });
@@ -182,7 +182,7 @@ test('a value that is entered after the merge is noted if others depend on it', 
     manifests().addProperties(snapshot, { ...change(), properties });
   expect((await plan(change('token').properties)).notes).toEqual([]);
   expect((await plan([pending ?? expect.fail()])).notes).toEqual([
-    'Have token at hand when this is merged: until it is entered, Flux applies nothing new of flux-system/apps, media/web.',
+    'Be ready to enter token when this is merged. Until then, Flux can’t apply changes to flux-system/apps, media/web.',
   ]);
 });
 
@@ -208,17 +208,17 @@ describe('an ExternalSecret that renames what it reads', () => {
     [
       'a pattern that gives all the same name',
       '[{regexp: {source: ".+", target: x}}]',
-      'something else that is called x',
+      'another value named x',
     ],
     [
       'a pattern that makes no key',
       '[{regexp: {source: "T", target: "/"}}]',
-      'no key that a Secret may have',
+      'into a valid Secret key',
     ],
     [
       'a pattern that doesn’t compile',
       '[{regexp: {source: "(", target: ""}}]',
-      'no key that a Secret may have',
+      'into a valid Secret key',
     ],
   ])('is left alone for %s', async (_, rewrite, wrong) => {
     const existing = new Map([['media/jellyfin', ['API_KEY' as PropertyName]]]);
@@ -252,7 +252,7 @@ test('a property is not added or removed under a name that another path of the E
     ...change('PASSWORD'),
     existing: new Map([['shared/smtp', ['PASSWORD' as PropertyName]]]),
   };
-  const wrong = 'it reads something else that is called PASSWORD, and one would hide the other';
+  const wrong = 'it already reads another value named PASSWORD, and one would overwrite the other';
   await expect(manifests().addProperties(snapshotOf({ [file]: two }), request)).rejects.toMatchObject({
     wrong: expect.stringContaining(wrong),
   });
@@ -357,7 +357,7 @@ describe('removing a whole object', () => {
   ])('is refused if %s names its file', async (_, path, text) => {
     await expect(manifests().remove(snapshotOf({ ...whole, [path]: text }), name)).rejects.toMatchObject({
       code: 'manifest-not-editable',
-      wrong: expect.stringContaining(`${path} would still name it, and could build nothing then`),
+      wrong: expect.stringContaining(`${path} would still refer to it, and would fail to build`),
     });
   });
 

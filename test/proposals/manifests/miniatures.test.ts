@@ -87,7 +87,7 @@ describe('where each app has a folder', () => {
     const folder = 'kubernetes/apps/media/jellyfin/app';
     expect(files).toEqual([`${folder}/externalsecret-jellyfin-db.yaml`, `${folder}/kustomization.yaml`]);
     expect(notes).toEqual([
-      `jellyfin-db has no folder of its own, so this goes to that of jellyfin: ${folder}.`,
+      `jellyfin-db has no directory of its own, so the file goes in the directory of jellyfin: ${folder}.`,
     ]);
   });
 
@@ -96,7 +96,7 @@ describe('where each app has a folder', () => {
       code: 'manifest-not-editable',
       doing: 'changing kubernetes/components/common/alerts.yaml',
       wrong:
-        'it belongs to the component kubernetes/components/common, which is used 2 times, and each would change',
+        'the file is shared: it belongs to the component kubernetes/components/common, which is used 2 times',
     });
   });
 
@@ -130,7 +130,7 @@ describe('where each app has a folder', () => {
     );
     expect([changes, files]).toEqual([[[]], ['bootstrap/github-deploy-key.sops.yaml']]);
     expect(notes).toEqual([
-      'Flux needs this Secret before it can apply anything, so a person applies the file. How is shown after the merge.',
+      'Flux needs this Secret before it can apply anything, so you must apply the file manually. Chatelaine shows the command after the merge.',
     ]);
   });
 });
@@ -157,7 +157,7 @@ test('where several clusters share a base, the pull request says which others ch
 
 describe('where the apps of each cluster refer to a shared base', () => {
   const note = (file: string): string =>
-    `apps/garage/kustomization.yaml builds apps/base/media/${file} as well: this changes that cluster too.`;
+    `apps/garage/kustomization.yaml also builds apps/base/media/${file}, so this change affects that cluster too.`;
 
   test('what is there is changed where it is, and the pull request says which others change', async () => {
     const { changes, notes } = await changesOf(overlays, adding('media/jellyfin', 'media/jellyfin'));
@@ -186,7 +186,7 @@ spec: { path: ./cluster }
   expect((await changesOf({ ...folderPerNamespace, files }, making('media/sonarr'))).notes).toEqual([]);
   const other = { ...files, 'bootstrap/flux.yaml': begin.replace('flux-system,', 'garage,') };
   expect((await changesOf({ ...folderPerNamespace, files: other }, making('media/sonarr'))).notes).toEqual([
-    'bootstrap/flux.yaml builds cluster/media/externalsecret.yaml as well: this changes that cluster too.',
+    'bootstrap/flux.yaml also builds cluster/media/externalsecret.yaml, so this change affects that cluster too.',
   ]);
 });
 
@@ -199,7 +199,7 @@ describe('where apps add components', () => {
   test('one of several apps is left alone', async () => {
     for (const plan of [adding('media/sonarr-backup', 'shared/backup'), removing('media/sonarr-backup')])
       await expect(changesOf(componentPerApp, plan)).rejects.toMatchObject({
-        wrong: 'it belongs to the component components/backup, which is used 2 times, and each would change',
+        wrong: 'the file is shared: it belongs to the component components/backup, which is used 2 times',
       });
   });
 });

@@ -41,38 +41,38 @@ describe('a new Certificate', () => {
   });
 
   test.each([
-    [[], 'none was given'],
+    [[], 'no DNS name was given'],
     [
       ['Jellyfin.example.org'],
-      '“Jellyfin.example.org” has upper-case letters: DNS makes no difference, authorities do',
+      '“Jellyfin.example.org” has uppercase letters, which certificate authorities may reject',
     ],
-    [['a.example.org', 'a.example.org'], '“a.example.org” is there twice'],
+    [['a.example.org', 'a.example.org'], '“a.example.org” is listed twice'],
     [['jellyfin'], '“jellyfin” has no dot'],
-    [['a.*.example.org'], '“a.*.example.org” has a * elsewhere than alone in front'],
-    [['a*.example.org'], '“a*.example.org” has a * elsewhere than alone in front'],
-    [['*.*.example.org'], '“*.*.example.org” has a * elsewhere than alone in front'],
+    [['a.*.example.org'], '“a.*.example.org” has a * that isn’t the whole first label'],
+    [['a*.example.org'], '“a*.example.org” has a * that isn’t the whole first label'],
+    [['*.*.example.org'], '“*.*.example.org” has a * that isn’t the whole first label'],
     [['*.org'], '“*.org” is a wildcard for a whole top-level domain'],
     [
       ['-a.example.org'],
-      '“-a.example.org” has a part that is empty, longer than 63 characters, or holds other than letters, digits and -',
+      '“-a.example.org” has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -',
     ],
     [
       ['a..org'],
-      '“a..org” has a part that is empty, longer than 63 characters, or holds other than letters, digits and -',
+      '“a..org” has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -',
     ],
     [
       ['а.example.org'],
-      '“\\u{430}.example.org” has a part that is empty, longer than 63 characters, or holds other than letters, digits and -',
+      '“\\u{430}.example.org” has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -',
     ],
     [
       [`${'a'.repeat(64)}.org`],
-      `“${'a'.repeat(39)}…” has a part that is empty, longer than 63 characters, or holds other than letters, digits and -`,
+      `“${'a'.repeat(39)}…” has a label that is empty, is longer than 63 characters, or contains characters other than letters, digits and -`,
     ],
     [[`${'a.'.repeat(130)}org`], `“${'a.'.repeat(19)}a…” is longer than 253 characters`],
     [['192.168.1.1'], '“192.168.1.1” is an IP address'],
     [
       Array.from({ length: 101 }, (_, at) => `a${at}.example.org`),
-      '101 are more than the 100 that authorities take',
+      '101 DNS names were given, but certificate authorities accept at most 100',
     ],
   ])('refuses the names %j', async (names, wrong) => {
     await expect(manifests().newCertificate(snapshotOf({}), certificate(...names))).rejects.toMatchObject({
@@ -86,7 +86,7 @@ describe('a new Certificate', () => {
       manifests({ issuer: undefined }).newCertificate(snapshotOf({}), certificate('a.example.org')),
     ).rejects.toMatchObject({
       code: 'bad-argument',
-      next: 'Name one, or set gitops.issuer of the configuration.',
+      next: 'Specify an issuer, or set gitops.issuer in the configuration.',
     });
   });
 });
@@ -135,7 +135,7 @@ describe('a new encrypted Secret', () => {
     const refused = manifests().newEncryptedSecret(place, ask(encrypted()));
     await expect(refused).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: expect.stringContaining('doesn’t decrypt files'),
+      wrong: expect.stringContaining('has no decryption configured'),
     });
     const opened = manifests().newEncryptedSecret(snapshotOf(listed, { decrypts: true }), ask(encrypted()));
     await expect(opened).resolves.toMatchObject({ notes: [] });
@@ -149,20 +149,20 @@ describe('a new encrypted Secret', () => {
   });
 
   test.each([
-    ['a file with a value in clear text', encrypted('jellyfin', 'planted'), 'a value in it is not encrypted'],
-    ['a Secret of another name', encrypted('other'), 'the Secret has another name'],
+    ['a file with a value in clear text', encrypted('jellyfin', 'planted'), 'a value in the file is not encrypted'],
+    ['a Secret of another name', encrypted('other'), 'the Secret has a different name'],
     [
       'a file that SOPS did not encrypt',
       encrypted().replace(/sops:[^]*/, ''),
-      'it was not encrypted by SOPS',
+      'the file is not encrypted with SOPS',
     ],
-    ['an empty Secret', encrypted().replace(/\ndata:\n.*\n/, '\n'), 'the Secret holds nothing'],
+    ['an empty Secret', encrypted().replace(/\ndata:\n.*\n/, '\n'), 'the Secret has no values'],
     [
       'an object of another kind',
       encrypted().replace('kind: Secret', 'kind: ConfigMap'),
-      'it holds no Secret',
+      'the file contains no Secret',
     ],
-    ['a file with several documents', `${encrypted()}---\n${encrypted()}`, 'it holds several documents'],
+    ['a file with several documents', `${encrypted()}---\n${encrypted()}`, 'the file contains several documents'],
   ])('refuses %s without quoting it', async (_, text, wrong) => {
     const refused = manifests().newEncryptedSecret(snapshotOf({}), ask(text));
     await expect(refused).rejects.toMatchObject({ code: 'manifest-refused', wrong });

@@ -126,7 +126,7 @@ describe('a new ExternalSecret', () => {
     );
     expect(textIn(plan, above)).toContain('  - ./jellyfin/app/externalsecret.yaml\n');
     expect(plan.notes).toEqual([
-      `${folder} has no kustomization.yaml, so the file is listed in ${above}. There is nothing to do about that now; only if the folder gets its own Flux Kustomization one day, remove that line first.`,
+      `${folder} has no kustomization.yaml, so the file is listed in ${above}. If the directory gets its own Flux Kustomization later, remove that entry first.`,
     ]);
     expect(parse(textIn(plan, file)).metadata).toEqual({ name: 'jellyfin' });
   });
@@ -134,8 +134,8 @@ describe('a new ExternalSecret', () => {
   test('notes if nothing is known to build the folder', async () => {
     const plan = await manifests().newExternalSecret(snapshotOf({}, 'none'), requestFor('api-key'));
     expect(plan.notes).toEqual([
-      `Only ${folder} was looked through for the same names.`,
-      `No Kustomization of Flux is known to build ${folder}, and nothing there lists files: see that it is applied.`,
+      `Only ${folder} was checked for name conflicts.`,
+      `No known Flux Kustomization builds ${folder}, and it has no kustomization.yaml. Make sure that the new file gets applied.`,
     ]);
   });
 
@@ -164,7 +164,7 @@ describe('a new ExternalSecret is refused', () => {
       'if the folder has one of the same name',
       { [`${folder}/other.yaml`]: own },
       {},
-      { code: 'manifest-exists', wrong: `${folder}/other.yaml has one of this name already` },
+      { code: 'manifest-exists', wrong: `${folder}/other.yaml already defines one with this name` },
     ],
     [
       'if a variable makes up the same name',
@@ -180,7 +180,7 @@ describe('a new ExternalSecret is refused', () => {
         'kubernetes/apps/elsewhere/all.yaml': `kind: ConfigMap\n---\n${own}`,
       },
       { path: './kubernetes/apps' },
-      { code: 'manifest-exists', wrong: 'kubernetes/apps/elsewhere/all.yaml has one of this name already' },
+      { code: 'manifest-exists', wrong: 'kubernetes/apps/elsewhere/all.yaml already defines one with this name' },
     ],
     [
       'if another object produces its Secret',
@@ -188,7 +188,7 @@ describe('a new ExternalSecret is refused', () => {
       {},
       {
         code: 'manifest-exists',
-        wrong: `the Secret jellyfin-secret is made already, by the ExternalSecret of ${folder}/other.yaml`,
+        wrong: `the ExternalSecret in ${folder}/other.yaml already creates the Secret jellyfin-secret`,
       },
     ],
     [
@@ -197,14 +197,14 @@ describe('a new ExternalSecret is refused', () => {
       { targetNamespace: 'home' as Namespace },
       {
         code: 'manifest-refused',
-        wrong: 'everything in this folder goes to the namespace home, not to media',
+        wrong: 'everything in this directory is deployed to the namespace home, not media',
       },
     ],
     [
       'if the kustomization renames objects',
       { [listing]: 'namePrefix: a-\nresources: []\n' },
       {},
-      { code: 'manifest-refused', wrong: `${listing} renames what it lists (namePrefix)` },
+      { code: 'manifest-refused', wrong: `${listing} renames its resources (namePrefix)` },
     ],
     [
       'if the list can’t be edited',
@@ -219,12 +219,12 @@ describe('a new ExternalSecret is refused', () => {
   });
 
   test.each<[string, readonly { property: string; secretKey?: string }[], string]>([
-    ['without properties', [], 'none was named'],
-    ['with a duplicate property', [{ property: 'a' }, { property: 'a', secretKey: 'b' }], 'a is there twice'],
+    ['without properties', [], 'no key was given'],
+    ['with a duplicate property', [{ property: 'a' }, { property: 'a', secretKey: 'b' }], 'a is listed twice'],
     [
       'with two properties for one key',
       [{ property: 'a' }, { property: 'b', secretKey: 'a' }],
-      'a is there twice',
+      'a is listed twice',
     ],
     [
       'with a key that climbs out of its directory',

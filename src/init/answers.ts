@@ -1,0 +1,92 @@
+/** Reads the answers file of `chatelaine init --answers`. */
+
+import { readFileSync } from 'node:fs';
+import { z } from 'zod';
+import { checkFile, describeReadError } from '../config/checked-file.ts';
+import { channelRequirement } from '../config/pasted-values.ts';
+import { secretSource } from '../config/schema.ts';
+import { ChatelaineError } from '../core/errors.ts';
+import { decodeText } from '../core/yaml.ts';
+
+const scalar = z.union([z.string(), z.int(), z.boolean()]);
+
+/** Accepts anything that could be typed at a prompt, and converts it to text. The question checks the content. */
+function typedText(error = 'must be text, a number or a list') {
+  return z.union([scalar, z.array(scalar)], { error }).transform((value) => [value].flat().join(', '));
+}
+
+/** An empty string skips the question. */
+const secret = z.union([z.literal(''), ...secretSource.options], {
+  error: 'must be `{ file: /path }` or `{ env: NAME }`, not the secret itself',
+});
+
+/** The key of every question. The file refers to secrets by file or environment variable, and never contains them. */
+const AnswerValues = z
+  .strictObject({
+    store: typedText(),
+    vault: typedText(),
+    namespace: typedText(),
+    botToken: secret,
+    appToken: secret,
+    administrators: typedText(),
+    alerts: typedText(channelRequirement),
+    gitHost: typedText(),
+    git: typedText(),
+    gitToken: secret,
+    gitAppId: typedText(),
+    gitAppInstallation: typedText(),
+    gitAppKey: secret,
+    gitAccounts: typedText(),
+    chart: typedText(),
+    image: typedText(),
+    write: typedText(),
+    vaultWrite: typedText(),
+  })
+  .partial();
+
+type AnswerValues = z.infer<typeof AnswerValues>;
+
+export type SecretKey = 'botToken' | 'appToken' | 'gitToken' | 'gitAppKey';
+
+export type TextKey = Exclude<keyof AnswerValues, SecretKey>;
+
+export interface Answers {
+  readonly values: AnswerValues;
+  /** Returns the error for an answer that is missing or was rejected, with its file and line. */
+  readonly invalid: (key: keyof AnswerValues, wrong: string) => ChatelaineError;
+}
+
+export const noAnswers: Answers = {
+  values: {},
+  invalid: (key, wrong) => answersError('reading the answers', `${key}: ${wrong}`),
+};
+
+/** Throws config-invalid with all errors at once. They never quote a value, which may be a misplaced token. */
+export function readAnswers(path: string): Answers {
+  const doing = `reading the answers file ${path}`;
+  let text: string;
+  try {
+    text = decodeText(readFileSync(path));
+  } catch (error) {
+    throw answersError(doing, describeReadError(error));
+  }
+  const checked = checkFile(text, AnswerValues);
+  if ('errors' in checked) throw answersError(doing, checked.errors.join('\n'));
+  return {
+    values: checked.value,
+    invalid(key, wrong) {
+      const line = checked.lineOf([key]);
+      return answersError(doing, `${line === undefined ? '' : `line ${line}: `}${key}: ${wrong}`);
+    },
+  };
+}
+
+function answersError(doing: string, wrong: string): ChatelaineError {
+  return new ChatelaineError({
+    code: 'config-invalid',
+    doing,
+    wrong,
+    state: 'Nothing was written.',
+    next: 'Check the file that you pass to --answers. docs/install.md lists every key.',
+  });
+}

@@ -315,12 +315,9 @@ const Slack = z
         'How the bot receives Slack events. `socket`: Socket Mode, which needs no inbound access. `http`: Slack sends signed requests to the bot.',
     }),
     botToken: secretSource.meta({ description: 'Slack bot token (xoxb-…)' }),
-    appToken: secretSource
-      .optional()
-      .meta({
-        description:
-          'App-level token (xapp-…) with the `connections:write` scope. Required in `socket` mode.',
-      }),
+    appToken: secretSource.optional().meta({
+      description: 'App-level token (xapp-…) with the `connections:write` scope. Required in `socket` mode.',
+    }),
     signingSecret: secretSource
       .optional()
       .meta({ description: 'Slack signing secret. Required in `http` mode.' }),

@@ -95,7 +95,7 @@ export function openPrompt(options: PromptOptions): Prompt {
       if (given !== undefined) {
         const checked = await question.read(given);
         if ('answer' in checked) return checked.answer;
-        throw answers.invalid(question.key, oneLine(checked.wrong));
+        throw answers.invalid(question.key, oneLine(checked.wrong.replaceAll('’', "'")));
       }
       present(question, question.default);
       for (;;) {
@@ -177,7 +177,7 @@ async function readSecretAnswer<Answer>(
 ): Promise<CheckedSecret<Answer>> {
   const checked = await checkSource(question, source, readSecret);
   if ('answer' in checked) return checked.answer;
-  throw answers.invalid(question.key, oneLine(checked.wrong));
+  throw answers.invalid(question.key, oneLine(checked.wrong.replaceAll('’', "'")));
 }
 
 /**

@@ -194,7 +194,12 @@ export async function setUpVault(options: VaultSetupOptions): Promise<boolean> {
     return true;
   }
   const product = await settings.product(options.call);
-  say('', 'These commands make the changes:', '', ...missing.map(({ command }) => commandFor(product, command)));
+  say(
+    '',
+    'These commands make the changes:',
+    '',
+    ...missing.map(({ command }) => commandFor(product, command)),
+  );
   const isConfirmed = await prompt.confirm({
     key: 'vaultWrite',
     ask: 'Apply the changes now, using your Vault token?',

@@ -92,7 +92,11 @@ export async function planRemoval(context: ProposalContext, request: RemovalRequ
  * After the merge, the path is deleted only if a search of the whole repository finds no reference to it. Throws
  * manifest-refused if that search could never finish.
  */
-async function assertCanDelete({ repository }: RepositorySnapshot, mount: string, path: VaultPath | undefined): Promise<void> {
+async function assertCanDelete(
+  { repository }: RepositorySnapshot,
+  mount: string,
+  path: VaultPath | undefined,
+): Promise<void> {
   if (path === undefined || (await isSearchable(repository))) return;
   const where = `${mount}/${path}`;
   throw new ChatelaineError({

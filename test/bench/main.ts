@@ -4,6 +4,7 @@ import { describeLoad, describeMachine } from './describe-machine.ts';
 import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
 import { measureFullCache } from './measure-cache.ts';
+import { measureParsers } from './measure-parsers.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
 import { measureReal } from './real/measure-real.ts';
@@ -38,6 +39,7 @@ async function measureStandIns(): Promise<readonly Row[]> {
       'rotations without any waiting',
       () => measureRotation({ name: 'nothing waited for', reconcileMs: 1, rolloutMs: 1, rounds: 40 }),
     ],
+    ['parsers', async () => measureParsers()],
     ['a full cache', () => measureFullCache(bundle)],
     ['starts', () => measureStart(bundle)],
   ];

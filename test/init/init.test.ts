@@ -48,9 +48,9 @@ function replies(): Readonly<Record<string, string>> {
   return {
     'bot token': app.botToken,
     'app-level token': app.appToken,
-    administrates: 'ada',
-    'Which channel': 'https://homelab.slack.com/archives/C0PLATFORM',
-    'token of the bot’s account': world.gitHost.botToken,
+    'the admins': 'ada',
+    'Slack channel': 'https://homelab.slack.com/archives/C0PLATFORM',
+    'token of the bot account': world.gitHost.botToken,
     'Where should Flux get': 'Somebody',
   };
 }
@@ -84,7 +84,7 @@ describe('in a repository where each app has its folder', () => {
     const laptop = await open();
     const before = await laptop.files();
     const { code, text } = await laptop.init(replies());
-    expect(text).toContain('✓ Vault runs as vault-0 on node-0 (active, unsealed by shares)');
+    expect(text).toContain('✓ Vault runs as vault-0 on node-0 (active, unsealed with unseal keys)');
     expect(text).toContain('     npm --prefix ~/chatelaine start -- init vault\n');
     expect(code).toBe(0);
     const files = await laptop.files();
@@ -210,7 +210,7 @@ describe('run again', () => {
     const again = await laptop.init({});
     expect(again.asked).toEqual([]);
     expect(again.text).toContain(`Found an existing installation in ${folder}/app`);
-    expect(again.text).toContain('✓ Nothing is missing');
+    expect(again.text).toContain('✓ All files are up to date');
     expect(await laptop.files()).toEqual(before);
   });
 
@@ -230,12 +230,12 @@ describe('run again', () => {
 
   test('adds what it lacks, after it has shown that', async () => {
     const laptop = await open();
-    await laptop.init({ ...replies(), 'Which channel': '' });
+    await laptop.init({ ...replies(), 'Slack channel': '' });
     const release = `${folder}/app/helmrelease.yaml`;
     const before = (await laptop.files()).get(release) ?? '';
-    const again = await laptop.init({ 'Which channel': 'C0PLATFORM' });
+    const again = await laptop.init({ 'Slack channel': 'C0PLATFORM' });
     expect(again.asked).toEqual([
-      expect.stringContaining('Which channel'),
+      expect.stringContaining('Slack channel'),
       expect.stringContaining('Write these files?'),
     ]);
     expect(again.text).toContain('+         channel: C0PLATFORM');
@@ -338,7 +338,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     const all = Object.entries(homelabFiles({ recipient })).filter(([path]) => path !== without);
     const laptop = await open({ files: Object.fromEntries(all) });
     const { code, text } = await laptop.init(
-      { ...replies(), administrates: without ? people.admin : 'ada' },
+      { ...replies(), 'the admins': without ? people.admin : 'ada' },
       { env },
     );
     expect(text).toContain(line);
@@ -390,7 +390,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
 
   test('a wrong token is asked for again, and Slack may be left for later', async () => {
     const laptop = await open();
-    const { text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', administrates: '' });
+    const { text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
     expect(text).toContain('✗ Slack refuses the bot token (it answers invalid_auth)');
     expect(text).toContain('the tokens for the Secret chatelaine-tokens');
     expect(text).not.toContain('xoxb-wrong');
@@ -399,7 +399,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
 
 test('a channel is named by its link or its id', async () => {
   const laptop = await open();
-  const { text } = await laptop.init({ ...replies(), 'Which channel': '#alerts|C0PLATFORM' });
+  const { text } = await laptop.init({ ...replies(), 'Slack channel': '#alerts|C0PLATFORM' });
   expect(text).toContain('✗ the answer must be a Slack channel ID (C…) or link');
 });
 
@@ -425,7 +425,7 @@ test('two stores: the person says which', async () => {
     metadata: { name: 'other' },
     spec,
   });
-  const { asked } = await laptop.init({ ...replies(), 'Which store': 'other' });
+  const { asked } = await laptop.init({ ...replies(), 'secret store': 'other' });
   world.kubernetes.remove('ClusterSecretStore', undefined, 'other');
   expect(asked[0]).toBe('Which secret store should Chatelaine manage? [vault]');
   const configuration = configurationIn((await laptop.files()).get(`${folder}/app/helmrelease.yaml`));

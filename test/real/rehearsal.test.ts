@@ -181,7 +181,8 @@ describe.each([
     const proposed = await card(/^⏳ New secret media\/radarr: can be merged/);
     const { sharedBy }: ClusterRepository = clusterRepositories[kind];
     if (sharedBy === undefined) expect(proposed).not.toContain('that cluster too');
-    else expect(proposed).toMatch(new RegExp(`${sharedBy} builds .* this changes that cluster too`));
+    else
+      expect(proposed).toMatch(new RegExp(`${sharedBy} also builds .* this change affects that cluster too`));
     const number = numberIn(proposed);
     const owner = personOn(`repos/${homelab.repository.path}`, homelab.cluster.gitea.admin);
     const merged = (): Promise<boolean> => owner.merge(number, 'squash').then(() => true);

@@ -118,8 +118,8 @@ describe('a document that an encrypted file can’t represent', () => {
   test.each([
     ['nothing', '', 'empty'],
     ['several documents', 'a: 1\n---\nb: 2\n', 'several documents'],
-    ['a list at the top', '- a\n', 'no map'],
-    ['a text at the top', 'a\n', 'no map'],
+    ['a list at the top', '- a\n', 'must be a map'],
+    ['a text at the top', 'a\n', 'must be a map'],
     ['an anchor', 'a: &x 1\nb: 2\n', /anchors and aliases.*line 1/],
     ['an alias', 'b: 1\na: *x\n', /alias has no anchor.*line 2/],
     ['an anchor of a map', 'a:\n  b: &x {c: 1}\n', /anchors and aliases.*line 2/],
@@ -134,7 +134,7 @@ describe('a document that an encrypted file can’t represent', () => {
     ['infinity', 'a: .inf\n', 'not in decimal notation'],
     ['a number with underscores', 'a: 1_000\n', 'not in decimal notation'],
     ['a number beyond 64 bits', 'a: 9223372036854775808\n', 'not in decimal notation'],
-    ['half a character', 'a: "\\ud800"\n', 'no Unicode'],
+    ['half a character', 'a: "\\ud800"\n', 'not valid Unicode'],
     ['a file that is encrypted already', 'a: 1\nsops: {}\n', 'already encrypted'],
   ])('is refused without quoting it: %s', async (_, document, words) => {
     const fault: unknown = await encrypt(document).catch((error: unknown) => error);

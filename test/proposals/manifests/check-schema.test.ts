@@ -91,7 +91,7 @@ describe('checking against the cluster’s schema', () => {
   test('refuses a kind that the cluster does not have', async () => {
     await expect(checkAgainstCluster(small, () => Promise.resolve(undefined))).rejects.toMatchObject({
       code: 'manifest-refused',
-      wrong: 'the cluster has no kind ExternalSecret of this version',
+      wrong: 'the cluster has no ExternalSecret CRD with this API version',
     });
   });
 });

@@ -63,7 +63,7 @@ describe('the texts of a proposal', () => {
     const { body, message } = describeProposal({ ...facts, reason });
     const [said = ''] = body.split('\n');
     expect(said).toBe(
-      String.raw`**Dana** (${'`U024BE7LH`'}) asked Chatelaine for this. Why, in their words: x Requested\-by\: somebody @​everyone \!\[​a\]\(https\:​//x\.example/a\.png\) &lt;\!\-\- &lt;b&gt; Closes \#​1 GH\-​12 \[​skip ci\] \`a\` \| b \#​ h`,
+      String.raw`**Dana** (${'`U024BE7LH`'}) requested this change through Chatelaine. Reason: x Requested\-by\: somebody @​everyone \!\[​a\]\(https\:​//x\.example/a\.png\) &lt;\!\-\- &lt;b&gt; Closes \#​1 GH\-​12 \[​skip ci\] \`a\` \| b \#​ h`,
     );
     expect(message.match(/^Requested-by: /gm)).toHaveLength(1);
     expect(message).not.toMatch(/@everyone|#1|GH-12|\[skip|:\/\//);

@@ -152,12 +152,12 @@ test.each([
   [
     'its Secret is for another user',
     complete.replace('username: paperless', 'username: other'),
-    'for the user other, not for paperless',
+    'for the user other, not paperless',
   ],
   [
     'its Secret has another password',
     complete.replace('password: "{{ .DBPASS }}"', 'password: "{{ .OTHER }}"'),
-    'has another password already',
+    'a different value under the key password',
   ],
   [
     'its template is elsewhere',
@@ -177,7 +177,7 @@ test.each([
       '',
       `${whole}      rewrite:\n        - regexp:\n            source: db\n            target: my\n`,
     ),
-    'can’t be told',
+    'can’t be determined',
   ],
 ])('refuses to guess if %s', async (_what, text, why) => {
   await expect(adopt(text)).rejects.toMatchObject({ wrong: expect.stringContaining(why) });
@@ -188,6 +188,6 @@ test('a role that takes its password from another Secret is left alone', async (
     '  managed:\n    roles:\n      - name: paperless\n        passwordSecret:\n          name: other\n',
   );
   await expect(adopt(complete, text)).rejects.toMatchObject({
-    wrong: 'the password of paperless comes from the Secret other there',
+    wrong: 'the role paperless already gets its password from the Secret other',
   });
 });

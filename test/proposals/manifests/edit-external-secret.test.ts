@@ -147,8 +147,8 @@ describe('adding a property to an ExternalSecret', () => {
     ],
     ['a template line that another property has', byExtract, 'URL', 'manifest-exists'],
     [
-      'a list in brackets',
-      `${head}  data: [{secretKey: a, remoteRef: {key: kv/media/jellyfin, property: a}}]\n`,
+      'an anchored list in brackets',
+      `${head}  data: &all [{secretKey: a, remoteRef: {key: kv/media/jellyfin, property: a}}]\n`,
       'b',
       'manifest-not-editable',
     ],
@@ -210,16 +210,8 @@ describe('an ExternalSecret that renames what it reads', () => {
       '[{regexp: {source: ".+", target: x}}]',
       'another value named x',
     ],
-    [
-      'a pattern that makes no key',
-      '[{regexp: {source: "T", target: "/"}}]',
-      'into a valid Secret key',
-    ],
-    [
-      'a pattern that doesn’t compile',
-      '[{regexp: {source: "(", target: ""}}]',
-      'into a valid Secret key',
-    ],
+    ['a pattern that makes no key', '[{regexp: {source: "T", target: "/"}}]', 'into a valid Secret key'],
+    ['a pattern that doesn’t compile', '[{regexp: {source: "(", target: ""}}]', 'into a valid Secret key'],
   ])('is left alone for %s', async (_, rewrite, wrong) => {
     const existing = new Map([['media/jellyfin', ['API_KEY' as PropertyName]]]);
     const adding = manifests().addProperties(snapshotOf({ [file]: renaming(rewrite) }), {
@@ -292,7 +284,7 @@ describe('removing a property from an ExternalSecret', () => {
   test('changes nothing and says so if nothing names the property', async () => {
     expect(await removed(byData, 'other')).toMatchObject({
       files: [],
-      notes: [`${file} doesn’t name other.`],
+      notes: [`${file} doesn’t refer to other.`],
     });
   });
 });

@@ -151,7 +151,7 @@ test('where several clusters share a base, the pull request says which others ch
   const { changes, notes } = await changesOf(sharedBase, adding('media/jellyfin', 'media/jellyfin'));
   expect(changes).toEqual([['~ ExternalSecret media/jellyfin'], ['~ ExternalSecret media/jellyfin']]);
   expect(notes).toEqual([
-    'clusters/garage/apps.yaml builds apps/base/jellyfin/externalsecret.yaml as well: this changes that cluster too.',
+    'clusters/garage/apps.yaml also builds apps/base/jellyfin/externalsecret.yaml, so this change affects that cluster too.',
   ]);
 });
 

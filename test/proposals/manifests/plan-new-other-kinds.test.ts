@@ -149,7 +149,11 @@ describe('a new encrypted Secret', () => {
   });
 
   test.each([
-    ['a file with a value in clear text', encrypted('jellyfin', 'planted'), 'a value in the file is not encrypted'],
+    [
+      'a file with a value in clear text',
+      encrypted('jellyfin', 'planted'),
+      'a value in the file is not encrypted',
+    ],
     ['a Secret of another name', encrypted('other'), 'the Secret has a different name'],
     [
       'a file that SOPS did not encrypt',
@@ -162,7 +166,11 @@ describe('a new encrypted Secret', () => {
       encrypted().replace('kind: Secret', 'kind: ConfigMap'),
       'the file contains no Secret',
     ],
-    ['a file with several documents', `${encrypted()}---\n${encrypted()}`, 'the file contains several documents'],
+    [
+      'a file with several documents',
+      `${encrypted()}---\n${encrypted()}`,
+      'the file contains several documents',
+    ],
   ])('refuses %s without quoting it', async (_, text, wrong) => {
     const refused = manifests().newEncryptedSecret(snapshotOf({}), ask(text));
     await expect(refused).rejects.toMatchObject({ code: 'manifest-refused', wrong });

@@ -180,7 +180,10 @@ describe('a new ExternalSecret is refused', () => {
         'kubernetes/apps/elsewhere/all.yaml': `kind: ConfigMap\n---\n${own}`,
       },
       { path: './kubernetes/apps' },
-      { code: 'manifest-exists', wrong: 'kubernetes/apps/elsewhere/all.yaml already defines one with this name' },
+      {
+        code: 'manifest-exists',
+        wrong: 'kubernetes/apps/elsewhere/all.yaml already defines one with this name',
+      },
     ],
     [
       'if another object produces its Secret',
@@ -220,7 +223,11 @@ describe('a new ExternalSecret is refused', () => {
 
   test.each<[string, readonly { property: string; secretKey?: string }[], string]>([
     ['without properties', [], 'no key was given'],
-    ['with a duplicate property', [{ property: 'a' }, { property: 'a', secretKey: 'b' }], 'a is listed twice'],
+    [
+      'with a duplicate property',
+      [{ property: 'a' }, { property: 'a', secretKey: 'b' }],
+      'a is listed twice',
+    ],
     [
       'with two properties for one key',
       [{ property: 'a' }, { property: 'b', secretKey: 'a' }],

@@ -110,7 +110,7 @@ export const Git = z
       )
       .meta({
         description:
-          'How the bot authenticates: with the `token` of a dedicated bot account, or as a GitHub `app`',
+          'How the bot authenticates: `token: { file }` for a dedicated bot account, or `app` for a GitHub App',
       }),
     people: z.record(slackUserId, z.array(GitLogin).min(1)).default({}).meta({
       description:

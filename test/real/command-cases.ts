@@ -119,7 +119,6 @@ export const commandCases: Readonly<Record<string, CommandCase>> = {
     fill: [['talos.sops.yaml', 'talos.sops.yaml']],
     instead: { 'talhelper gensecret': "echo 'data: {token: x}'" },
   },
-  'git remote -v': {},
   'git fetch origin && git switch -c ${} origin/${}': { runBy: 'test/real/changed-secret.test.ts' },
   'sops edit ${}': { runBy: 'test/real/changed-secret.test.ts' },
   "git commit -m '${}' ${} && git push -u origin ${}": { runBy: 'test/real/changed-secret.test.ts' },

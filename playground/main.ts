@@ -1,5 +1,5 @@
 /**
- * The entry point of `npm run playground`, which runs the real bot against mocks of Slack, Vault, Kubernetes and the
+ * The entry point of `chatelaine playground`, which runs the real bot against mocks of Slack, Vault, Kubernetes and the
  * Git host. It serves a web page, or prints a text conversation with --say. With --real, only Slack is mocked.
  */
 
@@ -9,11 +9,14 @@ import { startBot } from '../src/app.ts';
 import { loadConfiguration } from '../src/config/load.ts';
 import { systemClock } from '../src/core/clock.ts';
 import { createLog } from '../src/core/log.ts';
+import { commandHelp } from '../src/terminal/help-text.ts';
+import { stopSignal } from '../src/terminal/stop-signal.ts';
+import { playgroundSpec } from '../src/terminal/terminal-commands.ts';
 import { version } from '../src/version.ts';
 import { aloneOnHost } from './configuration.ts';
 import type { Received } from './http-stand-in.ts';
 import type { PlaygroundOptions } from './options.ts';
-import { readOptions, usage } from './options.ts';
+import { readOptions } from './options.ts';
 import { startPage } from './page/server.ts';
 import { openRealScene } from './real/scene.ts';
 import { startServers } from './real/servers.ts';
@@ -84,16 +87,16 @@ async function runPlayground(options: PlaygroundOptions): Promise<number> {
 async function main(): Promise<number> {
   const options = readOptions(process.argv.slice(2));
   if (!options.help) return runPlayground(options);
-  process.stdout.write(usage);
+  process.stdout.write(commandHelp(playgroundSpec));
   return 0;
 }
 
 const roles: Readonly<Record<string, string>> = {
-  [people.requester]: 'may rotate and propose in media and home',
-  [people.admin]: 'may do everything',
-  [people.viewer]: 'may look',
-  [people.guest]: 'guest: may not',
-  [people.stranger]: 'from another workspace: may not',
+  [people.requester]: 'can rotate and propose in media and home',
+  [people.admin]: 'admin',
+  [people.viewer]: 'read-only',
+  [people.guest]: 'guest, no access',
+  [people.stranger]: 'from another workspace, no access',
 };
 
 const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/secret list', '/vault status'];
@@ -111,31 +114,29 @@ async function servePage(scene: Scene, port: number): Promise<void> {
     roles,
     examples,
   });
-  process.stdout.write(`The playground is at ${page.url}\nCtrl-C ends it.\n`);
-  await new Promise<void>((resolve) => {
-    process.once('SIGINT', () => resolve());
-    process.once('SIGTERM', () => resolve());
-  });
+  process.stdout.write(`The playground is at ${page.url}\nPress Ctrl-C to stop it.\n`);
+  await stopSignal();
   await page.close();
 }
 
-/** Runs the --say and --git lines in order. Returns whether the last message is a success or is informational. */
+/** Runs the --say and --git lines in order. Returns whether every line ended in a success or an answer. */
 async function runLines({ slack, git }: Scene, { lines, as }: PlaygroundOptions): Promise<boolean> {
   const { id: user } = findPerson(slack.seed, as);
   const write = (text: string): void => void process.stdout.write(`${text}\n`);
   const conversation: Conversation = { slack, user, channel: channels.platform, write };
-  let good = false;
+  let succeeded = true;
   for (const each of lines) {
-    if (each.kind === 'say') good = await converse(conversation, each.text);
-    else good = await actByLine(git, conversation, each.line);
+    const run =
+      each.kind === 'say' ? converse(conversation, each.text) : actByLine(git, conversation, each.line);
+    if (!(await run)) succeeded = false;
   }
-  return good;
+  return succeeded;
 }
 
 try {
   process.exitCode = await main();
 } catch (error) {
-  printStatus(`playground: ${error instanceof Error ? error.message : 'it could not start'}`);
+  printStatus(`playground: ${error instanceof Error ? error.message : 'failed to start'}`);
   process.exitCode = 2;
 }
 process.exit();

@@ -23,21 +23,6 @@ export interface PlaygroundOptions {
   readonly help: boolean;
 }
 
-export const usage = `npm run playground -- [options]
-
-  --port N            the page's port (4400)
-  --say TEXT          say it instead of serving a page, print the conversation, and end; may be repeated
-  --git TEXT          do it on the Git host, in turn with what is said: show, approve, push, merge, close; which pull
-                      request and as whom can follow: “approve”, “merge #2 as sam” (ada, and the newest, unless told)
-  --as NAME           who speaks: robin (may rotate and propose in media and home), ada (may do everything), sam (may look)
-  --real              real servers in the place of the stand-ins, Slack's excepted; needs Go and a C compiler the first time
-  --alone             as in a homelab of one person, robin: the merge is the approval (--git “merge as robin”)
-  --transcript FILE   write every byte that the stand-ins received, one JSON object a line
-  --help              this
-
-With --say the exit code is 0 when the last card is a success or an answer, and 1 when it is not.
-`;
-
 /** Parses the playground's options. Throws a TypeError that describes an invalid option. */
 export function readOptions(argv: readonly string[]): PlaygroundOptions {
   const { values, tokens } = parseArgs({
@@ -51,7 +36,7 @@ export function readOptions(argv: readonly string[]): PlaygroundOptions {
       transcript: { type: 'string' },
       real: { type: 'boolean', default: false },
       alone: { type: 'boolean', default: false },
-      help: { type: 'boolean', default: false },
+      help: { type: 'boolean', short: 'h', default: false },
     },
   });
   const port = Number(values.port);

@@ -3,7 +3,7 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { delimiter, dirname, join, resolve } from 'node:path';
+import { basename, delimiter, dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { createEncrypter } from './clients/sops/write-secret.ts';
 import { openSettings } from './clients/vault/settings.ts';
@@ -27,35 +27,25 @@ import { createChecks } from './install-checks.ts';
 import type { Surveyor } from './integrations/survey.ts';
 import { openSurveyor } from './integrations/survey.ts';
 import { exitCodes } from './terminal/cli.ts';
+import { commandHelp } from './terminal/help-text.ts';
+import { initSpec } from './terminal/terminal-commands.ts';
 
 export interface InstallOptions extends CheckOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly input: PromptOptions['input'];
   readonly write: (text: string) => void;
+  /** Writes to standard error. Default: `write`. */
+  readonly writeError?: (text: string) => void;
   /** The directory in which the user typed the command. */
   readonly folder: string;
   /** The file that Node was started with. */
   readonly script: string;
 }
 
-const help = `init: Inspect your cluster, and generate the Flux manifests that install Chatelaine.
-init vault: Show the Vault policy and role that Chatelaine needs, and create them if you confirm.
-Run both commands in a clone of your cluster's repository.
-
-  --repository DIR      Path of the clone (default: current directory)
-  --kubeconfig FILE     Kubeconfig file (default: KUBECONFIG or ~/.kube/config)
-  --context NAME        Kubeconfig context (default: current context)
-  --answers FILE        YAML file with answers to the prompts (see docs/install.md)
-  --yes                 Don't prompt; use the default for anything that --answers omits
-`;
-
 /** Runs `chatelaine init` and returns its exit code. */
 export async function runInit(options: InstallOptions, words: readonly string[]): Promise<number> {
   const read = parseInitArguments(words);
-  if (read === 'help' || read === 'wrong') {
-    options.write(help);
-    return read === 'help' ? exitCodes.done : exitCodes.usage;
-  }
+  if (read === 'help' || read === 'wrong') return printHelp(options, read);
   const { clock, version, signal } = options;
   const checkout = readCheckout(resolve(options.folder, read.repository ?? '.'));
   const answers =
@@ -84,6 +74,12 @@ export async function runInit(options: InstallOptions, words: readonly string[])
   }
 }
 
+function printHelp({ write, writeError = write }: InstallOptions, reason: 'help' | 'wrong'): number {
+  if (reason === 'help') write(commandHelp(initSpec));
+  else writeError(`chatelaine: invalid arguments for init\n\n${commandHelp(initSpec)}`);
+  return reason === 'help' ? exitCodes.done : exitCodes.usage;
+}
+
 /** Returns the shell command that runs `init` again from the user's directory. */
 export function commandLine(
   { env, folder, script }: Pick<InstallOptions, 'env' | 'folder' | 'script'>,
@@ -93,12 +89,19 @@ export function commandLine(
     const short = path.replace(`${env['HOME'] ?? homedir()}/`, '~/');
     return /^[\w@%+=:,./~-]+$/.test(short) ? short : `'${path.replaceAll("'", String.raw`'\''`)}'`;
   };
+  const init = `init${repository === undefined ? '' : ` --repository ${inShell(repository)}`}`;
+  if (basename(script) === 'chatelaine')
+    return `${isOnUserPath(script, env) ? 'chatelaine' : inShell(script)} ${init}`;
   const npmPackage = env['npm_package_json'] && dirname(env['npm_package_json']);
-  const program =
-    npmPackage === undefined
-      ? `node ${inShell(script)}`
-      : `npm ${npmPackage === folder ? '' : `--prefix ${inShell(npmPackage)} `}start --`;
-  return `${program} init${repository === undefined ? '' : ` --repository ${inShell(repository)}`}`;
+  if (npmPackage === undefined) return `node ${inShell(script)} ${init}`;
+  return `npm ${npmPackage === folder ? '' : `--prefix ${inShell(npmPackage)} `}start -- ${init}`;
+}
+
+/** npx adds a `node_modules/.bin` directory to PATH, but only until its command ends. */
+function isOnUserPath(script: string, env: InstallOptions['env']): boolean {
+  const directory = dirname(script);
+  const entries = (env['PATH'] ?? '').split(delimiter).filter((entry) => entry !== '');
+  return basename(directory) !== '.bin' && entries.some((entry) => resolve(entry) === directory);
 }
 
 interface Session {

@@ -1,8 +1,9 @@
 /**
- * The entry point. `chatelaine` starts the bot, `chatelaine secret list` runs one command, and `chatelaine mcp`
+ * The main program. `chatelaine` starts the bot, `chatelaine secret list` runs one command, and `chatelaine mcp`
  * serves the commands to coding agents. All of them read the same configuration file.
  */
 
+import { existsSync } from 'node:fs';
 import { setFlagsFromString } from 'node:v8';
 import { commands } from '../commands/index.ts';
 import type { Bot } from './app.ts';
@@ -18,14 +19,19 @@ import { say, suggest } from './core/message.ts';
 import { waitUntil } from './core/poll.ts';
 import { doctorArguments, runDoctor } from './doctor.ts';
 import { runInit } from './install.ts';
-import { migrateUsage, migrationInterrupted, runMigrate } from './migrate.ts';
+import { migrationInterrupted, runMigrate } from './migrate.ts';
 import { exitCodes, print, runCli } from './terminal/cli.ts';
+import type { CliOptions } from './terminal/command-line.ts';
 import { readCommandLine } from './terminal/command-line.ts';
-import { answerWithoutConfiguration } from './terminal/help.ts';
+import { completionScript } from './terminal/completion/script.ts';
+import { exitCodeFlagProblem } from './terminal/exit-code-flag.ts';
+import { answerWithoutConfiguration, findHelp } from './terminal/help.ts';
 import { serveMcp } from './terminal/mcp.ts';
-import type { TerminalStyle } from './terminal/render-card.ts';
+import { openProcessOutput } from './terminal/process-output.ts';
 import { reportError } from './terminal/result.ts';
-import type { Output } from './terminal/terminal-surface.ts';
+import { createShellFormatter, withShellNames } from './terminal/shell-commands.ts';
+import { stopSignal } from './terminal/stop-signal.ts';
+import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
 import { version } from './version.ts';
 import { serveHealth } from './web/monitoring.ts';
@@ -33,82 +39,113 @@ import { serveHealth } from './web/monitoring.ts';
 /** How long a single command waits for the caches to fill. */
 const readyTimeoutMs = 15_000;
 
+const terminal = openProcessOutput(process.env, createShellFormatter(commands));
+const { write } = terminal;
+
+/** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
+type Handler = (options: CliOptions) => number | Promise<number>;
+
+const handlers: ReadonlyMap<string, Handler> = new Map<string, Handler>([
+  ['--version', (options) => printVersion({ ...options, output: 'text', words: [] })],
+  ['version', printVersion],
+  ['completion', printCompletion],
+  ['init', install],
+  ['mcp', serveAgent],
+  ['migrate', migrateRecords],
+  ['playground', refusePlayground],
+]);
+
 async function main(): Promise<number> {
   const parsed = readCommandLine(process.argv.slice(2), process.env);
-  if (parsed.kind === 'wrong') return printError(parsed.why, exitCodes.usage);
-  const { config, output, words } = parsed.options;
-  if (words[0] === '--version') {
-    process.stdout.write(`chatelaine ${version}\n`);
+  if (parsed.kind === 'wrong') return printUsageError(parsed.why);
+  const { options } = parsed;
+  const help = helpPage(options);
+  if (help !== undefined) {
+    write(help);
     return exitCodes.done;
   }
-  if (words[0] === 'init') return install(words.slice(1));
-  if (words[0] === 'mcp') return serveAgent(config, words.slice(1));
-  if (words[0] === 'migrate') return migrateRecords(config, output, words.slice(1));
-  return dispatch(config, output, words);
+  const problem = options.failIfUnhealthy ? exitCodeFlagProblem(commands, options.words) : undefined;
+  if (problem !== undefined) return printUsageError(problem);
+  const [first, ...rest] = options.words;
+  if (first === undefined) return serve(loadBotConfiguration(options.config));
+  return handlers.get(first)?.({ ...options, words: rest }) ?? dispatch(options);
 }
 
-async function dispatch(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
+/** With JSON output, the help of the bot's commands is a JSON document like any other answer. */
+function helpPage({ output, words }: CliOptions): string | undefined {
+  const isTerminalOnly = terminalCommands.some(({ name }) => name === words[0] && name !== 'doctor');
+  return output === 'text' || isTerminalOnly ? findHelp(commands, words) : undefined;
+}
+
+async function dispatch(options: CliOptions): Promise<number> {
+  const { config, output, words } = options;
+  // The doctor checks its own arguments, because `doctor` without `vault` isn't one of the bot's commands.
   const doctorArgs = doctorArguments(words);
+  if (doctorArgs !== undefined) return doctor({ ...options, words: doctorArgs });
   const answer = answerWithoutConfiguration(commands, words);
-  // `doctor` without `vault` only exists in a terminal.
-  if (answer !== undefined && (answer.state === 'info' || doctorArgs === undefined)) {
-    print({ output, style: terminalStyle(), write }, answer);
+  if (answer !== undefined) {
+    print({ ...terminal, output }, answer);
     return answer.state === 'info' ? exitCodes.done : exitCodes.usage;
   }
-  if (doctorArgs !== undefined) return doctor(config, output, doctorArgs);
-  return runConfigured(config, output, words);
-}
-
-async function runConfigured(
-  config: string,
-  output: 'text' | 'json',
-  words: readonly string[],
-): Promise<number> {
-  if (words.length === 0) return serve(loadConfiguration(config));
   try {
-    return await runCommand(loadConfiguration(config, { terminal: true }), output, words);
+    return await runCommand(loadConfiguration(config, { terminal: true }), options);
   } catch (error) {
     // A script gets a JSON document, and the error still goes to standard error.
     if (output === 'json' && isKnownError(error))
-      print({ output, style: terminalStyle(), write }, reportError(errorCard(error), error.code));
+      print({ ...terminal, output }, reportError(errorCard(error), error.code));
     throw error;
   }
 }
 
+function printVersion({ output, words }: CliOptions): number {
+  if (words.length > 0) return printUsageError('version takes no arguments', 'version');
+  write(output === 'json' ? `${JSON.stringify({ version })}\n` : `chatelaine ${version}\n`);
+  return exitCodes.done;
+}
+
+function printCompletion({ words }: CliOptions): number {
+  const script = completionScript(commands, words.join(' '));
+  if (script === undefined) return printUsageError('specify one shell: bash, zsh or fish', 'completion');
+  write(script);
+  return exitCodes.done;
+}
+
+/** The launcher starts the playground itself, if the installation includes it. */
+function refusePlayground(): number {
+  if (process.argv[2] !== 'playground')
+    return printUsageError('playground must be the first argument', 'playground');
+  const advice = 'Install the npm package, or run `npm run playground` in a clone of the repository.';
+  return printError(`this build does not include the playground. ${advice}`, exitCodes.failed);
+}
+
 /** Runs `chatelaine init`, which needs no configuration because it creates one. */
-function install(words: readonly string[]): Promise<number> {
-  const stop = new AbortController();
-  void stopSignal().then(() => stop.abort(interrupted()));
+function install({ words }: CliOptions): Promise<number> {
   const { env, stdin: input } = process;
   // npm runs a script in the package's directory, and passes the user's directory as INIT_CWD.
   const folder = env['INIT_CWD'] ?? process.cwd();
-  const common = { clock: systemClock, log: terminalLog(), version, signal: stop.signal };
+  const common = {
+    ...terminal,
+    clock: systemClock,
+    log: terminalLog(),
+    version,
+    signal: abortOnStop(interrupted),
+  };
   const script = process.argv[1] ?? '';
-  return runInit({ ...common, env, input, write, folder, script, slackApiUrl: env['SLACK_API_URL'] }, words);
+  return runInit({ ...common, env, input, folder, script, slackApiUrl: env['SLACK_API_URL'] }, words);
 }
 
-async function migrateRecords(
-  config: string,
-  output: 'text' | 'json',
-  words: readonly string[],
-): Promise<number> {
-  if (words.includes('--help') || words.includes('help')) {
-    write(migrateUsage);
-    return exitCodes.done;
-  }
+async function migrateRecords({ config, output, words }: CliOptions): Promise<number> {
   if (output === 'json' || words.some((word) => word !== '--dry-run'))
-    return printError(`migrate accepts only --config and --dry-run\n\n${migrateUsage}`, exitCodes.usage);
-  const stop = new AbortController();
-  void stopSignal().then(() => stop.abort(migrationInterrupted()));
+    return printUsageError('migrate accepts only --config and --dry-run', 'migrate');
+  const signal = abortOnStop(migrationInterrupted);
   const loaded = loadConfiguration(config, { terminal: true });
-  const terminal = { input: process.stdin, write, signal: stop.signal, isDryRun: words.length > 0 };
-  return runMigrate({ loaded, clock: systemClock, log: terminalLog(), version }, terminal);
+  const session = { input: process.stdin, write, signal, isDryRun: words.length > 0 };
+  return runMigrate({ loaded, clock: systemClock, log: terminalLog(), version }, session);
 }
 
-/** Runs until the agent closes standard input. Standard output is for the protocol alone. */
-async function serveAgent(config: string, words: readonly string[]): Promise<number> {
-  if (words.length > 0)
-    return printError('mcp takes no words: docs/agents.md says how it is used', exitCodes.usage);
+/** Runs until the agent closes standard input. Only MCP messages may go to standard output. */
+async function serveAgent({ config, words }: CliOptions): Promise<number> {
+  if (words.length > 0) return printUsageError('mcp takes no arguments', 'mcp');
   const loaded = loadConfiguration(config, { terminal: true });
   const server = serveMcp({
     commands,
@@ -126,6 +163,15 @@ async function serveAgent(config: string, words: readonly string[]): Promise<num
   await Promise.race([server.ended, stopSignal()]);
   await server.close();
   return exitCodes.done;
+}
+
+/** Someone who types just `chatelaine` is often looking for the help, and has no configuration yet. */
+function loadBotConfiguration(config: string): LoadedConfiguration {
+  if (process.argv.length === 2 && !existsSync(config))
+    terminal.writeError(
+      'Without a command, chatelaine runs the bot. For a list of commands, run: chatelaine --help\n',
+    );
+  return loadConfiguration(config);
 }
 
 /** Runs the bot until a signal stops it. */
@@ -150,7 +196,7 @@ async function serve(loaded: LoadedConfiguration): Promise<number> {
 /** The caches fill one after another at startup, so problems that end within this time aren't logged. */
 const startTimeoutMs = 10_000;
 
-/** Logs when the bot becomes ready, and why it isn't. /readyz doesn't give reasons. */
+/** Logs each change in the bot's readiness with its reason, which /readyz doesn't report. */
 async function logReadiness(bot: Bot, log: Log): Promise<void> {
   const context = { clock: systemClock, call: { signal: new AbortController().signal } };
   await waitUntil(context, { intervalMs: 50, timeoutMs: startTimeoutMs }, () => bot.problems().length === 0);
@@ -163,67 +209,55 @@ async function logReadiness(bot: Bot, log: Log): Promise<void> {
   }
 }
 
-/** Loads no configuration first, because the doctor also reports what is wrong with it. */
-function doctor(config: string, output: 'text' | 'json', words: readonly string[]): Promise<number> {
-  const stop = new AbortController();
-  void stopSignal().then(() => stop.abort(interrupted()));
+/** The doctor loads the configuration itself, so that it can report the errors in it. */
+function doctor({ config, output, words }: CliOptions): Promise<number> {
   const options = { config, clock: systemClock, log: terminalLog(), version };
-  return runDoctor(options, { style: terminalStyle(), output, signal: stop.signal, write }, words);
-}
-
-function terminalStyle(): TerminalStyle {
-  return { colours: useColours(), width: process.stdout.columns ?? 120 };
-}
-
-function write(text: string): void {
-  process.stdout.write(text);
+  return runDoctor(options, { ...terminal, output, signal: abortOnStop(interrupted) }, words);
 }
 
 function terminalLog(): Log {
   const level = process.env['CHATELAINE_LOG'];
   if (level === undefined) return silentLog;
-  // Standard output is for the card, which a program may read with --output json.
+  // The log goes to standard error, because a script may be parsing standard output.
   return createLog(level, version, { write: (line) => void process.stderr.write(line) });
 }
 
-async function runCommand(
-  loaded: LoadedConfiguration,
-  output: 'text' | 'json',
-  words: readonly string[],
-): Promise<number> {
-  const style = terminalStyle();
-  const terminalOutput: Output = {
-    style,
-    redraws: process.stdout.isTTY,
-    write: output === 'json' ? () => undefined : write,
-  };
+async function runCommand(loaded: LoadedConfiguration, options: CliOptions): Promise<number> {
+  const { output, failIfUnhealthy, words } = options;
+  const progress = output === 'json' ? { style: terminal.style, write: () => undefined } : terminal;
   const runner = await startTerminal(
     { loaded, clock: systemClock, log: terminalLog(), version },
-    createTerminalSurface(terminalOutput),
+    createTerminalSurface({ ...progress, redraws: process.stdout.isTTY }),
   );
-  const stop = new AbortController();
+  const signal = abortOnStop(interrupted);
   // Interrupting the command doesn't stop its operation: closing the runner hands the operation over to the bot.
-  void stopSignal().then(() => {
-    stop.abort(interrupted());
-    return runner.close();
-  });
+  signal.addEventListener('abort', () => queueMicrotask(() => void runner.close()));
   try {
-    const readySignal = AbortSignal.any([stop.signal, AbortSignal.timeout(readyTimeoutMs)]);
-    // Commands that need the cluster report when it doesn't answer; /vault status works without it.
-    await runner.ready(readySignal).catch(() => undefined);
-    return await runCli({ dispatcher: runner.dispatcher, style, output, signal: stop.signal, write }, words);
+    // Each command reports an unreachable cluster itself, and `vault status` works without the cluster.
+    await runner.ready(AbortSignal.any([signal, AbortSignal.timeout(readyTimeoutMs)])).catch(() => undefined);
+    return await runCli(
+      { ...terminal, dispatcher: runner.dispatcher, output, signal, failIfUnhealthy },
+      words,
+    );
   } finally {
     await runner.close();
   }
+}
+
+/** Returns a signal that is aborted when the user presses Ctrl-C, or the process is told to stop. */
+function abortOnStop(reason: () => ChatelaineError): AbortSignal {
+  const stop = new AbortController();
+  void stopSignal().then(() => stop.abort(reason()));
+  return stop.signal;
 }
 
 function interrupted(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'running the command',
-    wrong: 'it was interrupted',
-    state: 'What it began is saved, and a replica of the bot carries on.',
-    next: say`${suggest('/secret status')} shows where things stand.`,
+    wrong: 'the command was interrupted',
+    state: 'If an operation had started, a bot pod will finish it.',
+    next: say`Run ${suggest('/secret status')} to check the result.`,
   });
 }
 
@@ -237,16 +271,9 @@ function saveMemory(): void {
   setFlagsFromString('--max-semi-space-size=2');
 }
 
-/** See https://no-color.org. */
-function useColours(): boolean {
-  return process.stdout.isTTY && (process.env['NO_COLOR'] ?? '') === '';
-}
-
-function stopSignal(): Promise<void> {
-  return new Promise((resolve) => {
-    process.once('SIGTERM', () => resolve());
-    process.once('SIGINT', () => resolve());
-  });
+function printUsageError(text: string, command?: string): number {
+  const help = ['chatelaine', command, '--help'].filter(Boolean).join(' ');
+  return printError(`${text}\nFor usage, run: ${help}`, exitCodes.usage);
 }
 
 function printError(text: string, code: number): number {
@@ -258,10 +285,7 @@ function printError(text: string, code: number): number {
 // token or a request body.
 for (const event of ['unhandledRejection', 'uncaughtException'] as const) {
   process.on(event, (reason: unknown) => {
-    process.exitCode = printError(
-      `a fault of Chatelaine itself: ${describeUnknown(reason)}`,
-      exitCodes.failed,
-    );
+    process.exitCode = printError(`internal error: ${describeUnknown(reason)}`, exitCodes.failed);
     process.exit();
   });
 }
@@ -270,8 +294,8 @@ try {
   process.exitCode = await main();
 } catch (error) {
   process.exitCode = isKnownError(error)
-    ? printError(`${error.message}\n${error.state} ${error.next}`, exitCodes.failed)
-    : printError(`a fault of Chatelaine itself: ${describeUnknown(error)}`, exitCodes.failed);
+    ? printError(withShellNames(`${error.message}\n${error.state} ${error.next}`), exitCodes.failed)
+    : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);
 }
 // Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in
 // Node 24: it waits for V8's compiler threads, which wait for this thread to collect garbage (nodejs/node#54918).

@@ -11,15 +11,6 @@ import { migrate } from './migration/migrate.ts';
 import { assertBotKey, runInBotPod, wrongKey } from './migration/signing-key.ts';
 import { readSigningKeys } from './signing-keys.ts';
 
-export const migrateUsage = `Usage: chatelaine migrate [--dry-run]
-
-Review the unsigned records of an older release, then sign or delete each one.
-Nothing changes until you confirm at the end. Requires the bot's signing key,
-so run it in a bot pod: see docs/upgrading.md.
-
-  --dry-run   Show the records without changing anything
-`;
-
 export interface MigrateTerminal {
   readonly input: NodeJS.ReadableStream & { readonly isTTY?: boolean };
   readonly write: (text: string) => void;

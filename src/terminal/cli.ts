@@ -5,6 +5,7 @@ import type { Answer, Card } from '../core/card.ts';
 import type { CommandResult } from '../core/result.ts';
 import type { Command } from '../dispatcher/command.ts';
 import type { Dispatcher } from '../dispatcher/dispatcher-interface.ts';
+import { isFailing } from './exit-code-flag.ts';
 import { localActor } from './local-actor.ts';
 import type { TerminalStyle } from './render-card.ts';
 import { renderCard } from './render-card.ts';
@@ -17,6 +18,10 @@ export interface CliContext {
   readonly output: 'text' | 'json';
   readonly signal: AbortSignal;
   readonly write: (text: string) => void;
+  /** Writes to standard error. Default: `write`. */
+  readonly writeError?: (text: string) => void;
+  /** Whether `--exit-code` was passed. */
+  readonly failIfUnhealthy?: boolean;
 }
 
 /** 0: done or answered. 1: failed. 2: invalid arguments. 3: partly done, or not verified. */
@@ -43,20 +48,28 @@ export async function runCli(context: CliContext, words: readonly string[]): Pro
   return finish(context, command, answer);
 }
 
+/** In text output, errors go to standard error. JSON always goes to standard output. */
 export function print(
-  { output, style, write }: Pick<CliContext, 'output' | 'style' | 'write'>,
+  { output, style, write, writeError = write }: Pick<CliContext, 'output' | 'style' | 'write' | 'writeError'>,
   card: Card | Report,
 ): void {
-  write(output === 'json' ? `${JSON.stringify(card, commandAsCode, 2)}\n` : renderCard(card, style));
+  if (output === 'json') write(`${JSON.stringify(card, commandAsCode, 2)}\n`);
+  else (isError(card) ? writeError : write)(renderCard(card, style));
 }
 
-/** The JSON format has no `{ command }` part in its texts: it shows a command as `{ code }`. */
+/** A query that reports bad news, such as a sealed Vault, has still answered. */
+function isError(card: Card | Report): boolean {
+  if (!('result' in card)) return card.state === 'failure';
+  return card.result.outcome === 'failed' || card.result.outcome === 'invalid';
+}
+
+/** Replaces each `{ command }` part of a text with a `{ code }` part, because the JSON format has only the latter. */
 function commandAsCode(_key: string, value: unknown): unknown {
   if (!Array.isArray(value)) return value;
   return value.map((part: unknown) => (isCommandPart(part) ? { code: part.command } : part));
 }
 
-/** An action has a `command` too, but also a label. */
+/** A button also has a `command` field, so only an object without other fields counts. */
 function isCommandPart(part: unknown): part is { readonly command: unknown } {
   return typeof part === 'object' && part !== null && 'command' in part && Object.keys(part).length === 1;
 }
@@ -73,11 +86,15 @@ const exitCodeByOutcome: Readonly<Record<CommandResult['outcome'], number>> = {
   invalid: exitCodes.usage,
 };
 
-/** An operation has already shown its card. With JSON output, only the last card is printed. */
+/** Prints the answer and returns the exit code. In text output, an operation has already printed its own result. */
 function finish(context: CliContext, command: Command, answer: Answer): number {
   const report = reportAnswer(command, answer);
   if (context.output === 'json') print(context, { ...report, ...answer.jsonParts?.() });
   else if (answer.card !== undefined) print(context, report);
   // A query also fails if its answer is an outage, such as a sealed Vault.
-  return report.state === 'failure' ? exitCodes.failed : exitCodeByOutcome[report.result.outcome];
+  if (report.state === 'failure') return exitCodes.failed;
+  const code = exitCodeByOutcome[report.result.outcome];
+  return code === exitCodes.done && context.failIfUnhealthy === true && isFailing(report)
+    ? exitCodes.partial
+    : code;
 }

@@ -1,4 +1,4 @@
-/** Separates the global flags on the command line from the command. */
+/** Separates the CLI's own flags from the command and its arguments. */
 
 export type ParsedCommandLine =
   | { readonly kind: 'run'; readonly options: CliOptions }
@@ -7,13 +7,13 @@ export type ParsedCommandLine =
 export interface CliOptions {
   readonly config: string;
   readonly output: 'text' | 'json';
+  /** Whether `--exit-code` was passed. */
+  readonly failIfUnhealthy: boolean;
+  /** The command and its arguments. If there are none, the bot starts. */
   readonly words: readonly string[];
 }
 
-/**
- * Separates `--config FILE` and `--output text|json` from the command and its arguments. An empty command starts the
- * bot.
- */
+/** Extracts `--config`, `--output`, `--exit-code` and their short forms, and expands `-h` to `--help`. */
 export function readCommandLine(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
@@ -21,11 +21,15 @@ export function readCommandLine(
   // Everything after `--` belongs to the command, whatever it looks like.
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length;
   const { words, flags, flagWithoutValue } = parseFlags(argv.slice(0, end));
-  if (flagWithoutValue !== undefined) return { kind: 'wrong', why: `${flagWithoutValue} needs a value` };
+  if (flagWithoutValue !== undefined) return { kind: 'wrong', why: `${flagWithoutValue} requires a value` };
   const output = flags.get('--output') ?? 'text';
-  if (output !== 'text' && output !== 'json') return { kind: 'wrong', why: '--output is text or json' };
+  if (output !== 'text' && output !== 'json') return { kind: 'wrong', why: '--output must be text or json' };
   const config = flags.get('--config') ?? env['CHATELAINE_CONFIG'] ?? 'chatelaine.yaml';
-  return { kind: 'run', options: { config, output, words: [...words, ...argv.slice(end)] } };
+  const rest = [...words.filter((word) => word !== '--exit-code'), ...argv.slice(end)];
+  return {
+    kind: 'run',
+    options: { config, output, failIfUnhealthy: words.includes('--exit-code'), words: rest },
+  };
 }
 
 interface ParsedFlags {
@@ -34,11 +38,23 @@ interface ParsedFlags {
   readonly flagWithoutValue?: string;
 }
 
+const shortForms: ReadonlyMap<string, string> = new Map([
+  ['-h', '--help'],
+  ['--json', '--output=json'],
+  ['-ojson', '--output=json'],
+  ['-otext', '--output=text'],
+]);
+
+function expand(word: string): string {
+  return shortForms.get(word) ?? word.replace(/^-o(?==|$)/, '--output');
+}
+
 function parseFlags(argv: readonly string[]): ParsedFlags {
   const words: string[] = [];
   const flags = new Map<string, string>();
   const remaining = [...argv];
-  for (let word = remaining.shift(); word !== undefined; word = remaining.shift()) {
+  for (let typed = remaining.shift(); typed !== undefined; typed = remaining.shift()) {
+    const word = expand(typed);
     const [name, inline] = splitFlag(word);
     if (name !== '--config' && name !== '--output') {
       words.push(word);

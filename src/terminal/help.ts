@@ -1,41 +1,86 @@
-/** Answers requests for help before any configuration is loaded. */
+/** Answers requests for help and rejects invalid commands, before any configuration is loaded. */
 
-import type { Field } from '../core/card.ts';
+import type { Card } from '../core/card.ts';
+import { closestMatch } from '../core/closest-match.ts';
 import { ChatelaineError } from '../core/errors.ts';
+import { quote } from '../core/sanitize.ts';
 import type { Command } from '../dispatcher/command.ts';
+import { currentCommandName } from '../dispatcher/old-spellings.ts';
 import { parseCommand } from '../dispatcher/parse.ts';
+import { namesOf } from './command-spec.ts';
+import type { CommandTree } from './command-tree.ts';
+import { commandTree } from './command-tree.ts';
+import { commandHelp, groupHelp, overviewHelp } from './help-text.ts';
 import { localActor } from './local-actor.ts';
 import type { Report } from './result.ts';
 import { reportUsage } from './result.ts';
 
-/** Answers help and unknown commands, which need no configuration. Undefined for everything else. */
+/** Returns the help page that the arguments ask for. Undefined if they ask for none, or name an unknown command. */
+export function findHelp(commands: readonly Command[], words: readonly string[]): string | undefined {
+  const topic = helpTopic(words);
+  if (topic === undefined) return undefined;
+  const tree = commandTree(commands);
+  if (topic.length === 0) return overviewHelp(tree);
+  const group = tree.groups.find(({ name }) => name === topic.join(' '));
+  if (group !== undefined) return groupHelp(tree, group);
+  const [spec] = [topic.slice(0, 2), topic.slice(0, 1)]
+    .map((name) => currentCommandName(name.join(' ').toLowerCase()))
+    .flatMap((name) => tree.commands.filter((each) => namesOf(each).includes(name)));
+  return spec && commandHelp(spec);
+}
+
+/** Returns the words that name the subject of a request for help. Undefined if help wasn't requested. */
+function helpTopic(words: readonly string[]): readonly string[] | undefined {
+  const options = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
+  const isGroup = words.length === 1 && (words[0] === 'secret' || words[0] === 'vault');
+  // `secret rotate help` asks for help, but in `secret rotate media/jellyfin help` the word is a key.
+  const hasHelpWord = options.slice(0, words.length === 3 ? 3 : 2).includes('help');
+  if (!isGroup && !hasHelpWord && !options.includes('--help')) return undefined;
+  return options.filter((word) => word !== 'help' && !word.startsWith('-'));
+}
+
+/**
+ * Returns the report for an unknown command, invalid arguments, or help in JSON format. Undefined if the command needs
+ * a configuration.
+ */
 export function answerWithoutConfiguration(
   commands: readonly Command[],
   words: readonly string[],
 ): Report | undefined {
   if (words.length === 0) return undefined;
-  const find = (): never => {
-    throw new ChatelaineError({
-      code: 'no-such-secret',
-      doing: 'looking for a secret',
-      wrong: 'nothing was connected',
-      state: 'Nothing changed.',
-      next: 'Ask with a configuration.',
-    });
-  };
-  const secretsFor = () => ({ find, identify: find, all: () => [], consumersOf: () => [] });
+  const secretsFor = () => ({
+    find: notConnected,
+    identify: notConnected,
+    all: () => [],
+    consumersOf: () => [],
+  });
   const parsed = parseCommand({ commands, secretsFor }, words, localActor('terminal'));
   if (parsed.kind !== 'answer') return undefined;
-  const isOverview = words.length === 1 && /^(?:--)?help$/.test(words[0] ?? '');
-  if (!isOverview) return reportUsage(parsed.card, parsed.code);
-  return reportUsage({ ...parsed.card, fields: [...(parsed.card.fields ?? []), ...terminalOnlyCommands] });
+  const card = parsed.code === 'unknown-command' ? unknownCommand(commandTree(commands), words) : parsed.card;
+  return reportUsage(card, parsed.code);
 }
 
-/** The commands that exist only in a terminal. */
-const terminalOnlyCommands: readonly Field[] = [
-  { label: 'init', value: 'Look at your cluster, and write the files that have Flux install Chatelaine' },
-  { label: 'init vault', value: 'Let Vault know the bot' },
-  { label: 'doctor', value: 'The same as /vault doctor, also before the bot starts' },
-  { label: 'migrate', value: 'Review and sign the records of an older release' },
-  { label: 'mcp', value: 'Serve the commands to a coding agent, as tools' },
-];
+function notConnected(): never {
+  throw new ChatelaineError({
+    code: 'no-such-secret',
+    doing: 'looking up a secret',
+    wrong: 'no configuration is loaded',
+    state: 'Nothing was changed.',
+    next: 'Pass a configuration with --config.',
+  });
+}
+
+/** Suggests only the help of a similar command, so that a typo never leads to a change. */
+function unknownCommand(tree: CommandTree, words: readonly string[]): Card {
+  const [first = '', second = ''] = words[0] === 'help' ? words.slice(1) : words;
+  const group = tree.groups.find(({ name }) => name === first);
+  const typed = group === undefined ? first : `${first} ${second}`;
+  const names = [...tree.groups, ...tree.commands].map(({ name }) => name);
+  const similar = closestMatch(typed, names) ?? names.find((name) => name.endsWith(` ${typed}`));
+  const topic = similar ?? group?.name;
+  return {
+    state: 'failure',
+    title: `Unknown ${typed.startsWith('-') ? 'flag' : 'command'} ${quote(typed)}`,
+    lines: [['For usage, run: ', { code: `chatelaine ${topic === undefined ? '' : `${topic} `}--help` }]],
+  };
+}

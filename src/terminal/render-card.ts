@@ -3,15 +3,21 @@
 import type { Card, Step, Table } from '../core/card.ts';
 import { plainText, stateMark, stepMark } from '../core/card.ts';
 import { describeDuration } from '../core/time.ts';
+import type { ShellFormatter } from './shell-commands.ts';
+import { withShellCommands } from './shell-commands.ts';
 
 export interface TerminalStyle {
   readonly colours: boolean;
   /** The terminal's width in columns. */
   readonly width: number;
+  /** Converts suggested commands for a shell. Without it, they are shown as slash commands. */
+  readonly formatCommand?: ShellFormatter;
 }
 
 /** Renders a card as text that ends in a line break. Colours only repeat what the icon and the words say. */
-export function renderCard(card: Card, style: TerminalStyle): string {
+export function renderCard(original: Card, style: TerminalStyle): string {
+  const card =
+    style.formatCommand === undefined ? original : withShellCommands(original, style.formatCommand);
   const lines = [
     ...(card.lines ?? []).map((line) => plainText(line)),
     ...fieldLines(card),
@@ -19,10 +25,14 @@ export function renderCard(card: Card, style: TerminalStyle): string {
     ...stepLines(card.steps ?? [], style.width - 2),
     ...(card.details ?? []).map((line) => plainText(line)),
     ...(card.links ?? []).map(({ label, url }) => `${label}: ${url}`),
-    ...(card.actions ?? []).map(({ label, command }) => `${label}: /${command}`),
+    ...actionLines(card, style),
     ...(card.requestId === undefined ? [] : [`Request ${card.requestId}`]),
   ];
   return [titleLine(card, style), ...lines.map((line) => `  ${sanitise(line)}`), ''].join('\n');
+}
+
+function actionLines({ actions = [] }: Card, { formatCommand }: TerminalStyle): readonly string[] {
+  return actions.map(({ label, command }) => `${label}: ${formatCommand?.(`/${command}`) ?? `/${command}`}`);
 }
 
 function fieldLines({ fields = [] }: Card): readonly string[] {

@@ -9,14 +9,18 @@ export interface Output {
   readonly style: TerminalStyle;
   /** Whether earlier output can be overwritten. */
   readonly redraws: boolean;
-  write(text: string): void;
+  readonly write: (text: string) => void;
+  /** Writes to standard error. Default: `write`. */
+  readonly writeError?: (text: string) => void;
 }
 
 /**
  * Shows an operation's card. If the terminal can redraw, the card is updated in place; otherwise its title is
- * printed first, and the whole card at the end.
+ * printed first, and the whole card at the end. A failure goes to standard error.
  */
 export function createTerminalSurface(output: Output): OperationSurface {
+  const { write, writeError = write } = output;
+  const writerFor = ({ state }: Card): Output['write'] => (state === 'failure' ? writeError : write);
   let drawnRows = 0;
   let lastText = '';
   const draw = (card: Card): void => {
@@ -24,21 +28,22 @@ export function createTerminalSurface(output: Output): OperationSurface {
     if (text === lastText) return;
     lastText = text;
     // Moves the cursor up over the drawn lines, and clears from there.
-    if (drawnRows > 0) output.write(`\u001b[${drawnRows}A\u001b[J`);
-    output.write(text);
-    drawnRows = countRows(text, output.style.width);
+    if (drawnRows > 0) write(`\u001b[${drawnRows}A\u001b[J`);
+    writerFor(card)(text);
+    // Standard error may be redirected, so a failure must never be drawn over.
+    drawnRows = card.state === 'failure' ? 0 : countRows(text, output.style.width);
   };
   return {
     async show(_place, card) {
       if (output.redraws) draw(card);
       else if (card.state === 'working')
-        output.write(renderCard({ state: card.state, title: card.title }, output.style));
-      else output.write(renderCard(card, output.style));
+        write(renderCard({ state: card.state, title: card.title }, output.style));
+      else writerFor(card)(renderCard(card, output.style));
       return { surface: 'terminal' };
     },
     async update(_shown, card, { final: isLast }) {
       if (output.redraws) draw(card);
-      else if (isLast) output.write(renderCard(card, output.style));
+      else if (isLast) writerFor(card)(renderCard(card, output.style));
     },
     // Nothing to remove: no other process shows the operations of a terminal.
     remove: () => Promise.resolve(),
@@ -49,7 +54,7 @@ export function createTerminalSurface(output: Output): OperationSurface {
 
 /** The number of rows that a text takes up, as the terminal wraps long lines. */
 function countRows(text: string, width: number): number {
-  // oxlint-disable-next-line no-control-regex -- the colours of a title, which take no room
+  // oxlint-disable-next-line no-control-regex -- matches colour codes, which take up no columns
   const lines = text.replace(/\u001b\[\d+m/g, '').split('\n');
   return lines.slice(0, -1).reduce((rows, line) => rows + Math.max(1, Math.ceil(line.length / width)), 0);
 }

@@ -40,7 +40,7 @@ export async function buildBundle(): Promise<Bundle> {
     const { stderr } = await run(process.execPath, [script, join(folder, 'program')], { env: lazyCollector });
     if (stderr !== '') throw new Error(`the build complained:\n${stderr}`);
     // Node writes the cache only on a normal exit, so bots that tests kill would never fill it.
-    await run(process.execPath, [program, '--version'], { env });
+    await run(process.execPath, [program, 'secret', '--help'], { env });
     await writeFile(done, '');
   });
   const remove = async (): Promise<void> => {

@@ -1,0 +1,93 @@
+/** Bundles entry points with their libraries, so that they run without node_modules. */
+
+import { mkdir, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { type BuildOptions, build, type Plugin } from 'esbuild';
+import { version } from '../src/version.ts';
+
+export const root: string = join(import.meta.dirname, '..');
+
+/**
+ * Stubs out dependencies of library features that we don't use: node-vault's own HTTP client, Bolt's Express
+ * receiver, encodings other than UTF-8, and OAuth installation of Slack apps. Loading them took a quarter of the
+ * startup time.
+ */
+const stubUnusedModules: Plugin = {
+  name: 'stub unused modules',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^(?:axios|express|iconv-lite|jsonwebtoken)$/ }, ({ path }) => ({
+      path,
+      namespace: 'stub',
+    }));
+    bundler.onLoad({ filter: /./, namespace: 'stub' }, () => ({ contents: 'module.exports = {};' }));
+  },
+};
+
+/**
+ * The MCP library goes into a file of its own, which only `chatelaine mcp` loads. In one file, esbuild would wrap
+ * every module that the lazy import shares with the bot, zod included, and that slows down the whole bot.
+ */
+const separateMcp: Plugin = {
+  name: 'separate MCP',
+  setup(bundler) {
+    bundler.onResolve({ filter: /\/mcp-protocol\.ts$/ }, ({ kind }) =>
+      kind === 'dynamic-import' ? { path: './mcp-protocol.js', external: true } : undefined,
+    );
+  },
+};
+
+/** Only `playground --real` imports test code, on demand and only in a clone of the repository. */
+const excludeTests: Plugin = {
+  name: 'exclude tests',
+  setup(bundler) {
+    bundler.onResolve({ filter: /^(?:\.\.\/)+test\/servers\// }, ({ path }) => ({ path, external: true }));
+  },
+};
+
+/** Keeps the rest of package.json out of the bundle. */
+const inlineVersion: Plugin = {
+  name: 'inline version',
+  setup(bundler) {
+    bundler.onLoad({ filter: /version\.ts$/ }, ({ path }) =>
+      path === join(root, 'src', 'version.ts')
+        ? { contents: `export const version = '${version}';` }
+        : undefined,
+    );
+  },
+};
+
+const defaults = {
+  absWorkingDir: root,
+  bundle: true,
+  platform: 'node',
+  target: 'node24',
+  format: 'esm',
+  // Identifiers aren't minified, because the log identifies an unknown error by its class name.
+  minifySyntax: true,
+  minifyWhitespace: true,
+  legalComments: 'none',
+  logLevel: 'warning',
+  plugins: [stubUnusedModules, separateMcp, excludeTests, inlineVersion],
+  // `yaml` and other dependencies are CommonJS modules that call require.
+  banner: {
+    js: "import { createRequire as __createRequire } from 'node:module'; const require = __createRequire(import.meta.url);",
+  },
+} satisfies BuildOptions;
+
+/** Writes the bundles. Returns the paths of the bundled source files, relative to the repository. */
+export async function bundle(options: BuildOptions): Promise<readonly string[]> {
+  const { outputFiles, metafile } = await build({ ...defaults, ...options, write: false, metafile: true });
+  for (const { path, text } of outputFiles) {
+    await mkdir(dirname(path), { recursive: true });
+    await writeFile(path, toAscii(text));
+  }
+  return Object.keys(metafile.inputs);
+}
+
+/** A single non-ASCII character, for example in a regular expression, makes V8 store the whole source at two bytes per character. */
+function toAscii(source: string): string {
+  return source.replace(
+    /[\u0080-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

@@ -1,0 +1,109 @@
+/** Describes commands and flags as the CLI presents them. The help and the shell completions are built from this. */
+
+import { capitalise } from '../core/card.ts';
+import type { Command } from '../dispatcher/command.ts';
+import type { FormField } from '../dispatcher/fields.ts';
+import { fieldsOf } from '../dispatcher/fields.ts';
+import { describeField } from '../dispatcher/help.ts';
+import { supportsExitCodeFlag } from './exit-code-flag.ts';
+
+export interface CommandSpec {
+  /** The name without the program: `secret rotate`. */
+  readonly name: string;
+  /** Alternatives for the last word of the name. */
+  readonly aliases?: readonly string[];
+  readonly summary: string;
+  /** Paragraphs for the command's help. */
+  readonly details?: readonly string[];
+  readonly arguments?: readonly ArgumentSpec[];
+  readonly flags: readonly FlagSpec[];
+  /** Complete shell commands. */
+  readonly examples?: readonly string[];
+}
+
+export interface ArgumentSpec {
+  /** The placeholder: `SECRET`. */
+  readonly name: string;
+  readonly description: string;
+  readonly required: boolean;
+  readonly isList?: boolean;
+  readonly choices?: readonly string[];
+}
+
+export interface FlagSpec {
+  /** The long name without dashes. */
+  readonly name: string;
+  readonly short?: string;
+  readonly description: string;
+  /** The placeholder for the value. Absent for a switch. `FILE` and `DIRECTORY` are completed as paths. */
+  readonly value?: string;
+  readonly choices?: readonly string[];
+  readonly required?: boolean;
+  /** Whether the switch also has a `--no-` form. */
+  readonly isNegatable?: boolean;
+}
+
+export const helpFlag: FlagSpec = { name: 'help', short: 'h', description: 'Show help' };
+
+export const configFlag: FlagSpec = {
+  name: 'config',
+  value: 'FILE',
+  description: 'Configuration file (default: $CHATELAINE_CONFIG, or ./chatelaine.yaml)',
+};
+
+export const outputFlags: readonly FlagSpec[] = [
+  {
+    name: 'output',
+    short: 'o',
+    value: 'FORMAT',
+    choices: ['text', 'json'],
+    description: 'Output format: text or json (default: text)',
+  },
+  { name: 'json', description: 'Same as --output json' },
+];
+
+const exitCodeFlag: FlagSpec = {
+  name: 'exit-code',
+  description: 'Exit with a non-zero code if anything is failing or could not be checked',
+};
+
+/** Derives the description of a bot command from its schema. */
+export function specOf(command: Command, formatExample: (line: string) => string): CommandSpec {
+  const { name, aliases, summary, details, permission, examples } = command;
+  const fields = fieldsOf(command);
+  const describe = (field: FormField): string => capitalise(describeField(field, fields));
+  return {
+    name,
+    aliases,
+    summary,
+    details: [...(details === undefined ? [] : [details]), `Requires the \`${permission}\` permission.`],
+    arguments: command.positional
+      .flatMap((key) => fields.filter((field) => field.key === key))
+      .map((field) => ({
+        name: field.label.toUpperCase().replaceAll(' ', '-'),
+        description: describe(field),
+        required: field.required,
+        isList: field.isList,
+        choices: field.choices,
+      })),
+    flags: [
+      ...fields.filter((field) => !field.isPositional).map((field) => flagOf(field, describe(field))),
+      ...(supportsExitCodeFlag(name) ? [exitCodeFlag] : []),
+      configFlag,
+      ...outputFlags,
+      helpFlag,
+    ],
+    examples: examples.map((example) => formatExample(`/${example}`)),
+  };
+}
+
+function flagOf({ flag: name, kind, choices, required }: FormField, description: string): FlagSpec {
+  if (kind === 'flag') return { name, description, isNegatable: true };
+  const value = { choice: name.toUpperCase(), number: 'N', target: 'SECRET', property: 'KEY', text: 'TEXT' };
+  return { name, description, required, choices, value: value[kind] };
+}
+
+/** Returns the command's name and the names that its aliases give it. */
+export function namesOf({ name, aliases = [] }: CommandSpec): readonly string[] {
+  return [name, ...aliases.map((alias) => name.replace(/\S+$/, alias))];
+}

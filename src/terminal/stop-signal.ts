@@ -1,0 +1,17 @@
+/** Waits for the signal that asks the process to stop. */
+
+const signals = ['SIGINT', 'SIGTERM'] as const;
+
+/** The launcher forwards signals, so one Ctrl-C can arrive twice: from the terminal and from the launcher. */
+const duplicateWindowMs = 1_000;
+
+/** Resolves at the first SIGINT or SIGTERM. Another signal more than a second later terminates the process at once. */
+export async function stopSignal(): Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const onSignal = (): void => resolve();
+  for (const signal of signals) process.on(signal, onSignal);
+  await promise;
+  setTimeout(() => {
+    for (const signal of signals) process.off(signal, onSignal);
+  }, duplicateWindowMs).unref();
+}

@@ -1,0 +1,133 @@
+/** Describes the commands that exist only in a terminal. */
+
+import type { CommandSpec, FlagSpec } from './command-spec.ts';
+import { configFlag, helpFlag, outputFlags } from './command-spec.ts';
+
+export const playgroundSpec: CommandSpec = {
+  name: 'playground',
+  summary: 'Try the bot against simulated servers',
+  details: [
+    'Runs the real bot against simulated Slack, Vault, Kubernetes and Git servers, and serves a web page that works like Slack. Nothing leaves your machine. Requires git 2.38 or later.',
+    'With --say or --git, prints the conversation instead of serving the page. The exit code is then 1 if any of these steps was refused, failed or could not be verified.',
+  ],
+  flags: [
+    { name: 'port', value: 'N', description: 'Port of the web page (default: 4400)' },
+    { name: 'say', value: 'TEXT', description: 'Send a command or message to the bot. Can be repeated' },
+    {
+      name: 'git',
+      value: 'ACTION',
+      choices: ['show', 'approve', 'push', 'merge', 'close'],
+      description:
+        "Act on a pull request: show, approve, push, merge or close. Can be repeated. To choose the pull request and the user, write 'merge #2 as sam' (default: the newest, as ada)",
+    },
+    {
+      name: 'as',
+      value: 'NAME',
+      choices: ['robin', 'ada', 'sam'],
+      description:
+        'User who sends the messages: robin (can rotate and propose in media and home), ada (admin) or sam (read-only). Default: robin',
+    },
+    {
+      name: 'alone',
+      description: 'Simulate a homelab with one admin, robin, whose merge counts as approval',
+    },
+    {
+      name: 'real',
+      description: 'Use real servers for everything except Slack. Requires a clone of the repository and Go',
+    },
+    {
+      name: 'transcript',
+      value: 'FILE',
+      description: 'Record every request that the simulated servers receive, as JSON Lines',
+    },
+    helpFlag,
+  ],
+  examples: [
+    'chatelaine playground',
+    "chatelaine playground --say '/secret rotate media/sonarr SONARR_API_KEY'",
+  ],
+};
+
+const initFlags: readonly FlagSpec[] = [
+  {
+    name: 'repository',
+    value: 'DIRECTORY',
+    description: 'Clone of the cluster repository (default: the current directory)',
+  },
+  { name: 'kubeconfig', value: 'FILE', description: 'Kubeconfig (default: $KUBECONFIG, or ~/.kube/config)' },
+  { name: 'context', value: 'NAME', description: 'Kubeconfig context (default: the current context)' },
+  { name: 'answers', value: 'FILE', description: 'Read answers from a YAML file. See docs/install.md' },
+  { name: 'yes', description: 'Never prompt. Use the default for anything that --answers omits' },
+  helpFlag,
+];
+
+export const initSpec: CommandSpec = {
+  name: 'init',
+  summary: 'Generate the Flux manifests that install the bot',
+  details: [
+    'Inspects your cluster, prompts for anything that it can’t detect, and writes the manifests after you confirm. Run it in a clone of the repository that Flux applies, then run `chatelaine init vault`.',
+  ],
+  flags: initFlags,
+  examples: ['chatelaine init', 'chatelaine init --yes --answers answers.yaml'],
+};
+
+export const shells = ['bash', 'zsh', 'fish'] as const;
+
+export const terminalCommands: readonly CommandSpec[] = [
+  playgroundSpec,
+  initSpec,
+  {
+    name: 'init vault',
+    summary: 'Create the bot’s Vault policy and role',
+    details: [
+      'Prints the Vault commands that the bot requires. If VAULT_ADDR and VAULT_TOKEN (or BAO_ADDR and BAO_TOKEN) are set, also shows what would change, and applies it after you confirm.',
+    ],
+    flags: initFlags,
+    examples: ['chatelaine init vault'],
+  },
+  {
+    name: 'doctor',
+    summary: 'Check the installation and suggest fixes',
+    details: [
+      'Works before the bot’s first start, and with an invalid configuration. Exits with 1 if it finds an error, and with 3 if it finds only warnings.',
+    ],
+    flags: [
+      { name: 'all', description: 'Also list the checks that passed' },
+      configFlag,
+      ...outputFlags,
+      helpFlag,
+    ],
+    examples: ['chatelaine doctor --config chatelaine.yaml'],
+  },
+  {
+    name: 'migrate',
+    summary: 'Review and sign the records of an older release',
+    details: [
+      'Shows each unsigned record, and asks whether to sign or delete it. Nothing changes until you confirm at the end. Requires the bot’s signing key, so run it in a bot pod. See docs/upgrading.md.',
+    ],
+    flags: [
+      { name: 'dry-run', description: 'Show the records without changing anything' },
+      configFlag,
+      helpFlag,
+    ],
+    examples: ['chatelaine migrate --dry-run'],
+  },
+  {
+    name: 'mcp',
+    summary: 'Serve the commands to a coding agent over MCP',
+    details: ['Speaks the Model Context Protocol on standard input and output. See docs/agents.md.'],
+    flags: [configFlag, helpFlag],
+  },
+  {
+    name: 'completion',
+    summary: 'Print a shell completion script',
+    arguments: [{ name: 'SHELL', description: 'bash, zsh or fish', required: true, choices: shells }],
+    flags: [helpFlag],
+    examples: [
+      'eval "$(chatelaine completion bash)"   # in ~/.bashrc',
+      'eval "$(chatelaine completion zsh)"    # in ~/.zshrc, after compinit',
+      'chatelaine completion fish > ~/.config/fish/completions/chatelaine.fish',
+    ],
+  },
+  { name: 'version', summary: 'Print the version', flags: [...outputFlags, helpFlag] },
+];

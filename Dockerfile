@@ -13,6 +13,7 @@ COPY tsconfig.json ./
 COPY scripts ./scripts
 COPY commands ./commands
 COPY src ./src
+# Without --playground, so that the image contains no simulated servers.
 RUN node scripts/build.ts
 
 FROM gcr.io/distroless/nodejs24-debian13:nonroot@sha256:b8cec4b2f2126ff7bd034ec9ac207ffb3272667dfdc48376e3b035d3270549ba

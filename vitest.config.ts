@@ -25,9 +25,18 @@ export default defineConfig({
       {
         extends: true,
         test: {
+          name: 'package',
+          include: ['test/package/*.test.ts'],
+          hookTimeout: 600_000,
+          testTimeout: 180_000,
+        },
+      },
+      {
+        extends: true,
+        test: {
           name: 'unit',
           include: ['test/**/*.test.ts'],
-          exclude: ['test/real/**', 'test/bench/**'],
+          exclude: ['test/real/**', 'test/bench/**', 'test/package/**'],
           globalSetup: ['test/support/bundle.ts', 'test/e2e/browser-for-all.ts'],
           // Half of the time went into loading the same libraries for each file.
           isolate: false,

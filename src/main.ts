@@ -10,6 +10,7 @@ import type { Bot } from './app.ts';
 import { startBot, startTerminal } from './app.ts';
 import type { LoadedConfiguration } from './config/load.ts';
 import { loadConfiguration } from './config/load.ts';
+import { plainText } from './core/card.ts';
 import { systemClock } from './core/clock.ts';
 import { errorCard } from './core/error-card.ts';
 import { ChatelaineError, describeUnknown, isKnownError } from './core/errors.ts';
@@ -29,7 +30,7 @@ import { answerWithoutConfiguration, findHelp } from './terminal/help.ts';
 import { serveMcp } from './terminal/mcp.ts';
 import { openProcessOutput } from './terminal/process-output.ts';
 import { reportError } from './terminal/result.ts';
-import { createShellFormatter, withShellNames } from './terminal/shell-commands.ts';
+import { createShellFormatter, withShellText } from './terminal/shell-commands.ts';
 import { stopSignal } from './terminal/stop-signal.ts';
 import { terminalCommands } from './terminal/terminal-commands.ts';
 import { createTerminalSurface } from './terminal/terminal-surface.ts';
@@ -39,7 +40,8 @@ import { serveHealth } from './web/monitoring.ts';
 /** How long a single command waits for the caches to fill. */
 const readyTimeoutMs = 15_000;
 
-const terminal = openProcessOutput(process.env, createShellFormatter(commands));
+const formatCommand = createShellFormatter(commands);
+const terminal = openProcessOutput(process.env, formatCommand);
 const { write } = terminal;
 
 /** Runs a command that exists only in a terminal. `options.words` holds its arguments. Returns the exit code. */
@@ -294,7 +296,10 @@ try {
   process.exitCode = await main();
 } catch (error) {
   process.exitCode = isKnownError(error)
-    ? printError(withShellNames(`${error.message}\n${error.state} ${error.next}`), exitCodes.failed)
+    ? printError(
+        plainText(withShellText(`${error.message}\n${error.state} ${error.next}`, formatCommand)),
+        exitCodes.failed,
+      )
     : printError(`internal error: ${describeUnknown(error)}`, exitCodes.failed);
 }
 // Force an exit only if a library's open sockets keep the process running. Calling `exit` at once can hang forever in

@@ -26,6 +26,17 @@ jobs:
       - run: npm run test:storm
       - run: npm run image -- chatelaine:test
       - run: docker run --rm --read-only --cap-drop ALL chatelaine:test help
+  package:
+    name: Installation on Node 20
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
+        with: { node-version: 20, cache: npm }
+      - run: npm ci
+      - run: npm run test:package
   real-servers:
     name: On real servers
     runs-on: ubuntu-24.04

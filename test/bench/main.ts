@@ -4,6 +4,7 @@ import { describeLoad, describeMachine } from './describe-machine.ts';
 import { measureAcknowledgement } from './measure-acknowledgement.ts';
 import { measureAgainst } from './measure-against.ts';
 import { measureFullCache } from './measure-cache.ts';
+import { measureCli } from './measure-cli.ts';
 import { measureParsers } from './measure-parsers.ts';
 import { measureRotation } from './measure-rotation.ts';
 import { measureStart } from './measure-start.ts';
@@ -41,6 +42,7 @@ async function measureStandIns(): Promise<readonly Row[]> {
     ],
     ['parsers', async () => measureParsers()],
     ['a full cache', () => measureFullCache(bundle)],
+    ['the CLI', () => measureCli(bundle)],
     ['starts', () => measureStart(bundle)],
   ];
   const rows: Row[] = [];

@@ -1,7 +1,9 @@
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { freePort } from '../../playground/free-port.ts';
 import type { World } from '../../playground/world.ts';
 import { startWorld } from '../../playground/world.ts';
+import { bundleLibraries } from './bundle-libraries.ts';
+import { timeProcess } from './measure-cli.ts';
 import type { Row } from './report.ts';
 import { milliseconds } from './report.ts';
 import { startChild, untilReady } from './start-child.ts';
@@ -14,7 +16,8 @@ export async function measureStart(bundle: string): Promise<readonly Row[]> {
   const port = await freePort();
   const world = await startWorld({ rateLimits: false, configuration: { web: { port } } });
   const source = join(import.meta.dirname, '../../src/main.ts');
-  const times = { bundle: [] as number[], source: [] as number[] };
+  const times = { bundle: [] as number[], source: [] as number[], libraries: [] as number[] };
+  const libraries = await bundleLibraries(dirname(bundle));
   try {
     for (let round = -1; round < rounds; round += 1) {
       const one = await startOnce(world, port, bundle);
@@ -22,13 +25,21 @@ export async function measureStart(bundle: string): Promise<readonly Row[]> {
       if (round < 0) continue;
       times.bundle.push(one);
       times.source.push(other);
+      times.libraries.push(timeProcess([libraries]));
     }
   } finally {
     await world.close();
   }
   const describe = (all: readonly number[]): string =>
     `median ${milliseconds(median(all))}, slowest ${milliseconds(percentile(all, 100))}`;
+  const ratio = median(times.bundle) / median(times.libraries);
   return [
+    {
+      what: 'start to ready, as a ratio to loading its libraries',
+      measured: ratio.toFixed(2),
+      target: '≤ 1.5',
+      met: ratio <= 1.5,
+    },
     { what: 'start to ready, bundle', measured: describe(times.bundle) },
     { what: 'start to ready, source', measured: describe(times.source) },
   ];

@@ -55,9 +55,9 @@ describe.concurrent('the exit code and the words', () => {
   });
 
   test('2: the words were wrong', async () => {
-    const { code, out } = await run('secret rotate plex');
+    const { code, err } = await run('secret rotate plex');
     expect(code).toBe(2);
-    expect(out).toContain('2 secrets have that name: home/plex, media/plex');
+    expect(err).toContain('2 secrets have that name: home/plex, media/plex');
   });
 
   test('3: done in part', async () => {
@@ -95,7 +95,7 @@ describe.concurrent('the exit code and the words', () => {
       run('vault status', { over }),
     ]);
     expect(list.code).toBe(1);
-    expect(list.out).toContain('The cluster is still being read');
+    expect(list.err).toContain('The cluster is still being read');
     expect(status.out).toContain('be watched right now');
   });
 });
@@ -120,9 +120,9 @@ describe('without a signing key', () => {
   test.each(['secret rotate home/mealie', 'secret policy home/mealie --every 30d', 'secret thaw'])(
     '%s is refused',
     async (line) => {
-      const { code, out } = await run(line, { over });
+      const { code, err } = await run(line, { over });
       expect(code).toBe(1);
-      expect(out).toContain('This terminal has no signing key. Only read-only commands work without one.');
+      expect(err).toContain('This terminal has no signing key. Only read-only commands work without one.');
     },
   );
 });

@@ -49,8 +49,14 @@ afterAll(async () => {
 });
 
 describe('the bundle', () => {
-  test('is three files, and runs without node_modules', async () => {
-    expect(readdirSync(alone).toSorted()).toEqual(['chatelaine.js', 'mcp-protocol.js', 'package.json']);
+  test('has no playground, and runs without node_modules', async () => {
+    expect(readdirSync(alone).toSorted()).toEqual([
+      'THIRD-PARTY-LICENSES.txt',
+      'chatelaine.js',
+      'main.js',
+      'mcp-protocol.js',
+      'package.json',
+    ]);
     const { code, out, err } = await run(['chatelaine.js', '--version'], alone);
     expect({ code, out, err }).toEqual({ code: 0, out: `chatelaine ${version}\n`, err: '' });
   });
@@ -63,18 +69,28 @@ describe('the bundle', () => {
       expect(out).toBe('');
       expect(err).toContain('chatelaine: reading the configuration chatelaine.yaml');
       expect(err).toContain('--config FILE');
-      expect(err).not.toMatch(/\n\s+at |node:internal|chatelaine\.js:\d/);
+      expect(err).not.toMatch(/\n\s+at |node:internal|(?:chatelaine|main)\.js:\d/);
     },
   );
 
   test('has nothing of the machine that built it, of the stand-ins or of the tests in it', () => {
-    const text = readFileSync(join(alone, 'chatelaine.js'), 'utf8');
+    const text = readFileSync(join(alone, 'main.js'), 'utf8');
     expect(text).not.toContain(`${root}/`);
     expect(text).not.toContain(tmpdir() === '/tmp' ? '/tmp/chatelaine' : tmpdir());
-    expect(text).not.toMatch(/playground|U0ROBIN|vitest|fast-check|sourceMappingURL/);
+    expect(text).not.toMatch(/U0ROBIN|vitest|fast-check|sourceMappingURL/);
+  });
+
+  test.each([
+    ['18.20.5', /^chatelaine: Node.js 20 or later is required.*\n$/],
+    ['20.20.2', /^chatelaine: npm did not install the Node.js.*\n$/],
+  ])('prints one line on Node %s if no newer one is installed', async (node, message) => {
+    const preload = `data:text/javascript,Object.defineProperty(process.versions,'node',{value:'${node}'})`;
+    const { code, err } = await run(['--import', preload, 'chatelaine.js', 'doctor'], alone);
+    expect(code).toBe(1);
+    expect(err).toMatch(message);
   });
 
   test('is ASCII, so that it is kept at one byte a character', () => {
-    expect(readFileSync(join(alone, 'chatelaine.js')).every((byte) => byte < 0x80)).toBe(true);
+    expect(readFileSync(join(alone, 'main.js')).every((byte) => byte < 0x80)).toBe(true);
   });
 });

@@ -3,7 +3,7 @@ import { commands } from '../../commands/index.ts';
 import type { Card } from '../../src/core/card.ts';
 import { exitCodes, runCli } from '../../src/terminal/cli.ts';
 import { readCommandLine } from '../../src/terminal/command-line.ts';
-import { answerWithoutConfiguration } from '../../src/terminal/help.ts';
+import { answerWithoutConfiguration, findHelp } from '../../src/terminal/help.ts';
 import { fault } from '../support/fake-vault.ts';
 import type { House } from '../support/house.ts';
 import { openHouse } from '../support/house.ts';
@@ -39,10 +39,10 @@ describe('the command line', () => {
   });
 
   test.each<[readonly string[], string]>([
-    [['--output'], '--output needs a value'],
-    [['secret', 'list', '--config'], '--config needs a value'],
-    [['--output', 'yaml'], '--output is text or json'],
-    [['--output='], '--output is text or json'],
+    [['--output'], '--output requires a value'],
+    [['secret', 'list', '--config'], '--config requires a value'],
+    [['--output', 'yaml'], '--output must be text or json'],
+    [['--output='], '--output must be text or json'],
   ])('%j is wrong: %s', (argv, why) => {
     expect(readCommandLine(argv, {})).toEqual({ kind: 'wrong', why });
   });
@@ -151,9 +151,9 @@ describe('without a configuration', () => {
     );
   });
 
-  test('the overview has what there is in a terminal alone', () => {
-    const labels = answerWithoutConfiguration(commands, ['--help'])?.fields?.map(({ label }) => label);
-    expect(labels).toEqual(expect.arrayContaining(['/secret rotate', 'init', 'doctor', 'mcp']));
+  test('the overview lists the commands that exist only in a terminal', () => {
+    for (const name of ['secret rotate', 'init', 'doctor', 'mcp'])
+      expect(findHelp(commands, ['--help'])).toContain(`\n  ${name} `);
   });
 
   test.each(['help nonsense', 'nonsense', 'secret nonsense', 'secret list --nonsense'])(

@@ -1,0 +1,88 @@
+/** Installs the package with the machine's own Node and npm, as a user does, and runs the installed command. */
+
+import { execFile } from 'node:child_process';
+import { cp, mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { basename, delimiter, dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { version } from '../../src/version.ts';
+
+const root = join(import.meta.dirname, '../..');
+let folder = '';
+
+/** Leaves out what `npm run` adds to the environment, above all the checkout's Node 24. */
+const fromNpmRun =
+  /^(?:npm_(?:package|lifecycle|config_(?:local_prefix|global_prefix|prefix|strict))|INIT_CWD)/;
+const path = (process.env['PATH'] ?? '').split(delimiter).filter((each) => !each.includes('node_modules'));
+const env = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !fromNpmRun.test(name))),
+  PATH: [dirname(process.env['npm_node_execpath'] ?? '/usr/bin/node'), ...path].join(delimiter),
+};
+
+function run(program: string, args: readonly string[], cwd = folder) {
+  return promisify(execFile)(program, args, { cwd, env });
+}
+
+beforeAll(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'chatelaine-package-'));
+});
+
+afterAll(() => rm(folder, { recursive: true, force: true }));
+
+async function packTarball(): Promise<string> {
+  await run('npm', ['pack', '--pack-destination', folder], root);
+  return join(folder, `chatelaine-${version}.tgz`);
+}
+
+/** Commits a copy of the working tree, so that uncommitted changes are tested too. */
+async function createRepository(): Promise<string> {
+  const copy = join(folder, 'repository');
+  const filter = (file: string): boolean => !['.git', 'node_modules', 'dist'].includes(basename(file));
+  await cp(root, copy, { recursive: true, filter });
+  await run('git', ['init', '--quiet'], copy);
+  await run('git', ['add', '--all'], copy);
+  await run(
+    'git',
+    ['-c', 'user.name=Test', '-c', 'user.email=test@example.org', 'commit', '-qm', 'Copy'],
+    copy,
+  );
+  return `git+file://${copy}`;
+}
+
+describe.concurrent.each([
+  ['tarball', packTarball],
+  ['git-url', createRepository],
+])('installed from a %s', (name, createSource) => {
+  const chatelaine = (...args: string[]) => run(join(folder, name, 'bin', 'chatelaine'), args);
+
+  beforeAll(async () => {
+    const flags = ['--global', '--prefix', join(folder, name), '--prefer-offline', '--no-audit'];
+    await run('npm', ['install', ...flags, await createSource()]);
+  });
+
+  test('contains only built files', async () => {
+    const files = await readdir(join(folder, name, 'lib/node_modules/chatelaine'));
+    expect(files.toSorted()).toEqual(['LICENSE', 'README.md', 'dist', 'node_modules', 'package.json']);
+    expect((await chatelaine('--version')).stdout).toBe(`chatelaine ${version}\n`);
+  });
+
+  test('rotates a secret in the playground', async () => {
+    const { stdout } = await chatelaine('playground', '--say', '/secret rotate media/sonarr SONARR_API_KEY');
+    expect(stdout).toMatch(/✅ .*SONARR_API_KEY/);
+  });
+
+  test('a refused --say exits with 1', async () => {
+    await expect(chatelaine('playground', '--say', '/secret nonsense')).rejects.toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('nonsense'),
+    });
+  });
+
+  test('starts init, which asks for a repository', async () => {
+    await expect(chatelaine('init', '--yes')).rejects.toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('--repository'),
+    });
+  });
+});

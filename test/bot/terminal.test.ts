@@ -48,10 +48,10 @@ describe.concurrent('the exit code and the words', () => {
   });
 
   test('1: refused, nothing done', async () => {
-    const { code, out } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
+    const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);
-    expect(out).toContain('It must also be changed somewhere else');
-    expect(out).toContain('Nothing changed.');
+    expect(err).toContain('It must also be changed somewhere else');
+    expect(err).toContain('Nothing changed.');
   });
 
   test('2: the words were wrong', async () => {

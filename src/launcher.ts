@@ -31,11 +31,11 @@ function launch(args: readonly string[]): void {
 }
 
 function loadBundle(isPlayground: boolean): void {
-  const playground = new URL('playground/main.js', import.meta.url);
+  const entry = new URL('playground/main.js', import.meta.url);
   // The image has no playground. There, the main bundle reports that it is missing.
-  if (isPlayground && existsSync(fileURLToPath(playground))) {
+  if (isPlayground && existsSync(fileURLToPath(entry))) {
     process.argv.splice(2, 1);
-    void import(playground.href);
+    void import(entry.href);
   } else void import(new URL('main.js', import.meta.url).href);
 }
 

@@ -4,12 +4,25 @@ import type { Action, Card, Text } from '../../src/core/card.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
 import { describeDuration } from '../../src/core/time.ts';
+import { visibilityFor } from '../../src/delivery/visible-state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
+import { visibleNamespaces } from '../../src/permissions/permissions.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
-import type { Coverage } from './status-coverage.ts';
-import { coverageOf } from './status-coverage.ts';
+import type { Inventory } from '../../src/verdict/inventory.ts';
+import type { Visibility } from '../../src/verdict/inventory-cards.ts';
+import {
+  hiddenHolderLines,
+  isVisible,
+  noWorkloadLines,
+  reasonsOf,
+  scopeLine,
+} from '../../src/verdict/inventory-cards.ts';
+import type { Verdict } from '../../src/verdict/verdict.ts';
+import { cardStateOf, verdictOf } from '../../src/verdict/verdict.ts';
+import type { StatusInventory } from './status-inventory.ts';
+import { allHolders } from './status-inventory.ts';
 import type { PathStatus } from './status-reads.ts';
 
 export function jsonPartsOf(
@@ -78,15 +91,17 @@ function failureLine(reader: SyncedSecret): string {
   return `${formatObjectName(reader)}: “${reader.ready.message}” (${reader.ready.reason})`;
 }
 
-function outdatedLines(outdated: readonly string[]): readonly string[] {
+function outdatedLines(outdated: Inventory): readonly string[] {
   if (outdated.length === 0) return [];
-  return [`Still with an older value: ${outdated.join(', ')}. A sync finishes it, restarts included.`];
+  const names = outdated.map(({ name }) => name).join(', ');
+  return [`Still with an older value: ${names}. A sync finishes it, restarts included.`];
 }
 
 /** The title says whether every workload has the newest version. */
 function titleOf(
   { name, target, paths: inKv }: Secret,
-  { notReady, outdated, unknown }: Coverage,
+  notReady: readonly SyncedSecret[],
+  { outcome, verifiedWorkloads }: Verdict,
   paths: readonly PathStatus[],
 ): string {
   const versions = paths.flatMap(({ newest }) =>
@@ -101,36 +116,58 @@ function titleOf(
     return `External Secrets can’t sync ${nameOrCount(failing, 'ExternalSecret')}`;
   }
   if (!paths.every(({ known }) => known)) return `Whether ${name} is up to date is not known`;
-  if (outdated.length > 0) return `${name}: not every app has ${newest}`;
-  return unknown.length > 0
-    ? `${name}: some apps may not have ${newest}`
-    : `${name}: every app has ${newest}`;
+  if (outcome === 'incomplete') return `${name}: not every app has ${newest}`;
+  if (outcome === 'unverified') return `${name}: some apps may not have ${newest}`;
+  return verifiedWorkloads > 0 ? `${name}: every app has ${newest}` : `${name} has synced ${newest}`;
 }
 
-export function statusCard(context: CommandContext, secret: Secret, paths: readonly PathStatus[]): Card {
-  const { name, target, readers } = secret;
-  const coverage = coverageOf(
-    context,
-    secret,
-    paths.flatMap(({ newest }) => newest ?? []),
-  );
-  const { notReady, outdated, unknown } = coverage;
+function visibilityOf({ permissions, actor }: CommandContext, secret: Secret): Visibility {
+  return visibilityFor({ target: secret.name }, { maySee: visibleNamespaces(permissions, actor) });
+}
+
+/** The secret without the ExternalSecrets that the requester may not see. */
+export function visibleSecret(context: CommandContext, secret: Secret): Secret {
+  const canSee = visibilityOf(context, secret);
+  return { ...secret, readers: secret.readers.filter((each) => isVisible(each, canSee)) };
+}
+
+/** Names the open holders that the requester may see, and counts the rest. */
+function holderLines(inventory: StatusInventory, canSee: Visibility): readonly string[] {
+  const all = allHolders(inventory);
+  const verdict = verdictOf(all);
+  const open = verdict.open.filter((each) => isVisible(each, canSee));
+  return [
+    ...outdatedLines(open.filter(({ state, why }) => state === 'stale' && why === undefined)),
+    ...reasonsOf(open.filter(({ why }) => why !== undefined)),
+    ...(verdict.outcome === 'success' ? noWorkloadLines(all) : []),
+    ...hiddenHolderLines(all, canSee),
+  ];
+}
+
+export function statusCard(
+  context: CommandContext,
+  secret: Secret,
+  paths: readonly PathStatus[],
+  inventory: StatusInventory,
+): Card {
+  const { name, target, readers } = visibleSecret(context, secret);
+  const verdict = verdictOf(allHolders(inventory));
+  const notReady = readers.filter(({ ready }) => ready.status !== 'True');
   const missing = paths.flatMap((each) => missingLines(name, each));
-  const staleCacheNotes = staleCacheLines(context.cluster);
-  const isFine = [notReady, outdated, missing, staleCacheNotes].every(({ length }) => length === 0);
+  const isBroken =
+    verdict.outcome === 'incomplete' ||
+    inventory.sources.length > 0 ||
+    secret.readers.some(({ ready }) => ready.status !== 'True');
+  const isExpiring = paths.some(({ expiry }) => expiry?.isSoon === true);
   return {
-    state:
-      isFine && paths.every(({ known, expiry }) => known && expiry?.isSoon !== true)
-        ? unknown.length > 0
-          ? 'info'
-          : 'success'
-        : 'warning',
-    title: titleOf(secret, coverage, paths),
+    state: isExpiring ? 'warning' : cardStateOf(verdict, isBroken ? 'warning' : 'info'),
+    title: titleOf(secret, notReady, verdict, paths),
     lines: [
       // Missing keys explain the other failures, so they are shown instead.
-      ...(missing.length > 0 ? missing : [...notReady.map(failureLine), ...outdatedLines(outdated)]),
-      ...(unknown.length === 0 ? [] : [`Not seen to restart since it was written: ${unknown.join(', ')}.`]),
-      ...staleCacheNotes,
+      ...(missing.length > 0
+        ? missing
+        : [...notReady.map(failureLine), ...holderLines(inventory, visibilityOf(context, secret))]),
+      ...staleCacheLines(context.cluster),
       ...paths.flatMap(({ line, expiry }) => [line, ...(expiry?.lines ?? [])]),
     ],
     fields: paths.flatMap(({ fields }) => fields),
@@ -138,16 +175,17 @@ export function statusCard(context: CommandContext, secret: Secret, paths: reado
       ...readers.map((each) => readerLine(each, context.clock.now())),
       ...(target.store.name === '' ? [] : [`Store: ${target.store.kind} ${target.store.name}`]),
       ...paths.flatMap(({ details }) => details),
+      scopeLine(allHolders(inventory)),
     ],
     actions: [
       ...missingActions(name, paths),
-      ...(isFine && unknown.length === 0
+      ...(verdict.outcome === 'success'
         ? []
         : [
             {
               label: 'Sync',
               command: `secret sync ${name}`,
-              ...(outdated.length > 0 ? { style: 'primary' as const } : {}),
+              ...(verdict.outcome === 'incomplete' ? { style: 'primary' as const } : {}),
             },
           ]),
       { label: 'Who uses it', command: `secret uses ${name}` },

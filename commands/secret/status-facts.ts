@@ -1,16 +1,14 @@
 /** The JSON result of `secret status`. */
 
 import { formatObjectName } from '../../src/core/names.ts';
-import type { ResultEntry, ResultFacts } from '../../src/core/result.ts';
-import { keepsPreviousValue } from '../../src/delivery/restart-decision.ts';
-import { formatWorkload } from '../../src/delivery/state.ts';
+import type { ResultFacts } from '../../src/core/result.ts';
+import { otherHolderFacts } from '../../src/delivery/facts.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
 import { externalSecretFacts, uncheckedSources } from '../../src/dispatcher/query-facts.ts';
 import type { SignedSource } from '../../src/dispatcher/signed-state.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
 import type { Certificate } from '../../src/ports/certificates.ts';
-import { hasRead } from '../../src/secrets/newest-value.ts';
-import { coverageOf } from './status-coverage.ts';
+import type { StatusInventory } from './status-inventory.ts';
 import type { PathStatus } from './status-reads.ts';
 
 /** Lists the signed records that matter for this secret, but can't be verified without a signing key. */
@@ -36,38 +34,18 @@ export function statusFacts(
   context: CommandContext,
   secret: Secret,
   paths: readonly PathStatus[],
+  inventory: StatusInventory,
 ): ResultFacts {
-  const newest = paths.flatMap((each) => each.newest ?? []);
-  const { outdated, unknown } = coverageOf(context, secret, newest);
   const isKnown = paths.every(({ known }) => known);
-  // Without the newest version there is nothing to compare with.
-  const canCompare = isKnown && paths.every(({ missing }) => missing.length === 0);
-  const externalSecrets = secret.readers.map((reader): ResultEntry<'externalSecrets'> => {
-    const isStale = newest.some((version) => !hasRead(reader, version));
-    const isVerified = canCompare && reader.ready.status === 'True';
-    return {
-      ...externalSecretFacts(reader),
-      state: isStale ? 'stale' : isVerified ? 'verified' : 'unverifiable',
-    };
-  });
-  const unverified = new Set(
-    externalSecrets.filter(({ state }) => state !== 'verified').map(({ name }) => name),
-  );
-  const consumers = Map.groupBy(context.secrets.consumersOf(secret.readers), ({ workload }) =>
-    formatWorkload(workload),
-  );
-  const workloads = [...consumers].flatMap(([id, uses]) =>
-    uses.slice(0, 1).map(({ workload }): ResultEntry<'workloads'> => {
-      const named = { kind: workload.kind, name: formatObjectName(workload) };
-      if (outdated.includes(id)) return { ...named, state: 'stale' };
-      if (unknown.includes(id) || uses.some(({ reader }) => unverified.has(formatObjectName(reader))))
-        return { ...named, state: 'unverifiable' };
-      return {
-        ...named,
-        state: uses.some((each) => keepsPreviousValue(each.workload)) ? 'verified' : 'no-restart-needed',
-      };
-    }),
-  );
+  const externalSecrets = inventory.externalSecrets.map(({ reader, state }) => ({
+    ...externalSecretFacts(reader),
+    state,
+  }));
+  const workloads = inventory.workloads.map(({ workload, state }) => ({
+    kind: workload.kind,
+    name: formatObjectName(workload),
+    state,
+  }));
   return {
     unchecked: [
       ...uncheckedSources(context.cluster, { vault: !isKnown }),
@@ -78,5 +56,6 @@ export function statusFacts(
     roles: paths.flatMap(({ facts }) => ('path' in facts ? [] : [facts])),
     externalSecrets,
     workloads,
+    ...otherHolderFacts(inventory.others),
   };
 }

@@ -9,8 +9,9 @@ import { uncheckedLines } from '../../src/dispatcher/signed-state.ts';
 import { findSecretOrCertificate } from '../../src/permissions/visible-certificates.ts';
 import { secretsAwaitingValues } from '../../src/proposals/stored-proposals.ts';
 import { readActiveLogin } from '../../src/secrets/active-login.ts';
-import { awaitingValueCard, jsonPartsOf, statusCard } from './status-cards.ts';
+import { awaitingValueCard, jsonPartsOf, statusCard, visibleSecret } from './status-cards.ts';
 import { certificateFacts, statusFacts, unsignedSources } from './status-facts.ts';
+import { takeInventory } from './status-inventory.ts';
 import { readDynamicRole, readPath, readStaticRole } from './status-reads.ts';
 
 /** Reads only Vault metadata, the cluster cache and the Certificate. It never reads a value. */
@@ -50,11 +51,15 @@ export const status = defineCommand({
     const isReady = secret.target.ready.status === 'True';
     const isWaiting =
       !isReady && (await secretsAwaitingValues(context.gitops, context.call)).has(secret.name);
-    const card = isWaiting ? awaitingValueCard(secret, paths) : statusCard(context, secret, paths);
+    const inventory = await takeInventory(context, secret, paths);
+    const card = isWaiting ? awaitingValueCard(secret, paths) : statusCard(context, secret, paths, inventory);
     return {
       card: { ...card, lines: [...(card.lines ?? []), ...uncheckedLines(unsignedSources(context, secret))] },
-      jsonParts: () => jsonPartsOf(secret, paths, context.clock.now()),
-      facts: () => ({ upToDate: card.state === 'success', ...statusFacts(context, secret, paths) }),
+      jsonParts: () => jsonPartsOf(visibleSecret(context, secret), paths, context.clock.now()),
+      facts: () => ({
+        upToDate: card.state === 'success',
+        ...statusFacts(context, secret, paths, inventory),
+      }),
     };
   },
 });

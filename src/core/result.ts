@@ -30,7 +30,7 @@ function listOf<Shape extends z.ZodRawShape>(
 
 const delivery = {
   state: z
-    .enum(['verified', 'pending', 'stale', 'unverifiable', 'no-restart-needed'])
+    .enum(['verified', 'pending', 'stale', 'unverifiable', 'unaffected', 'no-restart-needed'])
     .optional()
     .describe('Whether it has the newest value. See [States](#states)'),
   cause: z
@@ -98,6 +98,13 @@ const databaseUsers = listOf('Database users whose password an operator sets', {
   name: text('`namespace/name` of that resource'),
   user: text('Database user'),
   ...delivery,
+});
+
+const otherHolders = listOf('Anything else that has or may have the value, such as a copy of the Secret', {
+  name: text('Kind and name'),
+  namespace: text('Absent if it has none').optional(),
+  state: delivery.state,
+  message: text('The reason for the state, for people. Its wording may change').optional(),
 });
 
 const batch = z
@@ -189,11 +196,13 @@ export const CommandResult = z.strictObject({
   externalSecrets: externalSecrets.optional(),
   workloads: workloads.optional(),
   databaseUsers: databaseUsers.optional(),
+  otherHolders: otherHolders.optional(),
   hidden: z
     .strictObject({
       externalSecrets: integer('Number of ExternalSecrets'),
       workloads: integer('Number of workloads'),
       databaseUsers: integer('Number of database users'),
+      otherHolders: integer('Number of other holders. Absent if there are none').optional(),
     })
     .optional()
     .describe('Entries that you can’t see. They still count towards `outcome` and `upToDate`'),

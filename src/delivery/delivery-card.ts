@@ -1,18 +1,28 @@
 /** The card of an operation that delivers a value. Each operation supplies only its wording. */
 
-import type { Action, Card, Step, Text } from '../core/card.ts';
+import type { Action, Card, CardState, Step, Text } from '../core/card.ts';
 import { sentence } from '../core/card.ts';
 import { quoted } from '../core/message.ts';
 import { describeDuration } from '../core/time.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import type { Inventory } from '../verdict/inventory.ts';
+import { hiddenHolderLines, noWorkloadLines, reasonsOf, scopeLine } from '../verdict/inventory-cards.ts';
+import type { Verdict } from '../verdict/verdict.ts';
+import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
 import { adviceLines, canSync, syncAction } from './advice-cards.ts';
+import { deliveryInventory } from './inventory.ts';
+import { describeLockOut } from './login-cards.ts';
 import type { DeliveryProblem } from './problem-cards.ts';
-import { findProblem } from './problem-cards.ts';
-import { consumerSteps, databaseSteps, readerSteps } from './progress-cards.ts';
+import { findProblem, openOthers } from './problem-cards.ts';
+import { consumerSteps, databaseSteps, otherSteps, readerSteps } from './progress-cards.ts';
 import type { TargetedDelivery } from './state.ts';
+import { visibilityFor, visibleState } from './visible-state.ts';
 
 /** The part of a card that says how an operation ended. */
-export type Conclusion = Pick<Card, 'state' | 'title' | 'lines' | 'actions'>;
+export interface Conclusion extends Pick<Card, 'title' | 'lines' | 'actions'> {
+  /** Only the verdict can make a card green. */
+  readonly state: Exclude<CardState, 'success'>;
+}
 
 /** The error that stopped an operation. */
 export type StopReason = NonNullable<OperationStatus['fault']>;
@@ -31,8 +41,12 @@ export interface DeliveryWording {
   /** If present, this is the conclusion, whatever the state of the delivery. */
   readonly failure: Conclusion | undefined;
   readonly incomplete: IncompleteWording;
-  /** The conclusion if everything has the new value. */
-  readonly complete: Conclusion;
+  /** Holders that only this operation knows about, and the conclusion if they are the only open ones. */
+  readonly unverified?: { readonly holders: Inventory; readonly conclusion: Conclusion } | undefined;
+  /** Set if the plan leaves out the workloads that already have the value, so an empty list doesn't mean none exist. */
+  readonly omitsUpToDateWorkloads?: true;
+  /** Words a successful verdict. */
+  complete(verdict: Verdict): Omit<Conclusion, 'state'>;
 }
 
 /** The wording for a value that exists but has not reached everything. */
@@ -44,46 +58,101 @@ interface IncompleteWording {
   /** Extra lines and buttons, shown after the advice and the sync button. */
   readonly lines?: readonly Text[];
   readonly actions?: readonly Action[];
-  /** Labels the button "Sync" even if a freeze stopped the operation. */
-  readonly hasPlainSyncButton?: boolean;
+  /** Whether Vault has changed a database password itself, so that the old one no longer works. */
+  readonly isPasswordSetByVault?: boolean;
 }
 
-export function deliveryCard(
-  state: TargetedDelivery,
+/** `wordingOf` gets the state without the objects that the requester may not see. */
+export function deliveryCard<State extends TargetedDelivery>(
+  fullState: State,
   status: OperationStatus,
-  wording: DeliveryWording,
+  wordingOf: (state: State) => DeliveryWording,
 ): Card {
+  const canSee = visibilityFor(fullState, status);
+  const state = visibleState(fullState, canSee);
+  const wording = wordingOf(state);
   const steps = [
     ...(wording.writeSteps ?? []),
     ...readerSteps(state.readers, wording.newValue),
     ...databaseSteps(state.databaseUsers),
     ...consumerSteps(state.consumers),
+    ...otherSteps(state.others),
   ];
   if (status.phase === 'working') return { state: 'working', ...wording.working, steps };
+  const took = `Took ${describeDuration(status.tookMs)}.`;
+  const details = wording.details ?? [];
+  if (wording.failure !== undefined && wording.isUnchanged === true)
+    return { ...wording.failure, steps: [], details: [...details, took] };
+  const inventory = [...deliveryInventory(fullState), ...(wording.unverified?.holders ?? [])];
+  const conclusion = wording.failure ?? conclude({ state, inventory, error: status.fault }, wording);
   return {
-    ...(wording.failure ?? concludeIncomplete(state, status.fault, wording) ?? wording.complete),
-    steps: wording.isUnchanged === true ? [] : steps,
-    details: [...(wording.details ?? []), `Took ${describeDuration(status.tookMs)}.`],
+    ...conclusion,
+    lines: [...(conclusion.lines ?? []), ...hiddenHolderLines(inventory, canSee)],
+    steps,
+    details: [...details, scopeLine(inventory), took],
+  };
+}
+
+interface Ending {
+  /** The part of the delivery that the requester may see. */
+  readonly state: TargetedDelivery;
+  /** Every holder, including the hidden ones. */
+  readonly inventory: Inventory;
+  readonly error: StopReason | undefined;
+}
+
+function conclude(
+  { state, inventory, error }: Ending,
+  wording: DeliveryWording,
+): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
+  const { noun, incomplete, unverified } = wording;
+  const verdict = verdictOf(inventory);
+  if (verdict.outcome === 'success' && error === undefined) return concludeSuccess(state, inventory, wording);
+  const problem = findProblem(state, noun) ?? (error && stopProblem(state.target, error, incomplete));
+  if (problem === undefined && unverified?.holders.length === verdict.open.length)
+    return unverified.conclusion;
+  const hiddenProblem = { title: `Couldn’t verify the new ${noun} everywhere`, why: '' };
+  return concludeIncomplete(state, problem ?? hiddenProblem, error?.code === 'frozen', incomplete);
+}
+
+function concludeSuccess(
+  state: TargetedDelivery,
+  inventory: Inventory,
+  wording: DeliveryWording,
+): Pick<Card, 'state' | 'title' | 'lines' | 'actions'> {
+  const verdict = verdictOf(inventory);
+  const { lines = [], ...complete } = wording.complete(verdict);
+  const unaffected = deliveryInventory(state).filter((each) => each.state === 'unaffected');
+  const noWorkload = wording.omitsUpToDateWorkloads ? [] : noWorkloadLines(inventory);
+  return {
+    ...complete,
+    state: cardStateOf(verdict),
+    lines: [...lines, ...noWorkload, ...reasonsOf(unaffected)],
   };
 }
 
 function concludeIncomplete(
   state: TargetedDelivery,
-  error: StopReason | undefined,
-  { noun, incomplete }: DeliveryWording,
-): Conclusion | undefined {
+  problem: DeliveryProblem,
+  isFrozen: boolean,
+  incomplete: IncompleteWording,
+): Conclusion {
   const { target } = state;
   const { lines = [], actions = [] } = incomplete;
-  const problem = findProblem(state, noun) ?? (error && stopProblem(target, error, incomplete));
-  if (problem === undefined) return undefined;
-  const isFrozen = error?.code === 'frozen';
-  const explanation = incomplete.explain(problem.why);
-  const sync = syncAction(target, isFrozen && incomplete.hasPlainSyncButton !== true);
+  const explanation = [
+    incomplete.explain(problem.why).trim(),
+    describeLockOut(state, incomplete.isPasswordSetByVault),
+  ].filter((each): each is string => Boolean(each));
   return {
     state: 'warning',
     title: problem.title,
-    lines: [...(explanation === '' ? [] : [explanation]), ...adviceLines(state, target, isFrozen), ...lines],
-    actions: [...(canSync(state) ? [sync] : []), ...actions],
+    lines: [
+      ...explanation,
+      ...(problem.isAboutOthers === true ? [] : reasonsOf(openOthers(state))),
+      ...adviceLines(state, target, isFrozen),
+      ...lines,
+    ],
+    actions: [...(canSync(state) ? [syncAction(target, isFrozen)] : []), ...actions],
   };
 }
 

@@ -2,6 +2,8 @@
 
 import { formatObjectName } from '../core/names.ts';
 import type { ResultEntry, ResultFacts } from '../core/result.ts';
+import type { Inventory } from '../verdict/inventory.ts';
+import { otherHolder } from './inventory.ts';
 import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress, TargetedDelivery } from './state.ts';
 
 export const writeStates = {
@@ -29,9 +31,16 @@ const deliveryStates: Readonly<Record<Progress, ItemResult>> = {
   skipped: { state: 'unverifiable', cause: 'skipped' },
 };
 
-export function deliveryFacts({ target, readers, consumers, databaseUsers }: TargetedDelivery): ResultFacts {
+export function deliveryFacts({
+  target,
+  readers,
+  consumers,
+  databaseUsers,
+  others = [],
+}: TargetedDelivery): ResultFacts {
   return {
     secret: target,
+    ...otherHolderFacts(others.map(otherHolder)),
     externalSecrets: readers.map((each) => ({ name: formatObjectName(each), ...deliveryStates[each.state] })),
     workloads: consumers.map((each) => ({
       kind: each.kind,
@@ -44,6 +53,18 @@ export function deliveryFacts({ target, readers, consumers, databaseUsers }: Tar
       name: formatObjectName(each),
       user: each.user,
       ...deliveryStates[each.state],
+    })),
+  };
+}
+
+export function otherHolderFacts(holders: Inventory): Pick<ResultFacts, 'otherHolders'> {
+  if (holders.length === 0) return {};
+  return {
+    otherHolders: holders.map(({ name, namespace, state, why }) => ({
+      name,
+      namespace,
+      state,
+      message: why,
     })),
   };
 }

@@ -2,10 +2,10 @@
 
 import { settleAll } from '../core/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
+import { isVerifiedEverywhere } from './inventory.ts';
 import { prepareDelivery } from './prepare-step.ts';
 import { restartConsumers } from './restart-step.ts';
 import type { DeliveryState } from './state.ts';
-import { isVerifiedEverywhere } from './state.ts';
 import { syncReaders } from './sync-step.ts';
 
 type Work<State> = (context: StepContext<State>) => Promise<void>;
@@ -17,7 +17,7 @@ export interface DeliveryHooks<State> {
   /** Runs at the same time as the sync, so that it doesn't delay the new value. */
   readonly duringSync?: Work<State>;
   readonly beforeRestart?: Work<State>;
-  /** Runs only if every ExternalSecret, database and workload is verified to have the new value. */
+  /** Runs only if the verdict is a success. */
   readonly onVerified?: Work<State>;
 }
 
@@ -43,9 +43,8 @@ export function deliverySteps<State extends DeliveryState>(
     await restartConsumers(context);
   };
 
-  // A value that no ExternalSecret reads is never verified, because there is no evidence that it works.
   const verify: Work<State> = async (context) => {
-    if (context.state.readers.length > 0 && isVerifiedEverywhere(context.state)) await onVerified?.(context);
+    if (isVerifiedEverywhere(context.state)) await onVerified?.(context);
   };
 
   return [

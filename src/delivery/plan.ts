@@ -12,7 +12,7 @@ import type { RegenerationRequest } from './regeneration.ts';
 import { confirmRegeneration } from './regeneration.ts';
 import type { RestartRules } from './restart-decision.ts';
 import { mayRestart, planConsumers } from './restart-decision.ts';
-import type { DeliveryState, ReaderProgress } from './state.ts';
+import type { DeliveryState, OtherHolder, ReaderProgress } from './state.ts';
 
 export interface DeliveryRules extends RestartRules {
   /**
@@ -59,6 +59,7 @@ export async function previewDelivery(
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret'));
   };
+  const allOthers = [...others, ...unseenHolders(context.cluster)];
   return {
     readers: readers.map((reader) => planReader(reader, reasonToSkip(reader))),
     databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
@@ -68,10 +69,18 @@ export async function previewDelivery(
       allowed: (namespace) => mayRestart(permissions, actor, namespace),
       policyStatusOf,
     }),
-    ...(others.length > 0 && { others: [...others] }),
+    ...(allOthers.length > 0 && { others: allOthers }),
     syncMs: settings.syncSeconds * 1000,
     rolloutMs: settings.rolloutSeconds * 1000,
   };
+}
+
+/** While a watch is broken, the caches may be missing an ExternalSecret or a workload that uses the value. */
+function unseenHolders(cluster: PlanContext['cluster']): readonly OtherHolder[] {
+  const [problem] = cluster.health().problems;
+  if (problem === undefined) return [];
+  const why = `Chatelaine can’t watch the cluster right now, so it may have missed something that uses this value (${problem}).`;
+  return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
 }
 
 function planReader({ namespace, name }: SyncedSecret, problem: string | undefined): ReaderProgress {

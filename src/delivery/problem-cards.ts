@@ -3,6 +3,10 @@
 import { capitalise } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
+import type { Inventory } from '../verdict/inventory.ts';
+import { nameHolders, reasonsOf } from '../verdict/inventory-cards.ts';
+import { verdictOf } from '../verdict/verdict.ts';
+import { otherHolder } from './inventory.ts';
 import type { ConsumerProgress, DatabaseUserProgress, DeliveryState } from './state.ts';
 import { formatWorkload, isUpToDate } from './state.ts';
 import { nameWorkloads, partitionByAction } from './workload-cards.ts';
@@ -10,6 +14,8 @@ import { nameWorkloads, partitionByAction } from './workload-cards.ts';
 export interface DeliveryProblem {
   readonly title: string;
   readonly why: string;
+  /** Set if the problem is a holder that the delivery doesn't update. */
+  readonly isAboutOthers?: true;
 }
 
 /**
@@ -17,6 +23,28 @@ export interface DeliveryProblem {
  * title, such as `api-key`.
  */
 export function findProblem(
+  state: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>,
+  value: string,
+): DeliveryProblem | undefined {
+  return findStepProblem(state, value) ?? findOtherProblem(openOthers(state), value);
+}
+
+/** The holders that the delivery doesn't update, and that prevent success. */
+export function openOthers({ others = [] }: Pick<DeliveryState, 'others'>): Inventory {
+  return verdictOf(others.map(otherHolder)).open;
+}
+
+function findOtherProblem(open: Inventory, value: string): DeliveryProblem | undefined {
+  if (open.length === 0) return undefined;
+  const stale = open.filter(({ state }) => state === 'stale');
+  const title =
+    stale.length === 0
+      ? `Couldn’t verify the new ${value} in ${nameHolders(open)}`
+      : `${nameHolders(stale)} still ${plural(stale.length, 'has', 'have')} the old ${value}`;
+  return { title, why: reasonsOf(open).join(' '), isAboutOthers: true };
+}
+
+function findStepProblem(
   { readers, databaseUsers, consumers }: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>,
   value: string,
 ): DeliveryProblem | undefined {

@@ -3,8 +3,9 @@
 import type { Step, StepState } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
+import { otherHolder } from './inventory.ts';
 import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from './state.ts';
-import { formatWorkload } from './state.ts';
+import { formatWorkload, OtherHolder } from './state.ts';
 
 const readerStates: Record<ReaderProgress['state'], StepState> = {
   waiting: 'waiting',
@@ -129,4 +130,17 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
     default:
       return `${name}: ${why}`;
   }
+}
+
+const otherStates: Record<OtherHolder['state'], StepState> = {
+  unverifiable: 'unsure',
+  stale: 'failed',
+  unaffected: 'skipped',
+};
+
+export function otherSteps(others: readonly OtherHolder[] = []): readonly Step[] {
+  return others.map((each) => ({
+    state: otherStates[each.state],
+    text: `${otherHolder(each).name}: ${each.why}`,
+  }));
 }

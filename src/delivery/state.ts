@@ -56,33 +56,6 @@ export function isUpToDate({ state }: ReaderProgress): boolean {
   return state === 'live' || state === 'unprovable';
 }
 
-/**
- * Whether every ExternalSecret and database is verified to have the new version, and no running pod has an older one.
- */
-export function isVerifiedEverywhere({
-  readers,
-  databaseUsers,
-  consumers,
-}: Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers'>): boolean {
-  return (
-    readers.every(({ state }) => state === 'live') &&
-    databaseUsers.every(({ state }) => state === 'set') &&
-    consumers.every((each) => (each.by === 'nobody' ? each.outdated !== true : each.state === 'ready'))
-  );
-}
-
-/**
- * Returns the time from the write until everything was verified to use the new version, or undefined if that was not
- * verified.
- */
-export function timeToVerifyMs({ readers, databaseUsers, consumers }: DeliveryState): number | undefined {
-  if (readers.length === 0 || !isVerifiedEverywhere({ readers, databaseUsers, consumers })) return undefined;
-  const longest = (all: readonly { readonly tookMs?: number | undefined }[]): number =>
-    Math.max(0, ...all.map(({ tookMs = 0 }) => tookMs));
-  // The phases run in sequence: restarts start only after every ExternalSecret has synced.
-  return longest(readers) + longest(databaseUsers) + longest(consumers);
-}
-
 /** Formats a workload as `Deployment media/jellyfin`. */
 export function formatWorkload(each: Pick<ConsumerProgress, 'kind' | 'namespace' | 'name'>): string {
   return `${each.kind} ${formatObjectName(each)}`;

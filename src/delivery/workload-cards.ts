@@ -4,8 +4,21 @@ import type { Field } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
+import type { Verdict } from '../verdict/verdict.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
 import { formatWorkload } from './state.ts';
+
+/** Says where a value is after a successful verdict. It is only "live" if a running workload was verified. */
+export function describeDelivered(
+  state: DeliveryState,
+  { verifiedWorkloads }: Verdict,
+  version?: string,
+): string {
+  const names = nameOrCount(state.readers.map(formatObjectName), 'ExternalSecret');
+  const live = version === undefined ? `Live in ${names}.` : `Live as ${version} in ${names}.`;
+  const synced = `Synced ${version === undefined ? '' : `${version} `}to ${names}.`;
+  return `${verifiedWorkloads > 0 ? live : synced}${describeRestarts(state)}`;
+}
 
 /** Returns a sentence with a leading space, such as ` media/jellyfin was restarted.` */
 export function describeRestarts({

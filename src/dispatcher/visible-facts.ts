@@ -19,13 +19,18 @@ export function visibleFacts(facts: ResultFacts, secrets: Pick<Secrets, 'all'>):
   const namespaces = new Set(externalSecrets.map(namespaceOf));
   const workloads = facts.workloads?.filter((each) => namespaces.has(namespaceOf(each)));
   const databaseUsers = facts.databaseUsers?.filter((each) => namespaces.has(namespaceOf(each)));
+  const otherHolders = facts.otherHolders?.filter(
+    ({ namespace }) => namespace === undefined || namespaces.has(namespace),
+  );
+  const hiddenOthers = countHidden(facts.otherHolders, otherHolders);
   const hidden = {
+    ...(hiddenOthers > 0 && { otherHolders: hiddenOthers }),
     externalSecrets: countHidden(facts.externalSecrets, externalSecrets),
     workloads: countHidden(facts.workloads, workloads),
     databaseUsers: countHidden(facts.databaseUsers, databaseUsers),
   };
   const isAnyHidden = Object.values(hidden).some((count) => count > 0);
-  return isAnyHidden ? { ...facts, externalSecrets, workloads, databaseUsers, hidden } : facts;
+  return isAnyHidden ? { ...facts, externalSecrets, workloads, databaseUsers, otherHolders, hidden } : facts;
 }
 
 function countHidden(all: readonly unknown[] = [], visible: readonly unknown[] = []): number {

@@ -193,6 +193,8 @@ export interface OperationStatus {
   readonly tookMs: number;
   /** How many times another pod has taken over. */
   readonly takenOver: number;
+  /** Whether the requester may see the names of the objects in a namespace (default: in all). */
+  readonly maySee?: (namespace: string) => boolean;
   readonly fault?: {
     readonly code: string;
     readonly doing: string;

@@ -12,6 +12,7 @@ import { waitUntil } from '../core/poll.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { describeDuration } from '../core/time.ts';
 import type { Permissions } from '../permissions/permissions.ts';
+import { visibleNamespaces } from '../permissions/permissions.ts';
 import type { OperationSurface } from '../ports/surface.ts';
 import type { Journal } from './journal.ts';
 import type { JournalEntry } from './journal-entry.ts';
@@ -408,6 +409,7 @@ class OperationRun {
       phase: entry.phase === 'working' && endedBy === undefined ? 'working' : 'ended',
       tookMs: entry.tookMs ?? Math.round(this.#options.clock.monotonic() - this.#startedAt),
       takenOver: entry.takenOver,
+      maySee: visibleNamespaces(this.#options.permissions, entry.actor),
       fault,
     };
     const card = this.#operation.card(state, status);

@@ -85,3 +85,12 @@ export const permissionNames = [
 export const renamedPermissions = { attest: 'confirm' } as const satisfies Readonly<
   Record<string, Permission>
 >;
+
+/** Anyone who may read or change the secrets in a namespace may see the names of its objects. */
+export function visibleNamespaces(permissions: Permissions, actor: Actor): (namespace: string) => boolean {
+  const revealing = ['read', 'rotate', 'set', 'sync'] as const;
+  return (namespace) =>
+    revealing.some((permission) =>
+      permissions.allows(actor, permission, { namespace: namespace as Namespace }),
+    );
+}

@@ -8,6 +8,8 @@ import { plural } from '../core/text.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { generatedSources, propertyNames } from '../secrets/value-sources.ts';
 import { isWriteFinished } from '../secrets/write-to-vault.ts';
+import { cardStateOf, verdictOf } from '../verdict/verdict.ts';
+import { applyInventory } from './apply-inventory.ts';
 import { changedSubject, describeProposed, describeStep, proposalCard, verbFor } from './cards.ts';
 import { setValuesAction } from './merge-cards.ts';
 import type { ProposalProgress } from './proposal.ts';
@@ -103,7 +105,7 @@ function liveCard(state: ApplyState): Card {
   const shown = unfinished ?? deleted;
   const outcome = `${changedSubject(progress)} ${verbFor(progress, 'is', 'are')} ${outcomes[change]}`;
   return proposalCard(progress, {
-    state: unfinished === undefined ? 'success' : 'warning',
+    state: cardStateOf(verdictOf(applyInventory(state))),
     title: `${outcome}${missing.length === 0 ? '' : `, but ${plural(missing.length, 'a value is', 'values are')} missing`}`,
     lines: [
       ...(shown === undefined || shown === written ? [] : [describeStep(shown)]),

@@ -10,13 +10,14 @@ import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { describeRestarts } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { credentialsPath } from '../ports/vault.ts';
+import type { Verdict } from '../verdict/verdict.ts';
 import { DualLoginState } from './dual-login.ts';
 import { rotationStep } from './static-role-cards.ts';
 
-export function dualLoginCard(state: DualLoginState, status: OperationStatus): Card {
-  const { target, user, role, old, isUndo } = state;
-  const isSwitching = state.turn !== 'waiting';
-  return deliveryCard(state, status, {
+export function dualLoginCard(fullState: DualLoginState, status: OperationStatus): Card {
+  const { target, user, role, old, isUndo } = fullState;
+  const isSwitching = fullState.turn !== 'waiting';
+  return deliveryCard(fullState, status, (state) => ({
     working: workingWording(state),
     writeSteps: [...(isUndo ? [] : [rotationStep(state)]), switchStep(state)],
     newValue: 'the other login',
@@ -32,8 +33,8 @@ export function dualLoginCard(state: DualLoginState, status: OperationStatus): C
       stoppedTitle: `Not every app of ${target} has its new login`,
       actions: undoActions(state),
     },
-    complete: switched(state),
-  });
+    complete: (verdict) => switched(state, verdict),
+  }));
 }
 
 function workingWording({
@@ -76,19 +77,18 @@ function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
   return isUndo ? [] : [{ label: 'Undo', command: `secret undo ${target} --overlap` }];
 }
 
-function switched(state: DualLoginState): Conclusion {
+function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<Conclusion, 'state'> {
   const { target, user, old, isUndo } = state;
   const revoke: Action = {
     label: 'End the old password',
     command: `secret rotate ${target} ${old.role.name}`,
   };
   return {
-    state: 'success',
     title: isUndo
       ? `${target} has its previous database login again`
       : `The database password of ${target} is rotated`,
     lines: [
-      `Apps log in as ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
+      `${verifiedWorkloads > 0 ? 'Apps log in as' : 'The Secret holds the login of'} ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
       `The password of ${old.user} still works. End it if somebody else may know it.`,
     ],
     actions: [revoke, ...undoActions(state)],

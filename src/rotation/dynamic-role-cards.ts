@@ -9,7 +9,7 @@ import { describeDuration } from '../core/time.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { describeRestarts } from '../delivery/workload-cards.ts';
+import { describeDelivered } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
 import { newUserPath } from '../ports/vault.ts';
 import { DynamicRoleState } from './dynamic-role.ts';
@@ -24,11 +24,10 @@ export function describeExpiry(longestMs: number | undefined): string {
   return `ends with the token in Vault that External Secrets got it by${latest}`;
 }
 
-export function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus): Card {
-  const { target, readers } = state;
-  const expiry = describeExpiry(state.longestMs);
-  const names = nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
-  return deliveryCard(state, status, {
+export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {
+  const { target, readers } = fullState;
+  const expiry = describeExpiry(fullState.longestMs);
+  return deliveryCard(fullState, status, (state) => ({
     working: workingWording(state),
     newValue: 'a new user',
     noun: 'user',
@@ -37,14 +36,12 @@ export function dynamicRoleCard(state: DynamicRoleState, status: OperationStatus
     incomplete: {
       explain: (reason) => `${reason} The old one ${expiry}, and locks out who still has it.`,
       stoppedTitle: `Not every app has the new user of ${target}`,
-      hasPlainSyncButton: true,
     },
-    complete: {
-      state: 'success',
+    complete: (verdict) => ({
       title: `${target} has a new user`,
-      lines: [`Live in ${names}.${describeRestarts(state)} The old one ${expiry}.`],
-    },
-  });
+      lines: [`${describeDelivered(state, verdict)} The old one ${expiry}.`],
+    }),
+  }));
 }
 
 function workingWording({ target, consumers }: DynamicRoleState): DeliveryWording['working'] {

@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { PropertyName } from '../core/names.ts';
 import { namespaceOf } from '../core/names.ts';
 import { assertNotLockedOut } from '../delivery/database-refusals.ts';
-import { timeToVerifyMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/inventory.ts';
 import type { StepContext } from '../engine/operation.ts';
 import { singlePath } from '../permissions/visible-secrets.ts';
 import type { SecretMetadata } from '../ports/vault.ts';

@@ -6,14 +6,14 @@ import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
-import { isUpToDate } from '../delivery/state.ts';
-import { describeRestarts, partitionByAction } from '../delivery/workload-cards.ts';
+import { describeDelivered, partitionByAction } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import type { Verdict } from '../verdict/verdict.ts';
 import { StaticRoleState } from './static-role.ts';
 
-export function staticRoleCard(state: StaticRoleState, status: OperationStatus): Card {
-  const { target, role, rotation } = state;
-  return deliveryCard(state, status, {
+export function staticRoleCard(fullState: StaticRoleState, status: OperationStatus): Card {
+  const { target, role, rotation } = fullState;
+  return deliveryCard(fullState, status, (state) => ({
     working: workingWording(state),
     writeSteps: [rotationStep(state)],
     newValue: 'the new password',
@@ -24,10 +24,10 @@ export function staticRoleCard(state: StaticRoleState, status: OperationStatus):
     incomplete: {
       explain: (reason) => `The database takes only the new password. ${reason}`,
       stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
-      hasPlainSyncButton: true,
+      isPasswordSetByVault: true,
     },
-    complete: rotatedConclusion(state),
-  });
+    complete: (verdict) => rotatedConclusion(state, verdict),
+  }));
 }
 
 function workingWording({ target, user, consumers }: StaticRoleState): DeliveryWording['working'] {
@@ -69,20 +69,17 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, error: St
   };
 }
 
-function rotatedConclusion(state: StaticRoleState): Conclusion {
+function rotatedConclusion(state: StaticRoleState, verdict: Verdict): Omit<Conclusion, 'state'> {
   const { target, user, readers } = state;
   if (readers.length === 0) {
     return {
-      state: 'success',
       title: `The old database password of ${target} has ended`,
       lines: [`Vault set a new one for ${user}, which no app uses now. Nothing had to restart.`],
     };
   }
-  const names = nameOrCount(readers.filter(isUpToDate).map(formatObjectName), 'ExternalSecret');
   return {
-    state: 'success',
     title: `The database password of ${target} is rotated`,
-    lines: [`Vault set it for ${user}. Live in ${names}.${describeRestarts(state)}`],
+    lines: [`Vault set it for ${user}. ${describeDelivered(state, verdict)}`],
   };
 }
 

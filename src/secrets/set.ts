@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { PropertyName, VaultPath } from '../core/names.ts';
-import { timeToVerifyMs } from '../delivery/state.ts';
+import { timeToVerifyMs } from '../delivery/inventory.ts';
 import type { Operation, Operations, StepContext } from '../engine/operation.ts';
 import { defineOperation } from '../engine/operation.ts';
 import { start } from '../engine/start.ts';

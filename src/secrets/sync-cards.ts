@@ -3,25 +3,35 @@
 import type { Card } from '../core/card.ts';
 import { formatWords, sentence } from '../core/card.ts';
 import { adviceLine } from '../core/error-card.ts';
-import { formatObjectName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { formatObjectName, namespaceOf } from '../core/names.ts';
+import { count, nameOrCount, plural } from '../core/text.ts';
 import { adviceLines, syncAction } from '../delivery/advice-cards.ts';
-import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard } from '../delivery/delivery-card.ts';
 import { isUpToDate } from '../delivery/state.ts';
+import { visibilityFor } from '../delivery/visible-state.ts';
 import { describeRestarts } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import type { Holder } from '../verdict/inventory.ts';
+import type { Visibility } from '../verdict/inventory-cards.ts';
+import { isVisible } from '../verdict/inventory-cards.ts';
 import { SyncState } from './sync-state.ts';
 
-export function syncCard(state: SyncState, status: OperationStatus): Card {
-  return deliveryCard(state, status, {
+export function syncCard(fullState: SyncState, status: OperationStatus): Card {
+  const canSee = visibilityFor(fullState, status);
+  return deliveryCard(fullState, status, (state) => ({
     working: { title: `Syncing ${state.target}` },
     newValue: 'what Vault holds now',
     noun: 'value',
     failure: status.fault && stopped(state, status.fault),
     incomplete: { explain: (reason) => reason },
-    complete: synced(state),
-  });
+    unverified: state.readers.length === 0 ? noExternalSecret(state) : unknownWorkloads(state, canSee),
+    omitsUpToDateWorkloads: true,
+    complete: () => ({
+      title: `${state.target} is up to date`,
+      lines: [`${describeSynced(state)}${describeRestarts(state) || ' No workload needed a restart.'}`],
+    }),
+  }));
 }
 
 function stopped(state: SyncState, fault: StopReason): Conclusion {
@@ -39,23 +49,40 @@ function stopped(state: SyncState, fault: StopReason): Conclusion {
   };
 }
 
-function synced(state: SyncState): Conclusion {
-  const { target, readers, unknown } = state;
-  const has = `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} what Vault holds now.`;
-  if (unknown.length === 0) {
-    return {
-      state: readers.length === 0 ? 'warning' : 'success',
-      title: `${target} is up to date`,
-      lines: [`${has}${describeRestarts(state)}`],
-    };
-  }
-  const names = nameOrCount(unknown, 'workload');
+function describeSynced({ readers }: SyncState): string {
+  return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} what Vault holds now.`;
+}
+
+function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {
   return {
-    state: 'info',
-    title: `${target} is synced; ${names} may need a restart`,
-    lines: [`${has} Whether ${names} restarted since it was written can’t be told.`],
-    actions: state.mayRestart
-      ? [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }]
-      : [],
+    holders: [{ type: 'other', name: target, state: 'unverifiable' }],
+    conclusion: { state: 'warning', title: `Found no ExternalSecret to sync for ${target}` },
+  };
+}
+
+/** The workloads for which the bot can't tell whether they have restarted since the value was written. */
+function unknownWorkloads(state: SyncState, canSee: Visibility): DeliveryWording['unverified'] {
+  const { target, unknown } = state;
+  if (unknown.length === 0) return undefined;
+  const holders = unknown.map(
+    (name): Holder => ({
+      type: 'workload',
+      name,
+      namespace: namespaceOf(name.slice(name.indexOf(' ') + 1)),
+      state: 'unverifiable',
+    }),
+  );
+  const areAllVisible = holders.every((each) => isVisible(each, canSee));
+  const names = areAllVisible ? nameOrCount(unknown, 'workload') : count(unknown.length, 'workload');
+  return {
+    holders,
+    conclusion: {
+      state: 'info',
+      title: `${target} is synced; ${names} may need a restart`,
+      lines: [`${describeSynced(state)} Whether ${names} restarted since it was written can’t be told.`],
+      actions: state.mayRestart
+        ? [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }]
+        : [],
+    },
   };
 }

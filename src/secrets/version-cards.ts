@@ -6,12 +6,16 @@ import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
 import { adviceLines, canSync, syncAction } from '../delivery/advice-cards.ts';
-import type { Conclusion, StopReason } from '../delivery/delivery-card.ts';
+import type { Conclusion, DeliveryWording, StopReason } from '../delivery/delivery-card.ts';
 import { deliveryCard, reasonLines } from '../delivery/delivery-card.ts';
+import { deliveryInventory } from '../delivery/inventory.ts';
+import { describeLockOut } from '../delivery/login-cards.ts';
 import type { DeliveryState } from '../delivery/state.ts';
 import { isUpToDate } from '../delivery/state.ts';
-import { describeRestarts, partitionByAction } from '../delivery/workload-cards.ts';
+import { describeDelivered, partitionByAction } from '../delivery/workload-cards.ts';
 import type { OperationStatus } from '../engine/operation.ts';
+import type { Verdict } from '../verdict/verdict.ts';
+import { verdictOf } from '../verdict/verdict.ts';
 import type { VersionState } from './version-state.ts';
 import { describeProperties, describeSubject } from './version-state.ts';
 
@@ -37,10 +41,10 @@ export interface VersionWords {
 }
 
 /** The card of an operation that writes a new version and delivers it. */
-export function versionCard(state: VersionState, status: OperationStatus, words: VersionWords): Card {
+export function versionCard(fullState: VersionState, status: OperationStatus, words: VersionWords): Card {
   const { fault } = status;
   const { lines = [] } = words;
-  return deliveryCard(state, status, {
+  return deliveryCard(fullState, status, (state) => ({
     working: {
       title: `${words.doing} ${describeSubject(state)}`,
       lines: [...databaseLines(state), ...lines],
@@ -55,8 +59,12 @@ export function versionCard(state: VersionState, status: OperationStatus, words:
       explain: (reason) => `${versionName(state)} is in Vault. ${reason}`,
       lines: [...unknownWriterLines(state, words), ...unsavedMetadataLines(state), ...lines],
     },
-    complete: deliveredCard(state, words),
-  });
+    unverified: unknownWriter(state, words),
+    complete: (verdict) => ({
+      title: `${describeSubject(state)} ${isAre(state)} ${words.done}`,
+      lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
+    }),
+  }));
 }
 
 function detailsOf(
@@ -123,6 +131,7 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
       title: `${subject} ${isAre(state)} ${words.done}, but ${missingDelivery(state)}`,
       lines: [
         `${versionName(state)} is in Vault, then the work stopped. ${sentence(fault.wrong)}`,
+        ...[describeLockOut(state) ?? []].flat(),
         ...unknownWriterLines(state, words),
         ...unsavedMetadataLines(state),
         ...adviceLines(state, state.target, isFrozen),
@@ -158,22 +167,28 @@ function isAre({ properties }: VersionState): string {
   return plural(properties.length, 'is', 'are');
 }
 
-function deliveredCard(state: VersionState, words: VersionWords): Conclusion {
-  const { readers } = state;
+function deliveredLine(state: VersionState, verdict: Verdict): string {
+  return state.readers.length === 0
+    ? `${versionName(state)} is in Vault. Nothing in this cluster reads it through External Secrets.`
+    : `${databaseWords(state)}${describeDelivered(state, verdict, versionName(state))}`;
+}
+
+/** If Vault's response to the write was lost, the bot can't verify that the new version holds its value. */
+function unknownWriter(state: VersionState, words: VersionWords): DeliveryWording['unverified'] {
   const unknown = unknownWriterLines(state, words);
-  const version = versionName(state);
-  const subject = describeSubject(state);
-  const delivered =
-    readers.length === 0
-      ? `${version} is in Vault. Nothing in this cluster reads it through External Secrets.`
-      : `${databaseWords(state)}Live as ${version} in ${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')}.${describeRestarts(state)}`;
+  if (unknown.length === 0) return undefined;
   return {
-    state: unknown.length === 0 ? 'success' : 'warning',
-    title:
-      unknown.length === 0
-        ? `${subject} ${isAre(state)} ${words.done}`
-        : `${subject} has a new value, perhaps somebody else’s`,
-    lines: [delivered, ...unknown, ...unsavedMetadataLines(state), ...(words.lines ?? [])],
+    holders: [{ type: 'other', name: `${state.mount}/${state.path}`, state: 'unverifiable' }],
+    conclusion: {
+      state: 'warning',
+      title: `${describeSubject(state)} has a new value, perhaps somebody else’s`,
+      lines: [
+        deliveredLine(state, verdictOf(deliveryInventory(state))),
+        ...unknown,
+        ...unsavedMetadataLines(state),
+        ...(words.lines ?? []),
+      ],
+    },
   };
 }
 

@@ -202,6 +202,9 @@ describe('Kubernetes', () => {
     expect(world.kubernetes.secretValue('media', 'stuck-secret', 'api-key')).toBe(
       world.vault.read('media/stuck')?.data['api-key'],
     );
+    // The workload has the restart annotation, but its old pods still run.
+    await expectCard(world, '/secret status media/stuck', 'warning', 'not every app has the newest version');
+    await expectCard(world, '/secret sync media/stuck', 'warning', 'is not ready after the restart');
   });
 });
 

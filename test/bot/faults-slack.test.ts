@@ -24,19 +24,19 @@ describe('Slack', () => {
 
   test('slow: acknowledged in time, and the card comes', async () => {
     world.slack.faults.slow = 150;
-    await expectCard(world, line, 'success', 'Live as v2 in media/slack.');
+    await expectCard(world, line, 'success', 'Synced v2 to media/slack.');
   });
 
   test('rate limited: the card comes later, and the work does not wait twice', async () => {
     world.slack.faults.retryAfter = 1;
     world.slack.faults.rateLimited = 1;
-    await expectCard(world, line, 'success', 'Live as v3 in media/slack.');
+    await expectCard(world, line, 'success', 'Synced v3 to media/slack.');
     expect(world.vault.read('media/slack')?.version).toBe(3);
   });
 
   test("a post's answer is lost: the work is done once, and its last card is shown", async () => {
     world.slack.faults.loseAnswer = 1;
-    await expectCard(world, line, 'success', 'Live as v4 in media/slack.');
+    await expectCard(world, line, 'success', 'Synced v4 to media/slack.');
     expect(world.vault.read('media/slack')?.version).toBe(4);
   });
 
@@ -51,13 +51,13 @@ describe('Slack', () => {
     world.slack.dropSockets();
     const card = await answer;
     world.vault.faults.slow = 0;
-    expect(card.text).toContain('Live as v5 in media/slack.');
+    expect(card.text).toContain('Synced v5 to media/slack.');
     await world.slack.until(() => world.slack.connections === 2, 'the connections to be back');
     await expectCard(
       world,
       '/secret status media/slack',
       'success',
-      'media/slack: every app has the newest version (v5)',
+      'media/slack has synced the newest version (v5)',
     );
   });
 
@@ -67,7 +67,7 @@ describe('Slack', () => {
       channel: channels.random,
       about: 'api-key of media/slack',
     });
-    expect(card.text).toContain('Live as v6 in media/slack.');
+    expect(card.text).toContain('Synced v6 to media/slack.');
     expect(card.entry.channel).toBe(`D${people.requester.slice(1)}`);
   });
 });

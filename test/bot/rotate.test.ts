@@ -166,7 +166,7 @@ describe('a rotation', () => {
       '/secret rotate media/reasoned first second --reason "laptop lost, <!channel> *now*"',
     );
     expect(card.text).toContain('✅ first and second of media/reasoned are rotated');
-    expect(card.text).toContain('Live as v2 in media/reasoned.');
+    expect(card.text).toContain('Synced v2 to media/reasoned.');
     expect(card.text).toContain('Reason: “laptop lost, @channel ∗now∗');
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain('<!channel>');
   });
@@ -205,9 +205,9 @@ describe('what is not rotated by one click', () => {
 
     const card = await pressAndSee(world, question.entry, 'Only apps, from their Secrets: rotate');
     expect(card.text).toContain('✅ key of media/unsaid is rotated');
-    expect(card.text).toContain('Live as v2 in media/unsaid.');
+    expect(card.text).toContain('Synced v2 to media/unsaid.');
     expect(world.vault.custom('media/unsaid')['chatelaine-locations']).toBe('key=vault-only');
-    expect((await ask(world, '/secret rotate unsaid')).text).toContain('Live as v3 in media/unsaid.');
+    expect((await ask(world, '/secret rotate unsaid')).text).toContain('Synced v3 to media/unsaid.');
   });
 
   test('the other answers are remembered too, and refuse', async () => {
@@ -224,9 +224,7 @@ describe('what is not rotated by one click', () => {
 describe('limits', () => {
   test('a path is rotated half as often a day as it keeps versions, and the last proven one is named', async () => {
     for (let version = 2; version <= 6; version += 1) {
-      expect((await ask(world, '/secret rotate often')).text).toContain(
-        `Live as v${version} in media/often.`,
-      );
+      expect((await ask(world, '/secret rotate often')).text).toContain(`Synced v${version} to media/often.`);
     }
     const card = await ask(world, '/secret rotate often');
     expect(card.state).toBe('failure');
@@ -266,7 +264,7 @@ describe('asked twice', () => {
     world.slack.faults.duplicate = how;
     const card = await ask(world, `/secret rotate media/${name}`);
     world.slack.faults.duplicate = false;
-    expect(card.text).toContain(`Live as v2 in media/${name}.`);
+    expect(card.text).toContain(`Synced v2 to media/${name}.`);
     await ask(world, '/secret help');
     expect(world.vault.read(`media/${name}`)?.version).toBe(2);
     expect(cardsOf(world)).toHaveLength(before + 2);

@@ -261,7 +261,7 @@ describe('a property whose value only a person has', () => {
     pages.push(said.opened, said.given);
     expect(said.given).toContain('smtp-password of media/maintainerr was written as v2');
     expect(await set(/^(?:✅|🟠|🔴)/u)).toContain(
-      '✅ smtp-password of media/maintainerr is set\n  Live as v2 in media/board and media/maintainerr.',
+      '✅ smtp-password of media/maintainerr is set\n  Synced v2 to media/board and media/maintainerr.',
     );
     const live = await card(/^(?:✅|🟠|🔴)/u);
     expect(live).toMatch(/^✅ smtp-password of media\/maintainerr is live/);
@@ -294,7 +294,7 @@ describe('a property whose value only a person has', () => {
     await bringByHand(cluster, asked, Object.values(typed));
     const ended = await set(/^(?:✅|🟠|🔴)/u);
     expect(ended).toContain(
-      '✅ smtp-user and smtp-password of media/kavita are set\n  Live as v2 in media/kavita.',
+      '✅ smtp-user and smtp-password of media/kavita are set\n  Synced v2 to media/kavita.',
     );
     expect(ended).toContain('✓ somebody wrote v2 while this waited, was v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);

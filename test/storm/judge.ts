@@ -161,7 +161,7 @@ function falseClaims(card: Card, evidence: Evidence, writes: readonly Write[]): 
       ),
     ];
   const app = evidence.apps.find(({ name }) => title.includes(` of ${name} `));
-  const claimed = /\bLive as v(\d+)\b/.exec(title)?.[1];
+  const claimed = /\b(?:Live as|Synced) v(\d+)\b/.exec(title)?.[1];
   if (app === undefined || claimed === undefined) return [];
   const version = evidence.versions.find(
     (each) => each.path === app.name && each.version === Number(claimed),

@@ -6,7 +6,7 @@ import type { Source } from './read-source.ts';
 /** Returns one line for each violation in a file. */
 export type Rule = (source: Source) => readonly string[];
 
-const foundation = ['src/core', 'src/ports', 'src/permissions', 'src/engine'];
+const foundation = ['src/core', 'src/ports', 'src/permissions', 'src/engine', 'src/verdict'];
 
 const features = [
   'delivery',
@@ -28,6 +28,7 @@ const domainFolders = [
   'src/ports',
   'src/permissions',
   'src/engine',
+  'src/verdict',
   ...features,
   'src/dispatcher',
 ];
@@ -38,6 +39,7 @@ const domainFolders = [
 const mayImport: Readonly<Record<string, readonly string[]>> = {
   'src/core': [],
   'src/ports': ['src/core'],
+  'src/verdict': ['src/core'],
   'src/clients': ['src/core', 'src/ports'],
   // The files directly in src/integrations assemble the systems. Each system knows only the siblings listed here.
   'src/integrations': integration,
@@ -246,4 +248,37 @@ export const leavesFluxToItsIntegration: Rule = ({ path, code, imports }) => {
       .map((each) => `${path} may not import ${each}`),
     ...kinds.map((kind) => `${path} checks for the Flux kind ${kind}`),
   ];
+};
+
+/** The files whose green state is not a claim that a secret's value has arrived. */
+const greenWithoutVerdict = [
+  'src/verdict/verdict.ts',
+  'src/core/card.ts',
+  'src/metrics.ts',
+  // Commit statuses on the Git host.
+  'src/clients/git',
+  'src/ports/git-host.ts',
+  'src/proposals/approval.ts',
+  // Vault's health, and the end of an incident.
+  'commands/vault',
+  'src/dispatcher/home.ts',
+  'src/incidents',
+  'src/recovery',
+  // Certificates, temporary access, freezes and rotation policies.
+  'src/certificates',
+  'src/access',
+  'src/freeze',
+  'commands/secret/freeze-cards.ts',
+  'commands/secret/thaw-cards.ts',
+  'commands/secret/policy.ts',
+  'commands/secret/policy-changes.ts',
+  'src/rotation/batch-cards.ts',
+  'playground',
+];
+
+/** Other code may compare a state with 'success', but only `cardStateOf` in src/verdict can produce it. */
+export const takesSuccessFromTheVerdict: Rule = ({ path, code }) => {
+  if (greenWithoutVerdict.some((place) => isIn(path, place))) return [];
+  const produced = code.replaceAll(/(?:[!=]==|case|Exclude<CardState,) 'success'/g, '');
+  return /['"`]success['"`]/.test(produced) ? [`${path} decides success without the verdict`] : [];
 };

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { commandCases } from '../real/command-cases.ts';
 import { readSources, sourceOf } from './read-source.ts';
+import type { Rule } from './rules.ts';
 import {
   circles,
   importsPackagesInTheirPlace,
@@ -12,9 +13,9 @@ import {
   opensValues,
   pointsOneWay,
   printsNothing,
-  type Rule,
   readsNoEnvironment,
   standInsHoldNoSecretValue,
+  takesSuccessFromTheVerdict,
 } from './rules.ts';
 import { shownCommands } from './shown-commands.ts';
 
@@ -30,6 +31,7 @@ const rules: Readonly<Record<string, Rule>> = {
   'the environment is read where the program begins': readsNoEnvironment,
   'nothing is printed past the log': printsNothing,
   'features know Flux only through the ports': leavesFluxToItsIntegration,
+  'only the verdict turns a card about a value green': takesSuccessFromTheVerdict,
 };
 
 describe('the structure', () => {
@@ -105,6 +107,12 @@ describe('the rules find what they are for', () => {
       "import '../src/core/secret-value.ts';",
     ],
     ['the environment', readsNoEnvironment, 'src/clients/x.ts', "const token = process.env['VAULT_TOKEN'];"],
+    [
+      'a green card',
+      takesSuccessFromTheVerdict,
+      'src/secrets/x.ts',
+      "({ state: ok ? 'success' : 'warning' });",
+    ],
     ['console', printsNothing, 'src/clients/x.ts', 'console.error(error);'],
     ['a check for a Flux kind', leavesFluxToItsIntegration, 'src/delivery/x.ts', "kind === 'HelmRelease';"],
     [

@@ -11,6 +11,7 @@ import type { Workload, WorkloadKind, WorkloadName } from '../../ports/workloads
 import { secretUses } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { isRestartedByReloader } from './reloader.ts';
+import { evaluateRollout } from './rollout-outcome.ts';
 import type { WorkloadSummary } from './workload.ts';
 
 function describeNextUpgrade(progress: FluxProgress | undefined): string {
@@ -166,11 +167,15 @@ function lastRollout({ workload, rolledOutAt, flux }: WorkloadSummary, now: numb
 const jitter = 0.1;
 
 /**
- * Returns the annotation value that identifies the bot's last restart or reconcile request. For a Kustomization or
- * HelmRelease, returns it only once Flux has handled that request successfully.
+ * Returns the annotation value that identifies the bot's last restart or reconcile request, but only once the rollout
+ * is complete or Flux has handled the request successfully. Until then, pods with the previous value may still run.
  */
-function markOf({ mark, flux }: WorkloadSummary): string | undefined {
-  return flux === undefined || (flux.isHandled && flux.ready.status === 'True') ? mark : undefined;
+function markOf({ workload, rollout, mark, flux }: WorkloadSummary): string | undefined {
+  const isComplete =
+    flux === undefined
+      ? evaluateRollout(workload.kind, rollout, 0)?.state === 'ready'
+      : flux.isHandled && flux.ready.status === 'True';
+  return isComplete ? mark : undefined;
 }
 
 /** A ServiceAccount with the Secrets that its pods use to pull images. */

@@ -40,13 +40,15 @@ test('a rotation has Flux apply it, and ends when Flux has', async () => {
   const card = await house.ask(rotation);
   expect(shownText(card)).toMatchInlineSnapshot(`
     "✓ token of media/sonarr is rotated   asked by @robin
-      Live as v8 in media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
+      Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
+      No running workload was found that uses it.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       ✓ Flux reconciled Kustomization media/apps with the new value TOOK
       ✓ Flux reconciled HelmRelease media/sonarr with the new value TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
+      Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Request ID
     "
@@ -68,6 +70,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
       ✗ Kustomization media/apps: Flux could not apply it: a variable could not be filled in TOOK
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
+      Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Sync: /secret sync media/sonarr
       Request ID
@@ -93,6 +96,7 @@ test('a HelmRelease that Flux upgrades in its own time keeps the card from sayin
       – HelmRelease media/sonarr: Flux upgrades it in its own time, within 1h
       Value: password, 32 characters, alphanumeric (190 bits)
       The previous version is v7.
+      Only this cluster was checked: 1 ExternalSecret.
       Took TOOK.
       Request ID
     "

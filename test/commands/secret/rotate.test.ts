@@ -22,6 +22,7 @@ describe('secret rotate', () => {
         Reason: “because”
         The previous version is v7.
         The last one that ran everywhere was v6.
+        Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
         Took TOOK.
         Request ID
       "
@@ -303,7 +304,9 @@ describe('secret rotate', () => {
     house.cluster.run(workload('home/homarr'), 'homarr');
     const card = await house.ask('secret rotate media/jellyfin', mediaPerson);
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
-    expect(shownText(card)).toContain('not restarted: you have no right in home');
+    expect(card.state).toBe('warning');
+    expect(shownText(card)).toContain('2 more objects use it in namespaces that you can’t see');
+    expect(shownText(card)).not.toContain('homarr');
   });
 
   test.each([

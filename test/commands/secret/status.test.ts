@@ -19,6 +19,7 @@ describe('secret status', () => {
         api-key: only apps, from their Secrets
         kv/media/jellyfin keeps 10 versions unless the mount says otherwise.
         The last version seen to run everywhere was v8.
+        Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
         Who uses it: /secret uses media/jellyfin
         History: /secret history media/jellyfin
         Request ID

@@ -24,6 +24,7 @@ describe('secret sync', () => {
         ✓ home/homarr Ready with what Vault holds now TOOK
         ✓ media/jellyfin Ready with what Vault holds now TOOK
         ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
+        Only this cluster was checked: 2 ExternalSecrets, 1 workload.
         Took TOOK.
         Request ID
       "
@@ -150,12 +151,12 @@ describe('secret sync', () => {
     expect(house.cluster.marks).toEqual(['media/sonarr']);
   });
 
-  test('names the readers that it may not sync, and is no success then', async () => {
+  test('is not a success if it may not sync another namespace', async () => {
     const house = openHouse();
     const card = await house.ask('secret sync media/jellyfin', syncPerson);
     expect(card.state).toBe('warning');
-    expect(card.title).toBe('home/homarr still has the old value');
-    expect(shownText(card)).toContain('home/homarr: not asked to sync: you have no right in home');
+    expect(card.title).toBe('Couldn’t verify the new value everywhere');
+    expect(shownText(card)).not.toContain('homarr');
     expect(house.cluster.marks).toEqual(['media/jellyfin']);
     expect(card.actions).toEqual([]);
   });

@@ -1,0 +1,128 @@
+/** Builds the inventory for `secret status`: which holders have the newest version of a secret. */
+
+import { isRecoverable } from '../../src/core/interruption.ts';
+import { formatObjectName } from '../../src/core/names.ts';
+import { findDatabaseUsage } from '../../src/delivery/database-usage.ts';
+import { keepsPreviousValue } from '../../src/delivery/restart-decision.ts';
+import { formatWorkload } from '../../src/delivery/state.ts';
+import type { CommandContext } from '../../src/dispatcher/command.ts';
+import type { Consumer, Secret } from '../../src/permissions/visible-secrets.ts';
+import { staleCacheLines } from '../../src/ports/cluster.ts';
+import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
+import { isReconciled } from '../../src/ports/workloads.ts';
+import type { NewestValue, NewestVersion } from '../../src/secrets/newest-value.ts';
+import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
+import type { Holder, HolderState, Inventory } from '../../src/verdict/inventory.ts';
+import type { PathStatus } from './status-reads.ts';
+
+/** The inventory, in the groups that the card and the JSON result show separately. */
+export interface StatusInventory {
+  readonly externalSecrets: readonly (Holder & { readonly reader: SyncedSecret })[];
+  readonly workloads: readonly (Holder & Pick<Consumer, 'workload'>)[];
+  /** Databases, and holders that the bot can detect but not verify. */
+  readonly others: Inventory;
+  /** Vault paths and cluster caches that can't be relied on. The card explains these in its own lines. */
+  readonly sources: Inventory;
+}
+
+export function allHolders({ externalSecrets, workloads, others, sources }: StatusInventory): Inventory {
+  return [...externalSecrets, ...workloads, ...others, ...sources];
+}
+
+export async function takeInventory(
+  context: CommandContext,
+  secret: Secret,
+  paths: readonly PathStatus[],
+): Promise<StatusInventory> {
+  const newest = paths.flatMap((each) => each.newest ?? []);
+  const unusable = paths.filter(({ known, missing }) => !known || missing.length > 0);
+  const externalSecrets = secret.readers.map((reader) => ({
+    type: 'external-secret' as const,
+    name: `ExternalSecret ${formatObjectName(reader)}`,
+    namespace: reader.namespace,
+    reader,
+    ...readerState(reader, newest, unusable.length === 0),
+  }));
+  const unverified = new Set(
+    externalSecrets.filter(({ state }) => state !== 'verified').map(({ reader }) => formatObjectName(reader)),
+  );
+  const consumers = Map.groupBy(context.secrets.consumersOf(secret.readers), ({ workload }) =>
+    formatWorkload(workload),
+  );
+  const workloads = [...consumers].flatMap(([name, uses]) =>
+    uses.slice(0, 1).map(({ workload }) => ({
+      type: isReconciled(workload.kind) ? ('other' as const) : ('workload' as const),
+      name,
+      namespace: workload.namespace,
+      workload,
+      ...workloadState(uses, newest, unverified),
+    })),
+  );
+  const versions = newest.filter((each): each is NewestVersion => 'version' in each);
+  const databases = await Promise.all(versions.map((version) => databaseHolders(context, secret, version)));
+  const sources = [
+    ...unusable.map(({ where }) => where),
+    ...(staleCacheLines(context.cluster).length === 0 ? [] : ['the cluster']),
+  ].map((name): Holder => ({ type: 'other', name, state: 'unverifiable' }));
+  return { externalSecrets, workloads, others: databases.flat(), sources };
+}
+
+type Finding = Pick<Holder, 'state' | 'why'>;
+
+/** `canCompare` is false if the newest version is unknown, so that there is nothing to compare with. */
+function readerState(reader: SyncedSecret, newest: readonly NewestValue[], canCompare: boolean): Finding {
+  const pinned = newest.flatMap((each) => pinnedVersion(reader, each) ?? []);
+  if (pinned.length > 0) return { state: 'stale', why: `it pins version ${pinned.join(', ')}` };
+  if (newest.some((version) => !hasRead(reader, version))) return { state: 'stale' };
+  if (!canCompare || reader.ready.status !== 'True') return { state: 'unverifiable' };
+  const [why] = reader.unprovable;
+  return why === undefined ? { state: 'verified' } : { state: 'unverifiable', why };
+}
+
+/** The older version that the ExternalSecret asks Vault for, if any. */
+function pinnedVersion({ reads }: SyncedSecret, newest: NewestValue | NewestVersion): string | undefined {
+  if (!('version' in newest)) return undefined;
+  const current = [undefined, String(newest.version)];
+  return reads.find(({ path, version }) => path === newest.path && !current.includes(version))?.version;
+}
+
+function workloadState(
+  uses: readonly Consumer[],
+  newest: readonly NewestValue[],
+  unverifiedReaders: ReadonlySet<string>,
+): Finding {
+  const isAnyBehind = (answer: 'no' | 'unknown'): boolean =>
+    uses.some((each) => newest.some((version) => isBehind(each, version, answer)));
+  if (isAnyBehind('no')) return { state: 'stale' };
+  if (isAnyBehind('unknown')) return { state: 'unverifiable', why: notSeenRestarting };
+  if (uses.some(({ reader }) => unverifiedReaders.has(formatObjectName(reader))))
+    return { state: 'unverifiable' };
+  const state: HolderState = uses.some(({ workload }) => keepsPreviousValue(workload))
+    ? 'verified'
+    : 'no-restart-needed';
+  return { state };
+}
+
+const notSeenRestarting = 'it wasn’t seen to restart since the value was written';
+
+/** A database doesn't report which password it has, so only a recorded verification shows that it has this one. */
+async function databaseHolders(
+  context: CommandContext,
+  { readers }: Secret,
+  { path, isProven, isOnlyVersion }: NewestVersion,
+): Promise<Inventory> {
+  if (isProven || isOnlyVersion === true) return [];
+  try {
+    const { trusted } = await findDatabaseUsage(context, { readers, path }, context.call);
+    return trusted.users.map(({ namespace, server, user }) => ({
+      type: 'database-user',
+      name: `${server} user ${user}`,
+      namespace,
+      state: 'unverifiable',
+      why: 'the newest version hasn’t been verified in the database. A sync checks it',
+    }));
+  } catch (error) {
+    if (!isRecoverable(error, context.call)) throw error;
+    return [{ type: 'database-user', name: 'Databases', state: 'unverifiable', why: error.wrong }];
+  }
+}

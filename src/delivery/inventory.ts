@@ -1,0 +1,94 @@
+/** Builds the inventory of a delivery from its progress. */
+
+import { formatObjectName } from '../core/names.ts';
+import { isReconciled } from '../ports/workloads.ts';
+import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
+import { isSuccess } from '../verdict/verdict.ts';
+import type {
+  ConsumerProgress,
+  DatabaseUserProgress,
+  DeliveryState,
+  OtherHolder,
+  ReaderProgress,
+} from './state.ts';
+import { formatWorkload } from './state.ts';
+
+type Progress = Pick<DeliveryState, 'readers' | 'databaseUsers' | 'consumers' | 'others'>;
+
+/** A step that failed, timed out or was skipped doesn't show which value the holder has now. */
+const holderStates: Readonly<
+  Record<(ReaderProgress | ConsumerProgress | DatabaseUserProgress)['state'], HolderState>
+> = {
+  live: 'verified',
+  ready: 'verified',
+  set: 'verified',
+  waiting: 'pending',
+  working: 'pending',
+  unprovable: 'unverifiable',
+  failed: 'unverifiable',
+  late: 'unverifiable',
+  gone: 'unverifiable',
+  skipped: 'unverifiable',
+};
+
+export function deliveryInventory({ readers, databaseUsers, consumers, others = [] }: Progress): Inventory {
+  return [
+    ...readers.map(readerHolder),
+    ...databaseUsers.map(
+      ({ namespace, server, user, state, why }): Holder => ({
+        type: 'database-user',
+        name: `${server} user ${user}`,
+        namespace,
+        state: holderStates[state],
+        why,
+      }),
+    ),
+    ...consumers.map(
+      (each): Holder => ({
+        type: isReconciled(each.kind) ? 'other' : 'workload',
+        name: formatWorkload(each),
+        namespace: each.namespace,
+        state: consumerState(each),
+        why: each.why,
+      }),
+    ),
+    ...others.map(otherHolder),
+  ];
+}
+
+function readerHolder(reader: ReaderProgress): Holder {
+  const { namespace, state, why } = reader;
+  return {
+    type: 'external-secret',
+    name: formatObjectName(reader),
+    namespace,
+    state: holderStates[state],
+    why,
+  };
+}
+
+function consumerState({ kind, by, outdated, state, why }: ConsumerProgress): HolderState {
+  if (by === 'nobody') return outdated === true ? 'stale' : 'no-restart-needed';
+  // For a completed rollout, `why` holds the number of replicas. It is absent if there are none.
+  if (state === 'ready' && why === undefined && !isReconciled(kind)) return 'no-restart-needed';
+  return holderStates[state];
+}
+
+export function otherHolder({ kind, namespace, name, state, why }: OtherHolder): Holder {
+  const label = namespace === undefined ? name : `${namespace}/${name}`;
+  return { type: 'other', name: `${kind} ${label}`.trim(), namespace, state, why };
+}
+
+/** Whether the verdict is a success. A value that no ExternalSecret reads never counts, because nothing has used it. */
+export function isVerifiedEverywhere(progress: Progress): boolean {
+  return progress.readers.length > 0 && isSuccess(deliveryInventory(progress));
+}
+
+/** Returns the time from the write until everything was verified, or undefined if something wasn't. */
+export function timeToVerifyMs(progress: Progress): number | undefined {
+  if (!isVerifiedEverywhere(progress)) return undefined;
+  const longest = (all: readonly { readonly tookMs?: number | undefined }[]): number =>
+    Math.max(0, ...all.map(({ tookMs = 0 }) => tookMs));
+  // The phases run in sequence: restarts start only after every ExternalSecret has synced.
+  return longest(progress.readers) + longest(progress.databaseUsers) + longest(progress.consumers);
+}

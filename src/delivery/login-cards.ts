@@ -1,0 +1,32 @@
+/** Says whether the apps can log in to their database after a password change has stalled. */
+
+import { nameOrCount, plural } from '../core/text.ts';
+import { verdictOf } from '../verdict/verdict.ts';
+import { deliveryInventory } from './inventory.ts';
+import type { DeliveryState } from './state.ts';
+
+/**
+ * Describes who is locked out once the database has, or may have, the new password. `isSetByVault` is true if Vault
+ * has changed the password itself, instead of an operator that reads it from the Secret.
+ */
+export function describeLockOut(state: DeliveryState, isSetByVault = false): string | undefined {
+  const { databaseUsers } = state;
+  const [first] = databaseUsers;
+  if (first === undefined && !isSetByVault) return undefined;
+  // The problem of such a database user already says who can log in.
+  if (databaseUsers.some(({ state: progress }) => progress === 'failed' || progress === 'late'))
+    return undefined;
+  const atRisk = verdictOf(deliveryInventory(state)).open.filter(({ type }) => type === 'workload');
+  if (atRisk.length === 0) return undefined;
+  const names = nameOrCount(
+    atRisk.map(({ name }) => name),
+    'workload',
+  );
+  const database = first?.server ?? 'the database';
+  const isSet = databaseUsers.some(({ state: progress }) => progress === 'set');
+  const lockedOut = `${names} may be locked out of the database now: pods that haven’t restarted can’t log in again.`;
+  if (isSetByVault) return lockedOut;
+  return isSet
+    ? `${database} accepts only the new password. ${lockedOut}`
+    : `${names} can log in until ${database} gets the new password from the Secret. After that, ${plural(atRisk.length, 'it is', 'they are')} locked out until restarted.`;
+}

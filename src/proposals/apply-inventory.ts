@@ -1,0 +1,30 @@
+/** Builds the inventory of a merged proposal: each part of the change, and whether it was seen to take effect. */
+
+import type { Holder, HolderState, Inventory } from '../verdict/inventory.ts';
+import type { ApplyState, StepProgress } from './proposal.ts';
+
+const holderStates: Readonly<Record<StepProgress['state'], HolderState>> = {
+  done: 'verified',
+  waiting: 'pending',
+  working: 'pending',
+  failed: 'unverifiable',
+  skipped: 'unverifiable',
+  unsure: 'unverifiable',
+};
+
+export function applyInventory({ progress, missing = [] }: ApplyState): Inventory {
+  const { target, where = 'Vault', file, written, deleted, applied, live } = progress;
+  const parts = [
+    [where, written],
+    [where, deleted],
+    [file, applied],
+    [target, live ?? { state: 'waiting', words: '' }],
+  ] as const;
+  return [
+    ...parts.flatMap(
+      ([name, step]): Inventory =>
+        step === undefined ? [] : [{ type: 'other', name, state: holderStates[step.state], why: step.words }],
+    ),
+    ...missing.map((key): Holder => ({ type: 'other', name: `${key} in ${where}`, state: 'pending' })),
+  ];
+}

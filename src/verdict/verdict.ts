@@ -1,0 +1,38 @@
+/** Decides from an inventory, and from nothing else, whether a value has reached everything that holds it. */
+
+import type { CardState } from '../core/card.ts';
+import type { HolderState, Inventory } from './inventory.ts';
+
+export interface Verdict {
+  /** `unverified` means that nothing is known to be stale or pending, but some holder can't be verified. */
+  readonly outcome: 'success' | 'unverified' | 'incomplete';
+  /** The holders that prevent success. */
+  readonly open: Inventory;
+  /** How many running workloads were verified. If none was, a message must not say "live" or "every app". */
+  readonly verifiedWorkloads: number;
+}
+
+const settled: ReadonlySet<HolderState> = new Set(['verified', 'unaffected', 'no-restart-needed']);
+
+export function verdictOf(inventory: Inventory): Verdict {
+  const open = inventory.filter(({ state }) => !settled.has(state));
+  const failure = open.every(({ state }) => state === 'unverifiable') ? 'unverified' : 'incomplete';
+  return {
+    outcome: open.length === 0 ? 'success' : failure,
+    open,
+    verifiedWorkloads: inventory.filter(({ type, state }) => type === 'workload' && state === 'verified')
+      .length,
+  };
+}
+
+export function isSuccess(inventory: Inventory): boolean {
+  return verdictOf(inventory).outcome === 'success';
+}
+
+/** The only source of the green state for a card about a secret's value. A structure test enforces that. */
+export function cardStateOf(
+  { outcome }: Verdict,
+  otherwise: Exclude<CardState, 'success'> = 'warning',
+): CardState {
+  return outcome === 'success' ? 'success' : otherwise;
+}

@@ -1,0 +1,66 @@
+import { describe, expect, test } from 'vitest';
+import { externalSecret, workload } from '../../support/fake-cluster.ts';
+import { mediaPerson, openHouse, shownText } from '../../support/house.ts';
+import { wordsOf } from '../../support/read-card.ts';
+
+describe('a successful rotation with no verified workload', () => {
+  test.each([
+    ['mounts the Secret as a file', [workload('media/radarr', { uses: ['volume'] })]],
+    ['doesn’t exist', []],
+  ])('says so if the app %s', async (_case, workloads) => {
+    const house = openHouse();
+    house.vault.put('media/radarr', { token: 'old' });
+    house.cluster.add(externalSecret('media/radarr', ['media/radarr#token']));
+    for (const each of workloads) house.cluster.run(each);
+    for (const command of [
+      'secret rotate media/radarr --location vault-only',
+      'secret status media/radarr',
+    ]) {
+      const card = await house.ask(command);
+      expect(card.state).toBe('success');
+      expect(wordsOf(card)).toContain('No running workload was');
+      expect(wordsOf(card)).not.toMatch(/\blive\b|every app/i);
+    }
+  });
+});
+
+test('a rotation isn’t a success while the cluster can’t be watched', async () => {
+  const house = openHouse();
+  house.cluster.problems = ['deployments: the watch broke off'];
+  const card = await house.ask('secret rotate media/jellyfin');
+  expect(card.state).toBe('warning');
+  expect(wordsOf(card)).toContain('may have missed something that uses this value');
+  house.cluster.problems = [];
+  expect(shownText(await house.ask('secret status media/jellyfin'))).not.toContain('everywhere was v8');
+});
+
+describe('secret status', () => {
+  test.each([
+    [
+      'pins an older version',
+      (each) => ({ reads: [{ ...each.reads[0], version: '7' }] }),
+      'it pins version 7',
+    ],
+    [
+      'can’t be verified',
+      () => ({ unprovable: ['another controller writes its Secret'] }),
+      'another controller',
+    ],
+  ])('isn’t a success if an ExternalSecret %s', async (_case, change, reason) => {
+    const house = openHouse();
+    await house.ask('secret rotate media/jellyfin');
+    const other = externalSecret('media/other', ['media/jellyfin#api-key']);
+    house.cluster.add({ ...other, ...change(other) });
+    const card = await house.ask('secret status media/jellyfin');
+    expect(card.state).not.toBe('success');
+    expect(wordsOf(card).toLowerCase()).toContain(reason);
+  });
+
+  test('counts the ExternalSecrets that the requester can’t see, without naming them', async () => {
+    const house = openHouse();
+    await house.ask('secret rotate media/jellyfin');
+    const text = shownText(await house.ask('secret status media/jellyfin', mediaPerson));
+    expect(text).toContain('in namespaces that you can’t see');
+    expect(text).not.toContain('homarr');
+  });
+});

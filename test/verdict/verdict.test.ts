@@ -1,0 +1,50 @@
+import { expect, test } from 'vitest';
+import type { Holder } from '../../src/verdict/inventory.ts';
+import { hiddenHolderLines, reasonsOf } from '../../src/verdict/inventory-cards.ts';
+import { cardStateOf, verdictOf } from '../../src/verdict/verdict.ts';
+
+const holder = (state: Holder['state'], more: Partial<Holder> = {}): Holder => ({
+  type: 'workload',
+  name: `Deployment media/${state}`,
+  namespace: 'media',
+  state,
+  ...more,
+});
+
+test.each([
+  [['verified', 'unaffected', 'no-restart-needed'], 'success', 'success'],
+  [['verified', 'unverifiable'], 'unverified', 'warning'],
+  [['verified', 'pending'], 'incomplete', 'warning'],
+  [['unverifiable', 'stale'], 'incomplete', 'warning'],
+] as const)('%j is %s', (states, outcome, cardState) => {
+  const verdict = verdictOf(states.map((state) => holder(state)));
+  expect([verdict.outcome, cardStateOf(verdict)]).toEqual([outcome, cardState]);
+});
+
+test('counts only observed workloads as verified', () => {
+  const inventory = [
+    holder('verified'),
+    holder('no-restart-needed'),
+    holder('verified', { type: 'external-secret' }),
+  ];
+  expect(verdictOf(inventory).verifiedWorkloads).toBe(1);
+});
+
+test('counts hidden holders without naming them', () => {
+  const inventory = [
+    holder('stale'),
+    holder('verified'),
+    holder('unaffected'),
+    holder('stale', { namespace: 'home' }),
+  ];
+  expect(hiddenHolderLines(inventory, (namespace) => namespace === 'home')).toEqual([
+    '2 more objects use it in namespaces that you can’t see. Ask an admin to check them: 1 couldn’t be verified.',
+  ]);
+});
+
+test('groups holders by reason, and counts those beyond three reasons', () => {
+  const inventory = ['a', 'a', 'b', 'c', 'd', 'e'].map((why, index) =>
+    holder('stale', { why, name: `app${index}` }),
+  );
+  expect(reasonsOf(inventory)).toEqual(['app0 and app1: A.', 'app2: B.', 'app3: C.', 'And 2 more.']);
+});

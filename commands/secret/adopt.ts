@@ -13,8 +13,8 @@ import { startProposal } from '../../src/proposals/propose.ts';
 export const adopt = defineCommand({
   name: 'secret adopt',
   notDone: (target) => `The password of ${target} was not adopted`,
-  summary: 'Propose in Git that a database takes a password from its secret',
-  details: `For PostgreSQL by CloudNativePG, which sets a user’s password whenever its Secret changes, if that has a label, a username and a password. What is missing is proposed in one pull request, which somebody else approves on the Git host. The password stays as it is; after the merge ${commandExample('/secret rotate')} changes it on both sides. With --overlap it is for a password that Vault’s database engine sets.`,
+  summary: 'Make a database read its password from a secret',
+  details: `For CloudNativePG, which updates a user’s password whenever its Secret changes. The Secret needs a label, a username and a password. This command adds what is missing in one pull request, and leaves the password unchanged. After the merge, ${commandExample('/secret rotate')} changes it in both places. Use --overlap for a password that the Vault database engine sets.`,
   examples: [
     'secret adopt home/paperless db-password',
     'secret adopt home/mealie db-password --database paperless-db --user mealie',
@@ -26,24 +26,24 @@ export const adopt = defineCommand({
     target: secretTarget(),
     property: PropertyName.meta({
       title: 'Property',
-      description: 'which of its properties is the password',
+      description: 'Key that holds the password',
       field: 'property',
     }),
     database: z.string().min(1).max(320).optional().meta({
       title: 'Database',
-      description: 'the Cluster of CloudNativePG, if it is in another namespace or one of several',
+      description: 'CloudNativePG Cluster, if there are several or it is in another namespace',
       isAskedLater: true,
     }),
     user: PostgresUser.optional().meta({
       title: 'User',
-      description: 'who the app logs in as, if the database doesn’t declare it yet',
+      description: 'Database user, if the database doesn’t declare it yet',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Overlap',
-      description: 'have the app log in as one of two users in turn, so that no login fails at a rotation',
+      description: 'Alternate between two database users, so that no login fails during a rotation',
       isAskedLater: true,
     }),
-    reason: reasonArgument('why, for who reviews it'),
+    reason: reasonArgument('Reason to show to the reviewer'),
   }),
   positional: ['target', 'property'],
   async handler(context, { target, property, overlap, ...rest }) {

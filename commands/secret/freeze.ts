@@ -25,11 +25,9 @@ import {
 export const freeze = defineCommand({
   name: 'secret freeze',
   notDone: () => 'Nothing was frozen',
-  summary: 'Stop every write of the bot until somebody thaws it',
+  summary: 'Block all changes until someone thaws them',
   details:
-    'Without a scope: everything. A scope is a namespace (media), a secret or a path (media/jellyfin), or a pattern (media/**). ' +
-    'A write stops as soon as one thing that it touches is in the scope. Work that runs stops before its next effect, within about a second. ' +
-    'What External Secrets does by itself goes on.',
+    'The scope is a namespace (media), a secret or path (media/jellyfin), or a pattern (media/**). A change is blocked if it affects anything in the scope. Running operations stop before their next change, within about a second. External Secrets keeps syncing.',
   examples: [
     'secret freeze --reason "Vault is being moved"',
     'secret freeze media/** --reason "the backup is restored"',
@@ -40,11 +38,11 @@ export const freeze = defineCommand({
   args: z.object({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
-      description: 'a namespace, namespace/name, a path, or a pattern of them; without it everything',
+      description: 'Namespace, secret, Vault path or pattern (default: everything)',
     }),
     reason: z.string().min(1).max(maxReasonLength).meta({
       title: 'Reason',
-      description: 'why: whoever is refused a write is told',
+      description: 'Reason to show to anyone whose change is blocked',
       isFreeText: true,
     }),
   }),

@@ -10,7 +10,7 @@ export const get = defineCommand({
   name: 'secret get',
   aliases: ['read', 'reveal'],
   notDone: (target) => `${target} can’t be shown`,
-  summary: 'Say how to read a value yourself: the bot can’t, by design',
+  summary: 'Show how to read a value with your own login',
   examples: ['secret get media/jellyfin'],
   permission: 'read',
   writes: false,

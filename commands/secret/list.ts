@@ -21,17 +21,23 @@ export const list = defineCommand({
   name: 'secret list',
   aliases: ['ls'],
   notDone: () => 'The secrets can’t be listed',
-  summary: 'List the secrets that you may see, failing ones first',
+  summary: 'List secrets, failing ones first',
   examples: ['secret list', 'secret list media', 'secret list --overdue'],
   permission: 'read',
   writes: false,
   args: z.object({
-    namespace: Namespace.optional().meta({ title: 'Namespace', description: 'only this one' }),
+    namespace: Namespace.optional().meta({
+      title: 'Namespace',
+      description: 'Only list secrets in this namespace',
+    }),
     overdue: z.boolean().optional().meta({
       title: 'Overdue',
-      description: 'those whose rotation policy has run out, longest first',
+      description: 'Only list overdue rotations, most overdue first',
     }),
-    failing: z.boolean().optional().meta({ title: 'Failing', description: 'only those that are not Ready' }),
+    failing: z
+      .boolean()
+      .optional()
+      .meta({ title: 'Failing', description: 'Only list secrets that are not Ready' }),
   }),
   positional: ['namespace'],
   async handler(context, { namespace, failing, overdue }) {

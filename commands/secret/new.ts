@@ -61,9 +61,9 @@ const categoriesWithValues = [
 export const newSecret = defineCommand({
   name: 'secret new',
   notDone: (target) => `${target} was not proposed`,
-  summary: 'Propose a new secret in Git',
+  summary: 'Open a pull request that adds a secret',
   details:
-    'Its values are generated, or entered by you, and reach the cluster after the merge. application and infrastructure: an ExternalSecret, and after the merge the values in Vault that it reads. certificate: a Certificate of cert-manager. bootstrap: a file that SOPS encrypts; one that is there is changed by you with sops. Somebody else approves it on the Git host. For an ExternalSecret that is there the properties are added to it.',
+    'Values are generated, or entered by you, and reach the cluster after the pull request is approved and merged. The application and infrastructure categories add an ExternalSecret, or add keys to an existing one, and write the values to Vault after the merge. The certificate category adds a cert-manager Certificate. The bootstrap category adds a SOPS-encrypted file; to change an existing file, use sops.',
   examples: [
     'secret new media/jellyseerr api-key',
     'secret new home/mealie db-password --database paperless-db',
@@ -76,17 +76,20 @@ export const newSecret = defineCommand({
   args: z.object({
     category: z.enum(categories).default('application').meta({
       title: 'Category',
-      description: 'where it will live',
+      description: 'Where to store the secret',
       meanings: categoryMeanings,
     }),
-    target: typedName(3).meta({ title: 'Name', description: 'namespace/name of what is to be made' }),
+    target: typedName(3).meta({
+      title: 'Name',
+      description: 'Name of the new secret as namespace/name, such as media/jellyseerr',
+    }),
     properties: z
       .array(PropertyName)
       .max(50)
       .default([])
       .meta({
         title: 'Properties',
-        description: 'their names, such as api-key',
+        description: 'Key names, such as api-key',
         requiredIfApplicable: true,
         onlyWith: { category: categoriesWithValues },
       }),
@@ -96,7 +99,7 @@ export const newSecret = defineCommand({
       .default([])
       .meta({
         title: 'DNS names',
-        description: 'that it is valid for',
+        description: 'DNS names for the certificate, such as web.example.org',
         requiredIfApplicable: true,
         onlyWith: { category: ['certificate'] },
       }),
@@ -105,7 +108,7 @@ export const newSecret = defineCommand({
       .default('password')
       .meta({
         title: 'Kind',
-        description: 'what to generate',
+        description: 'Type of value to generate',
         meanings: kindMeanings,
         onlyWith: { category: categoriesWithValues },
       }),
@@ -116,7 +119,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Length',
-        description: 'characters of each value',
+        description: 'Length of each value, in characters',
         onlyWith: { kind: valueKinds.filter((kind) => kind !== 'uuid') },
       }),
     alphabet: z
@@ -124,7 +127,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Alphabet',
-        description: 'characters of a password',
+        description: 'Characters to use in a password',
         onlyWith: { kind: ['password'] },
       }),
     comment: z
@@ -134,7 +137,7 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'Comment',
-        description: 'one word at the end of the public key, such as flux@home-ops',
+        description: 'One-word comment for the public key, such as flux@home-ops',
         onlyWith: { kind: ['ssh'] },
       }),
     typed: z
@@ -143,7 +146,7 @@ export const newSecret = defineCommand({
       .default([])
       .meta({
         title: 'Entered by you',
-        description: 'more properties, whose values only you have',
+        description: 'Additional keys whose values you will enter yourself',
         onlyWith: { category: categoriesWithValues },
       }),
     user: z
@@ -153,13 +156,12 @@ export const newSecret = defineCommand({
       .optional()
       .meta({
         title: 'User',
-        description: 'who logs in; admin by default',
+        description: 'User name (default: admin)',
         onlyWith: { kind: ['htpasswd'] },
       }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description:
-        'of an existing secret that reads several: where the properties go, such as media/jellyfin',
+      description: 'Vault path for the new keys, if the secret already reads several',
       isAskedLater: true,
       onlyWith: { category: ['infrastructure', 'application'] },
     }),
@@ -171,11 +173,11 @@ export const newSecret = defineCommand({
       .meta({
         title: 'Database',
         description:
-          'the Cluster of CloudNativePG that checks this password: the app’s user there is proposed as well',
+          'CloudNativePG Cluster that uses this password. The pull request also adds the database user',
         isAskedLater: true,
         onlyWith: { category: ['infrastructure', 'application'] },
       }),
-    reason: reasonArgument('why, for who reviews it'),
+    reason: reasonArgument('Reason to show to the reviewer'),
   }),
   positional: ['target', 'properties'],
   async handler(context, args) {

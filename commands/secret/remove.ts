@@ -13,9 +13,9 @@ export const remove = defineCommand({
   name: 'secret remove',
   aliases: ['delete', 'rm'],
   notDone: (target) => `The removal of ${target} was not proposed`,
-  summary: 'Propose in Git to remove a secret, or some of its properties',
+  summary: 'Open a pull request that removes a secret or keys',
   details:
-    'First shows what would change, and proposes it with --confirm. Somebody else approves it on the Git host. After the merge, what only this secret used in Vault is deleted, once nothing in Git or the cluster refers to it any more; a person can restore it.',
+    'Shows a preview, and opens the pull request with --confirm. After the merge, Vault data that only this secret used is deleted once nothing in Git or the cluster refers to it. You can restore it in Vault.',
   examples: [
     'secret remove media/jellyfin',
     'secret remove home/paperless secret-key --confirm --reason "nothing reads it any more"',
@@ -23,30 +23,29 @@ export const remove = defineCommand({
   permission: 'remove',
   writes: true,
   args: z.object({
-    target: typedName(3).meta({ title: 'Name', description: 'namespace/name of what is to go' }),
+    target: typedName(3).meta({ title: 'Name', description: 'Secret to remove, as namespace/name' }),
     properties: z
       .array(PropertyName)
       .max(50)
       .default([])
-      .meta({ title: 'Properties', description: 'only these; all of it where none is named' }),
+      .meta({ title: 'Properties', description: 'Keys to remove (default: the whole secret)' }),
     category: z.enum(categories).default('application').meta({
       title: 'Category',
-      description:
-        'what it is: certificate and bootstrap are a Certificate and a file that SOPS has encrypted',
+      description: 'Type of secret. Use certificate for a Certificate, and bootstrap for a SOPS file',
     }),
     path: VaultPath.optional().meta({
       title: 'Path in Vault',
-      description: 'where the properties are, if the secret reads several',
+      description: 'Vault path of the keys, if the secret reads several',
       isAskedLater: true,
     }),
     confirm: z.boolean().optional().meta({
       title: 'Confirm',
-      description: 'propose it; without this it is only shown what would change',
+      description: 'Open the pull request instead of showing a preview',
       isAskedLater: true,
     }),
     // The reason is not free text here. Threat: keys typed after the reason would become part of it, and a command
     // without keys removes the whole secret.
-    reason: reasonArgument('why, for who reviews it', false),
+    reason: reasonArgument('Reason to show to the reviewer', false),
   }),
   positional: ['target', 'properties'],
   async handler(context, { confirm = false, reason, ...request }) {

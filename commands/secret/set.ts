@@ -36,9 +36,9 @@ const byHandTimeoutMs = 60 * 60_000;
 export const set = defineCommand({
   name: 'secret set',
   notDone: (target) => `${target} was not changed`,
-  summary: 'Enter a value that only you have, and prove that the cluster uses it',
+  summary: 'Enter a value yourself and verify that it is live',
   details:
-    'Answers with a link to a page for you alone: the value never passes Slack. Where no page is configured, it shows the command that writes it and waits for the new version.',
+    'Replies with a private link to a one-time page, so the value never passes through Slack. If no page is configured, it shows the command that writes the value, and waits for the new version.',
   examples: [
     'secret set media/plex claim-token',
     'secret set media/jellyfin api-key --reason "new key of the vendor"',
@@ -51,13 +51,13 @@ export const set = defineCommand({
     properties: secretProperties().default([]),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'restart all workloads, or none; otherwise those that would not see the new value',
+      description: 'Restart all workloads, or none (default: only those that need it)',
     }),
     reason: reasonArgument(),
     regenerate: regenerateArgument(),
     replaceEncryptionKey: z.boolean().optional().meta({
       title: 'Replace encryption key',
-      description: 'allow a new value for a key that is marked as an encryption key',
+      description: 'Allow a new value for a key that is marked as an encryption key',
       isAskedLater: true,
     }),
     path: pathArgument(),

@@ -13,9 +13,9 @@ import { sync as syncOperation } from '../../src/secrets/sync.ts';
 export const sync = defineCommand({
   name: 'secret sync',
   notDone: (target) => `${target} was not synced`,
-  summary: 'Have External Secrets read a secret again now',
+  summary: 'Force a sync and restart outdated workloads',
   details:
-    'Also finishes what a rotation left open: restarts what still runs with an older version, and waits for the proof.',
+    'Also finishes an incomplete rotation: restarts the workloads that still use an older version, and verifies the result.',
   examples: ['secret sync media/jellyfin', 'secret sync media/jellyfin --restart'],
   permission: 'sync',
   writes: true,
@@ -24,7 +24,7 @@ export const sync = defineCommand({
     target: secretTarget(),
     restart: z.boolean().optional().meta({
       title: 'Restart',
-      description: 'restart all workloads, or none; otherwise those that still have an older version',
+      description: 'Restart all workloads, or none (default: only those with an older version)',
     }),
     regenerate: regenerateArgument(),
   }),

@@ -9,10 +9,9 @@ import { clearedCard, noFreezeCard, thawedCard, unreadableCard } from './thaw-ca
 export const thaw = defineCommand({
   name: 'secret thaw',
   notDone: () => 'Nothing was thawed',
-  summary: 'End a freeze, so that the bot writes again',
+  summary: 'Lift a freeze',
   details:
-    'Without a scope: the freeze of everything. Otherwise the scope as it was frozen; other freezes stay. ' +
-    'What was stopped does not go on by itself.',
+    'Use the same scope as in the freeze. Other freezes stay in place. Operations that the freeze stopped don’t resume automatically.',
   examples: ['secret thaw', 'secret thaw media/**'],
   permission: 'thaw',
   writes: true,
@@ -21,7 +20,7 @@ export const thaw = defineCommand({
   args: z.object({
     scope: FreezeScope.optional().meta({
       title: 'Scope',
-      description: 'as it was frozen; without it the freeze of everything',
+      description: 'Scope of the freeze to lift (default: the freeze on everything)',
     }),
   }),
   positional: ['scope'],

@@ -22,11 +22,9 @@ import { byHand } from './set.ts';
 export const undo = defineCommand({
   name: 'secret undo',
   notDone: (target) => `${target} was not rolled back`,
-  summary: 'Go back to the last version that ran everywhere, and prove it live in the cluster',
+  summary: 'Roll back to the last verified version',
   details:
-    'Shows the command that brings it back with your own login to Vault, since Chatelaine may not read values. ' +
-    'Everything at that path goes back. Then it is delivered as any new version is. ' +
-    'Of two database users that take turns, the apps get the last one back, without a command.',
+    'Chatelaine can’t read values, so it shows a rollback command to run with your own Vault login, and then delivers the restored version. All keys at the path are rolled back. With dual login, it switches workloads back to the previous database user, and you don’t need to run anything.',
   examples: ['secret undo media/jellyfin', 'secret undo media/jellyfin --version 6'],
   permission: 'set',
   writes: true,
@@ -35,11 +33,11 @@ export const undo = defineCommand({
     target: secretTarget(),
     version: z.int().min(1).max(1_000_000).optional().meta({
       title: 'Version',
-      description: 'which one to go back to; otherwise the last that ran everywhere',
+      description: 'Version to restore (default: the last one that was verified everywhere)',
     }),
     overlap: z.boolean().optional().meta({
       title: 'Overlap',
-      description: 'go back to the database user that the apps had before, where two take turns',
+      description: 'Switch back to the previous database user (dual login only)',
       isAskedLater: true,
     }),
     reason: reasonArgument(),

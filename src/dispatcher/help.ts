@@ -8,6 +8,7 @@ import { quoteWord } from '../core/sanitize.ts';
 import type { Command } from './command.ts';
 import type { FormField } from './fields.ts';
 import { argumentName, fieldsOf } from './fields.ts';
+import { byGroup } from './help-groups.ts';
 import type { RawArguments } from './raw-arguments.ts';
 
 export function helpFor(command: Command): Card {
@@ -20,8 +21,8 @@ export function helpFor(command: Command): Card {
     fields: fields.map((field) => ({ label: argumentName(field), value: describeField(field, fields) })),
     details: [
       [{ command: usageOf(command) }],
-      `Needs the right “${permission}”.`,
-      ...(aliases.length === 0 ? [] : [`Also understood: ${aliases.join(', ')}.`]),
+      `Requires the “${permission}” permission.`,
+      ...(aliases.length === 0 ? [] : [`Aliases: ${aliases.join(', ')}.`]),
     ],
   };
 }
@@ -90,12 +91,20 @@ export function helpOverview(commands: readonly Command[], first?: string): Card
     state: 'info',
     title: first === undefined ? 'Chatelaine commands' : `${capitalise(first)} commands`,
     // Fields are used instead of a table, because a phone would truncate nearly every table row.
-    fields: shown.map((command) => ({ label: `/${command.name}`, value: command.summary, isCommand: true })),
+    fields: byGroup(shown).map(({ name, summary, group }) => ({
+      label: `/${name}`,
+      value: summary,
+      isCommand: true,
+      group,
+    })),
     lines: [
       [
-        'Type as much as you know: a form asks for the rest. More about one: ',
+        'In Slack, a form asks for any missing arguments. For details on a command, run ',
         { command: `/${shown[0]?.name ?? 'secret'} --help` },
       ],
+      ...(first === 'secret'
+        ? [['For Vault status, unsealing and snapshots, run ', { command: '/vault help' }]]
+        : []),
     ],
   };
 }

@@ -1,6 +1,6 @@
 /** Resolves typed words or form fields to a command with its arguments. */
 
-import type { Card } from '../core/card.ts';
+import type { Card, Text } from '../core/card.ts';
 import { closestMatch } from '../core/closest-match.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import { isKnownError } from '../core/errors.ts';
@@ -23,6 +23,7 @@ import type { IsQuoted } from './parse-words.ts';
 import { parseWords } from './parse-words.ts';
 import type { RawArguments } from './raw-arguments.ts';
 import { refusalForPastedKeys } from './raw-arguments.ts';
+import { findBySynonym } from './synonyms.ts';
 
 export interface ParseOptions {
   readonly commands: readonly Command[];
@@ -72,6 +73,7 @@ function unknownCommand(
   const [family = '', word = '', ...more] = words;
   const siblings = commands.filter(({ name }) => name.startsWith(`${family} `));
   const harmless = siblings.filter(isReadOnly).map(wordOf);
+  const meant = findBySynonym(commands, lowerCase(word));
   const likely = closestMatch(lowerCase(word), harmless);
   const rest = more.every((each) => /^[\w./-]+$/.test(each)) ? more : [];
   const known = siblings.length === 0 ? commands.map(({ name }) => name.split(' ')[0]) : siblings.map(wordOf);
@@ -85,15 +87,26 @@ function unknownCommand(
       state: 'failure',
       isQuiet: true,
       title: `There is no command ${quote(typed)}`,
-      lines: [`There is: ${[...new Set(known)].join(', ')}. Nothing changed.`],
+      lines: [
+        ...suggestionLines(meant),
+        `Available commands: ${[...new Set(known)].join(', ')}. Nothing changed.`,
+      ],
       actions: [
         ...(likely === undefined
           ? []
           : [{ label: `Run ${likely}`, command: [family, likely, ...rest].join(' ') }]),
-        { label: 'Help', command: help },
+        { label: 'Help', command: helpCommand(meant, help) },
       ],
     },
   };
+}
+
+function suggestionLines(meant: Command | undefined): readonly Text[] {
+  return meant === undefined ? [] : [['Did you mean ', { command: `/${meant.name}` }, `? ${meant.summary}.`]];
+}
+
+function helpCommand(meant: Command | undefined, overview: string): string {
+  return meant === undefined ? overview : `${meant.name} --help`;
 }
 
 function wordOf({ name }: Command): string {
@@ -184,7 +197,7 @@ export function resolveArguments(
       kind: 'ask',
       command,
       rawArgs,
-      why: 'Something is not right yet.',
+      why: 'Some fields are not valid.',
       problems,
       card: usageCard(command, errors),
     };
@@ -195,7 +208,7 @@ export function resolveArguments(
       kind: 'ask',
       command,
       rawArgs,
-      why: `Choose: ${missing.map((key) => labelOf(command, key, fieldLabel)).join(', ')}.`,
+      why: `${command.summary}. Required: ${missing.map((key) => labelOf(command, key, fieldLabel)).join(', ')}. Example: ${commandExample(`/${command.examples[0] ?? command.name}`)}`,
       problems: {},
       card: usageCard(command, errors),
     };

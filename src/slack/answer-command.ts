@@ -55,9 +55,9 @@ export async function answerLine(
     const words = [...leadingWords, ...split.words];
     const parsed = context.dispatcher.parse(words, actor, isQuoted, context.commandNames);
     if (parsed.kind === 'answer') await replyPrivately(context, interaction, parsed.card);
-    else if (parsed.kind === 'ask') await openForm(context, interaction, parsed, [...leadingWords, line]);
+    else if (parsed.kind === 'ask') await openForm(context, interaction, parsed);
     else if (interaction.opensForm === true)
-      await openForm(context, interaction, { ...nothingMissing, ...parsed }, [line]);
+      await openForm(context, interaction, { ...nothingMissing, ...parsed });
     else if (interaction.lateSince !== undefined)
       await offerToRun(context, interaction, parsed, interaction.lateSince);
     else await runCommand(context, interaction, parsed, actor);

@@ -43,7 +43,7 @@ export async function answerShortcut(
     ]);
     const target = dispatcher.secretNamedIn([message?.text ?? '', ...quoted].join('\n'), actor);
     const filled = target === undefined ? {} : { rawArgs: { ...parsed.rawArgs, target }, why: '' };
-    await openForm(context, interaction, { ...parsed, ...filled }, words);
+    await openForm(context, interaction, { ...parsed, ...filled });
   });
 }
 

@@ -33,6 +33,20 @@ export interface FormMetadata {
 
 export const formCallbackId = 'form';
 
+/** Submit button labels for the commands whose name is not a suitable verb. */
+const submitLabels: Readonly<Record<string, string>> = {
+  'secret new': 'Create pull request',
+  'secret adopt': 'Create pull request',
+  'secret set': 'Continue',
+  'secret leaked': 'Continue',
+  'secret policy': 'Save policy',
+  'secret lease': 'Request access',
+  'secret get': 'Show instructions',
+  'secret status': 'Show status',
+  'secret history': 'Show history',
+  'secret uses': 'Show workloads',
+};
+
 const optionalHeading: KnownBlock[] = [
   { type: 'divider' },
   { type: 'context', elements: [{ type: 'plain_text', text: 'Optional', emoji: false }] },
@@ -58,7 +72,10 @@ export function buildForm(form: Form, names: CommandNames = {}): ModalView {
     callback_id: formCallbackId,
     private_metadata: JSON.stringify(metadata),
     title: plainTextElement(renameCommands([{ command: `/${form.command.name}` }], names), 24),
-    submit: plainTextElement(verb.charAt(0).toUpperCase() + verb.slice(1), 24),
+    submit: plainTextElement(
+      submitLabels[form.command.name] ?? verb.charAt(0).toUpperCase() + verb.slice(1),
+      24,
+    ),
     close: plainTextElement('Cancel', 24),
     blocks: [
       ...introduction(form, fields, names),

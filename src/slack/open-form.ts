@@ -2,6 +2,8 @@
 
 import { z } from 'zod';
 import type { ParseResult } from '../dispatcher/dispatcher-interface.ts';
+import { fieldsOf } from '../dispatcher/fields.ts';
+import { typedCommand } from '../dispatcher/help.ts';
 import { toSlackError } from './api-errors.ts';
 import { buildForm } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
@@ -19,6 +21,20 @@ export const nothingMissing: Omit<FormRequest, 'command' | 'rawArgs'> = {
   card: { state: 'failure', isQuiet: true, title: 'The form didn’t open', lines: ['Nothing changed.'] },
 };
 
+/**
+ * The button's command: the target and the valid choices. Threat: other typed text may be a secret value, and Slack
+ * would store it in the message. Flags such as `--confirm` are dropped too, because they applied to the whole line.
+ */
+function formCommand({ command, rawArgs, problems }: FormRequest): string {
+  const kept = fieldsOf(command)
+    .filter(({ key, kind, isAskedLater }) => (key === 'target' || kind === 'choice') && !isAskedLater)
+    .map(({ key }) => key);
+  const entries = Object.entries(rawArgs).filter(
+    ([key]) => kept.includes(key) && problems[key] === undefined,
+  );
+  return typedCommand(command, Object.fromEntries(entries)).slice(1);
+}
+
 const OpenedView = z.object({ view: z.object({ id: z.string() }) });
 
 /**
@@ -30,7 +46,6 @@ export async function openForm(
   context: SlackContext,
   interaction: Interaction,
   ask: FormRequest,
-  asked: readonly string[],
 ): Promise<void> {
   const { command, rawArgs, why, problems } = ask;
   const { channel, thread } = interaction;
@@ -45,7 +60,7 @@ export async function openForm(
     }
   } catch (error) {
     context.log.info({ code: toSlackError(error).code, command: command.name }, 'form not opened');
-    const actions = [{ label: 'Fill in the form', command: asked.join(' ').trim(), opensForm: true }];
+    const actions = [{ label: 'Fill in the form', command: formCommand(ask), opensForm: true }];
     await replyPrivately(context, interaction, { ...ask.card, actions });
   }
 }

@@ -137,10 +137,12 @@ const maxLineLength = 700;
 
 /** `*Read by*  media/jellyfin`, one field per line. */
 export function renderFields(fields: readonly Field[], maxLength: number): string {
-  const lines = fields.map(({ label, value }) => {
+  const lines = fields.flatMap(({ label, value, group }, index) => {
     const name = renderText(label, 80);
     const text = renderText(value, maxLineLength);
-    return name === '' ? text : `*${name}*  ${text}`;
+    if (group === undefined) return [name === '' ? text : `*${name}*  ${text}`];
+    const heading = group === fields[index - 1]?.group ? [] : [`*${renderText(group, 80)}*`];
+    return [...heading, `${renderText([{ code: label }], 80)}  ${text}`];
   });
   return linesUpTo(lines, maxLength);
 }

@@ -236,7 +236,7 @@ describe('wrong arguments', () => {
 
   test.each([
     ['/secret frobnicate', 'There is no command “/secret frobnicate”'],
-    ['/secret rotat media/jellyfin', 'There is: rotate, '],
+    ['/secret rotat media/jellyfin', 'Available commands: rotate, '],
     ['/secret <!channel>', 'There is no command'],
     ['/secret \u202eetator', 'There is no command “/secret \\u{202e}etator”'],
     ['/vault rekey abcdef', 'There is no command “/vault rekey”'],
@@ -254,14 +254,14 @@ describe('wrong arguments', () => {
 
 describe('nothing where something is needed', () => {
   test.each([
-    ['/secret rotate', 'Choose: Secret.'],
-    ['/secret status', 'Choose: Secret.'],
-    ['/secret uses', 'Choose: Secret.'],
-    ['/secret sync', 'Choose: Secret.'],
-    ['/secret policy', 'Choose: Secret.'],
-    ['/secret policy media/jellyfin', 'Choose: Every.'],
-    ['/secret new', 'Choose: Name, Properties.'],
-    ['/secret remove', 'Choose: Name.'],
+    ['/secret rotate', 'Required: Secret.'],
+    ['/secret status', 'Required: Secret.'],
+    ['/secret uses', 'Required: Secret.'],
+    ['/secret sync', 'Required: Secret.'],
+    ['/secret policy', 'Required: Secret.'],
+    ['/secret policy media/jellyfin', 'Required: Every.'],
+    ['/secret new', 'Required: Name, Properties.'],
+    ['/secret remove', 'Required: Name.'],
     ['/secret sync plex', '2 secrets have that name: home/plex, media/plex'],
   ])('%s opens the form', async (line, why) => {
     expect(formText(world, await askForForm(world, line))).toContain(why);

@@ -23,7 +23,7 @@ async function search(view: OpenView, actionId: string, value: string): Promise<
 
 test('/secret rotate without words: search, choose, fix what is wrong, rotate', async () => {
   const opened = await askForForm(world, '/secret rotate');
-  expect(formText(world, opened)).toContain('Choose: Secret.');
+  expect(formText(world, opened)).toContain('Required: Secret.');
   expect(await search(opened, 'field:target', 'FORM')).toEqual(['media/formed']);
   expect(await search(opened, 'field:target', 'no such thing')).toEqual([]);
 
@@ -159,7 +159,7 @@ describe('/secret new', () => {
 
   test('fills in what is known', async () => {
     const opened = await askForForm(world, '/secret new home/vikunja --reason new');
-    expect(formText(world, opened)).toContain('Choose: Properties.');
+    expect(formText(world, opened)).toContain('Required: Properties.');
     expect(formText(world, opened)).toContain('Name: home/vikunja');
     expect(formText(world, opened)).toContain('Reason (optional): new');
     const typed = { 'field:properties': 'api-key' };

@@ -31,7 +31,7 @@ describe('help', () => {
         expect(text).toContain(field.hint);
         for (const choice of field.choices) expect(text).toContain(choice);
       }
-      expect(card.details?.map(plainText)).toContain(`Needs the right “${command.permission}”.`);
+      expect(card.details?.map(plainText)).toContain(`Requires the “${command.permission}” permission.`);
       const [family = '', name = ''] = command.name.split(' ');
       for (const line of [`${family} help ${name}`, `${command.name} --help`, `help ${command.name}`]) {
         expect(cardOf(line)).toEqual(card);
@@ -53,8 +53,15 @@ describe('help', () => {
     expect(cardOf('help')).toEqual(helpOverview(commands));
     expect(dispatcher.parse([], admin)).toEqual({ kind: 'answer', card: helpOverview(commands) });
     expect(cardOf('--help').fields).toHaveLength(commands.length);
-    expect(cardOf('secret').fields?.map(({ label }) => label)).toEqual(
-      commands.filter(({ name }) => name.startsWith('secret ')).map(({ name }) => `/${name}`),
+    expect(
+      cardOf('secret')
+        .fields?.map(({ label }) => label)
+        .toSorted(),
+    ).toEqual(
+      commands
+        .filter(({ name }) => name.startsWith('secret '))
+        .map(({ name }) => `/${name}`)
+        .toSorted(),
     );
     expect(plainText(cardOf('vault help').title)).toBe('Vault commands');
     expect(cardOf('help nothing').title).toContain('There is no command');
@@ -68,6 +75,21 @@ describe('help', () => {
       expect(examples.length).toBeGreaterThan(0);
     }
     expect(new Set(commands.map(({ name }) => name)).size).toBe(commands.length);
+  });
+
+  test('the overview is grouped by task, and mentions the Vault commands', () => {
+    expect(cardOf('secret').fields?.[0]).toMatchObject({ label: '/secret rotate', group: 'Change values' });
+    expect(JSON.stringify(cardOf('secret').lines)).toContain('/vault help');
+  });
+
+  test.each([
+    ['create', 'secret new'],
+    ['rollback', 'secret undo'],
+    ['doctor', 'vault doctor'],
+  ])('%s suggests %s without running it', (word, name) => {
+    const { lines, actions } = cardOf(`secret ${word} media/jellyfin`);
+    expect(plainText(lines?.[0] ?? '')).toContain(`Did you mean /${name}?`);
+    expect(actions).toEqual([{ label: 'Help', command: `${name} --help` }]);
   });
 
   test('the usage shows which arguments are optional', () => {

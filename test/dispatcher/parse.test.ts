@@ -107,7 +107,7 @@ describe('parsing words', () => {
     expect(parsed).toMatchObject({
       kind: 'ask',
       rawArgs: { target: 'home/paperless', properties: ['db-password'] },
-      why: 'Choose: Location.',
+      why: expect.stringContaining('Required: Location.'),
       problems: {},
     });
   });
@@ -139,7 +139,7 @@ describe('parsing words', () => {
     const fresh = commands.find(({ name }) => name === 'secret new');
     if (fresh === undefined) throw new Error('there is no new');
     const empty = dispatcher.parseFields(fresh, {}, admin);
-    expect(empty).toMatchObject({ kind: 'ask', why: 'Choose: Name, Properties.' });
+    expect(empty).toMatchObject({ kind: 'ask', why: expect.stringContaining('Required: Name, Properties.') });
     expect(cardOf('secret new').title).toContain('Name is missing');
     const rawArgs = {
       category: 'certificate',
@@ -160,7 +160,7 @@ describe('parsing words', () => {
       expect(buttons(line)).toEqual(['secret help']);
     expect(buttons('vault unlock')).toEqual(['vault help']);
     expect(plainText(cardOf('secret rotat').lines?.[0] ?? '')).toContain(
-      'There is: rotate, leaked, set, undo, new,',
+      'Available commands: rotate, leaked, set, undo, new,',
     );
     expect(cardOf('nothing').title).toBe('There is no command “/nothing”');
   });

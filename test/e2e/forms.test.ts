@@ -194,7 +194,7 @@ it('keeps what is known of a line that was typed, and shows the public key of a 
   expect(await dialog.getByRole('textbox', { name: 'Name' }).inputValue()).toBe('media/jellyfin-vpn');
   expect(await dialog.getByRole('combobox', { name: /^Kind/ }).inputValue()).toBe('wireguard');
   await dialog.getByRole('textbox', { name: 'Properties' }).fill('wg');
-  await dialog.getByRole('button', { name: 'New' }).click();
+  await dialog.getByRole('button', { name: 'Create pull request' }).click();
   await dialog.waitFor({ state: 'hidden' });
   await page
     .locator('article strong', { hasText: 'New secret media/jellyfin-vpn: waits for approval' })

@@ -126,5 +126,7 @@ function consumerLine(consumer: ConsumerProgress): string {
     flux: 'Flux would reconcile it by itself',
     nobody: consumer.why ?? 'would not be restarted',
   };
-  return `${formatWorkload(consumer)} (${consumer.uses.join(', ')}): ${then[consumer.by]}`;
+  const how = consumer.uses.join(', ') || 'listed for Reloader';
+  const note = consumer.outdated === false ? ', although it only uses other keys of the Secret' : '';
+  return `${formatWorkload(consumer)} (${how}): ${then[consumer.by]}${note}`;
 }

@@ -2,6 +2,8 @@
 
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
+import type { Workload } from '../ports/workloads.ts';
+import { readsAnyKey } from '../ports/workloads.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { OtherHolder } from './state.ts';
 
@@ -22,11 +24,21 @@ export function affectedWorkloads(
   changes: readonly SecretChange[],
 ): AffectedWorkloads {
   const consumers = changes.flatMap(({ reader, keys }) =>
-    secrets
-      .consumersOf([reader])
-      .filter(
-        ({ workload }) => keys === undefined || (workload.keys?.some((key) => keys.includes(key)) ?? true),
-      ),
+    secrets.consumersOf([reader]).flatMap(({ workload }) => {
+      const affected = narrowToKeys(workload, keys);
+      return affected === undefined ? [] : { workload: affected, reader };
+    }),
   );
   return { consumers, others: [] };
+}
+
+/** Returns the workload with only the uses that read these keys, or undefined if the change doesn't concern it. */
+function narrowToKeys(workload: Workload, keys: readonly string[] | undefined): Workload | undefined {
+  if (keys?.length === 0) return undefined;
+  if (workload.references === undefined) return workload;
+  const references = workload.references.filter((each) => readsAnyKey(each, keys));
+  if (references.length === 0)
+    return workload.restartedBy.who === 'reloader' ? { ...workload, isUnaffected: true } : undefined;
+  const uses = workload.uses.filter((use) => references.some((each) => each.use === use));
+  return { ...workload, uses, references };
 }

@@ -60,25 +60,36 @@ export async function recordRolloutBaselines(
 }
 
 /**
- * Assigns to the bot every restart that Reloader hasn't started. Reloader does nothing if the Secret already had the
- * new value. If it missed the earlier change for any reason, the pods still have the old value.
+ * Takes over every restart that Reloader hasn't started. Reloader does nothing if the Secret already had the new
+ * value. If it missed the earlier change for any reason, the pods still have the old value.
  */
 export async function takeOverFromReloader(context: StepContext<DeliveryState>): Promise<void> {
-  const call = context.within(baselineTimeoutMs);
-  const consumers = await Promise.all(
-    context.state.consumers.map(async (consumer) => {
-      const { ticket, ...rest } = consumer;
-      if (consumer.by !== 'reloader' || ticket === undefined || !isUnfinished(consumer)) return consumer;
-      const next = await retryWhileUnavailable(context.clock, call, () =>
-        context.workloads.watchRollout(workloadNameOf(consumer), call),
-      ).catch((error: unknown) => {
-        if (!isRecoverable(error, context.call)) throw error;
-        return ticket;
-      });
-      return next.generation > ticket.generation ? consumer : { ...rest, by: 'bot' as const };
-    }),
-  );
+  const consumers = await Promise.all(context.state.consumers.map((each) => takeOverIfIdle(context, each)));
   await context.save({ consumers });
+}
+
+/**
+ * Returns the consumer unchanged unless Reloader should have started its rollout and hasn't. In that case the restart
+ * is assigned to the bot, or skipped if the plan doesn't allow the bot to restart this workload.
+ */
+export async function takeOverIfIdle(
+  context: StepContext<DeliveryState>,
+  consumer: ConsumerProgress,
+): Promise<ConsumerProgress> {
+  const { ticket, ...rest } = consumer;
+  if (consumer.by !== 'reloader' || ticket === undefined || !isUnfinished(consumer)) return consumer;
+  const call = context.within(baselineTimeoutMs);
+  const current = await retryWhileUnavailable(context.clock, call, () =>
+    context.workloads.watchRollout(workloadNameOf(consumer), call),
+  ).catch((error: unknown) => {
+    if (!isRecoverable(error, context.call)) throw error;
+    return ticket;
+  });
+  const hasOtherTemplate = ticket.values === undefined || current.values !== ticket.values;
+  if (current.generation > ticket.generation && hasOtherTemplate) return consumer;
+  if (consumer.outdated === undefined) return { ...rest, by: 'bot' };
+  const why = consumer.outdated ? 'was not restarted by Reloader' : 'doesn’t use the keys that changed';
+  return { ...rest, by: 'nobody', state: 'skipped', why };
 }
 
 function toStoredBaseline({

@@ -8,11 +8,11 @@ import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { PolicyStatus } from '../ports/admission.ts';
 import type { GuardedKind } from '../ports/cluster.ts';
 import type { Workload, WorkloadName } from '../ports/workloads.ts';
-import { isReconciled } from '../ports/workloads.ts';
+import { isFixedAtStart, isReconciled, secretUses } from '../ports/workloads.ts';
 import { isGuarded, policyProblem } from './admission-policy.ts';
 import { canLogIn } from './await-databases.ts';
 import type { DeliveryState } from './state.ts';
-import { ConsumerProgress, isUnfinished } from './state.ts';
+import { ConsumerProgress, formatWorkload, isUnfinished } from './state.ts';
 
 /** `needed` restarts only the workloads that wouldn't get the new value without a restart. */
 export type RestartMode = 'needed' | 'all' | 'none';
@@ -43,21 +43,32 @@ export interface ConsumerRules extends RestartRules {
  * listed once.
  */
 export function planConsumers(consumers: readonly Consumer[], rules: ConsumerRules): ConsumerProgress[] {
-  const planned = new Map<string, ConsumerProgress>();
-  for (const { workload, reader } of consumers) {
-    const key = `${workload.kind}/${formatObjectName(workload)}`;
-    const before = planned.get(key);
-    const readers = [...new Set([...(before?.readers ?? []), formatObjectName(reader)])];
-    planned.set(key, { ...planConsumer(workload, rules), readers });
-  }
-  return [...planned.values()];
+  const byWorkload = Map.groupBy(consumers, ({ workload }) => formatWorkload(workload));
+  return [...byWorkload.values()].map((group) => ({
+    ...group
+      .map(({ workload }) => planConsumer(workload, rules))
+      .reduce((chosen, plan) => (precedenceOf(plan) > precedenceOf(chosen) ? plan : chosen)),
+    uses: secretUses.filter((use) => group.some(({ workload }) => workload.uses.includes(use))),
+    readers: [...new Set(group.map(({ reader }) => formatObjectName(reader)))],
+  }));
+}
+
+/**
+ * Ranks the plans for a workload that uses several Secrets. One use that needs a restart is enough. A restart by
+ * Reloader doesn't cover a Secret that Reloader ignores, because it may start before that Secret has changed.
+ */
+function precedenceOf({ by, outdated }: ConsumerProgress): number {
+  if (by === 'nobody') return outdated === true ? 4 : 0;
+  if (by === 'bot') return 3;
+  return outdated === false ? 1 : 2;
 }
 
 function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgress {
   const { kind, namespace, name, restartedBy } = workload;
   const base = { kind, namespace, name, uses: [...workload.uses], readers: [] };
-  if (restartedBy.who === 'reloader' || restartedBy.who === 'flux')
-    return { ...base, by: restartedBy.who, state: 'waiting' };
+  if (restartedBy.who === 'flux') return { ...base, by: 'flux', state: 'waiting' };
+  if (restartedBy.who === 'reloader')
+    return { ...base, by: 'reloader', state: 'waiting', ...outcomeWithoutReloader(workload, rules) };
   const why = restartedBy.who === 'no' ? restartedBy.why : reasonNotToRestart(workload, rules);
   return why === undefined
     ? { ...base, by: 'bot', state: 'waiting' }
@@ -68,6 +79,19 @@ function planConsumer(workload: Workload, rules: ConsumerRules): ConsumerProgres
         why,
         ...(keepsPreviousValue(workload, rules) ? { outdated: true } : {}),
       };
+}
+
+/**
+ * If Reloader doesn't restart a workload, the bot normally does. If the bot must not, `outdated` is set in advance, and
+ * says whether the workload would be left with the previous value.
+ */
+function outcomeWithoutReloader(
+  workload: Workload,
+  rules: ConsumerRules,
+): Pick<ConsumerProgress, 'outdated'> {
+  if (workload.isUnaffected === true) return { outdated: false };
+  const mode = rules.mode === 'none' ? 'none' : 'all';
+  return reasonNotToRestart(workload, { ...rules, mode }) === undefined ? {} : { outdated: true };
 }
 
 function reasonNotToRestart(
@@ -85,11 +109,11 @@ function reasonNotToRestart(
 
 /**
  * Whether the workload gets a new value only through a restart or a reconcile. Environment variables and subPath
- * mounts never change in a running pod. Kustomizations and HelmReleases that use a Secret count as workloads too, and
+ * mounts never change in a running pod, and an init container doesn't run again. Kustomizations and HelmReleases that use a Secret count as workloads too, and
  * keep the old value until Flux reconciles them.
  */
-function needsRestart({ kind, uses }: Workload): boolean {
-  return isReconciled(kind) || uses.includes('env') || uses.includes('subPath');
+function needsRestart({ kind, uses, references }: Workload): boolean {
+  return isReconciled(kind) || (references ?? uses.map((use) => ({ use }))).some(isFixedAtStart);
 }
 
 function describeUse({ uses }: Workload): string {

@@ -10,7 +10,7 @@ import { count } from '../core/text.ts';
 import type { StepContext } from '../engine/operation.ts';
 import type { RolloutOutcome } from '../ports/workloads.ts';
 import { awaitDatabases } from './await-databases.ts';
-import { workloadNameOf } from './prepare-step.ts';
+import { takeOverIfIdle, workloadNameOf } from './prepare-step.ts';
 import { skipIfForbidden, skipIfLockedOut, skipIfSecretIsStale } from './restart-decision.ts';
 import type { DeliveryState } from './state.ts';
 import { ConsumerProgress, isUnfinished, isUpToDate } from './state.ts';
@@ -20,7 +20,7 @@ const maxConcurrentRestarts = 8;
 
 /**
  * Restarts each workload once its Secrets and databases have the new value, and waits until it is ready. Workloads
- * that Reloader restarts are only watched, and Flux objects are reconciled instead. Safe to repeat: the restart
+ * that Reloader restarts are only watched unless Reloader doesn't react, and Flux objects are reconciled instead. Safe to repeat: the restart
  * annotation gets the same value each time (by default the operation ID), so no second rollout starts.
  */
 export async function restartConsumers(context: StepContext<DeliveryState>): Promise<void> {
@@ -40,7 +40,7 @@ export async function restartConsumers(context: StepContext<DeliveryState>): Pro
         if (!isUnfinished(consumer)) return;
         update(index, { ...consumer, state: 'working' });
         try {
-          update(index, await restartOne(context, consumer));
+          update(index, await restartOrWatch(context, consumer));
         } catch (error) {
           if (isKnownError(error, 'frozen')) update(index, consumer);
           throw error;
@@ -51,12 +51,34 @@ export async function restartConsumers(context: StepContext<DeliveryState>): Pro
   context.show({ consumers });
 }
 
-async function restartOne(
+/** How long Reloader may take to start a rollout. It may not be running, or may not watch the namespace. */
+const reloaderTimeoutMs = 15_000;
+
+async function restartOrWatch(
   context: StepContext<DeliveryState>,
   consumer: ConsumerProgress,
 ): Promise<ConsumerProgress> {
+  const { rolloutMs } = context.state;
+  if (consumer.by !== 'reloader') return restartOne(context, consumer, rolloutMs);
+  const firstWaitMs = Math.min(reloaderTimeoutMs, rolloutMs / 2);
+  const first = await restartOne(context, consumer, firstWaitMs);
+  if (first.state !== 'late') return first;
+  const next = skipIfForbidden(
+    context,
+    skipIfLockedOut(context.state, await takeOverIfIdle(context, consumer)),
+  );
+  if (!isUnfinished(next)) return next;
+  const result = await restartOne(context, next, next.by === 'bot' ? rolloutMs : rolloutMs - firstWaitMs);
+  return { ...result, tookMs: (first.tookMs ?? 0) + (result.tookMs ?? 0) };
+}
+
+async function restartOne(
+  context: StepContext<DeliveryState>,
+  { outdated: _planned, ...consumer }: ConsumerProgress,
+  timeoutMs: number,
+): Promise<ConsumerProgress> {
   // Each workload has its own timeout, so that a stuck rollout doesn't use up the time of queued ones.
-  const call = context.within(context.state.rolloutMs);
+  const call = context.within(timeoutMs);
   const started = context.clock.monotonic();
   const elapsedMs = (): number => Math.round(context.clock.monotonic() - started);
   try {

@@ -90,8 +90,10 @@ export function reconcilerOf(kind: WorkloadKind): Reconciler | undefined {
 
 export interface Workload extends WorkloadName {
   readonly uses: readonly SecretUse[];
-  /** The Secret keys that a HelmRelease uses. Absent for other kinds, which are affected by every key. */
-  readonly keys?: readonly string[];
+  /** Which keys each of the uses reads. If absent, every use reads every key. */
+  readonly references?: readonly SecretReference[];
+  /** Set if it uses none of the keys that change. Reloader restarts it anyway, because it watches the whole Secret. */
+  readonly isUnaffected?: true;
   /**
    * reloader: Reloader restarts it automatically. flux: Flux reconciles it automatically. bot: the bot can restart or
    * reconcile it. no: nothing does, for the reason in `why`.
@@ -126,6 +128,28 @@ export const secretUses = ['env', 'volume', 'subPath', 'image pull', 'substitute
 
 export type SecretUse = (typeof secretUses)[number];
 
+/** One way in which a pod spec or a Flux object refers to a Secret. */
+export interface SecretReference {
+  readonly use: SecretUse;
+  /** The keys that it reads. Absent if it reads every key. */
+  readonly keys?: readonly string[];
+  /** Set for a volume that is read only when a pod starts: by an init container, or by a storage driver. */
+  readonly isReadOnce?: true;
+}
+
+/** Whether a reference reads one of these keys. Undefined stands for any key. */
+export function readsAnyKey(
+  reference: Pick<SecretReference, 'keys'>,
+  keys: readonly string[] | undefined,
+): boolean {
+  return keys === undefined || (reference.keys?.some((key) => keys.includes(key)) ?? keys.length > 0);
+}
+
+/** Whether a running pod keeps the value that this reference gave it at startup. */
+export function isFixedAtStart({ use, isReadOnce }: SecretReference): boolean {
+  return use === 'env' || use === 'subPath' || isReadOnce === true;
+}
+
 export interface RolloutBaseline {
   readonly workload: WorkloadName;
   readonly uid: string;
@@ -133,7 +157,10 @@ export interface RolloutBaseline {
   readonly generation: number;
   /** For a Kustomization: the annotation value that identifies the reconcile request that Flux has to handle. */
   readonly mark?: string;
-  /** For a HelmRelease: the digest of its values before the Secret changed. */
+  /**
+   * What must change for a rollout to count: the digest of a HelmRelease's values, or the revision of a pod template.
+   * The generation is not enough, because scaling a workload raises it too.
+   */
   readonly values?: string;
 }
 

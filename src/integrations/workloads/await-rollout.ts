@@ -27,7 +27,11 @@ export async function watchRollout(
   const { uid, rollout, flux } = await fetchWorkload(api, workload, call);
   const baseline = { workload: { kind, namespace, name }, uid };
   return flux === undefined
-    ? { ...baseline, generation: rollout.generation + 1 }
+    ? {
+        ...baseline,
+        generation: rollout.generation + 1,
+        ...(rollout.revision !== undefined && { values: rollout.revision }),
+      }
     : { ...baseline, generation: rollout.generation, values: flux.values };
 }
 
@@ -71,9 +75,9 @@ class RolloutWatch {
       );
     }
     if (!isTimeout(signal)) throw signal.reason;
-    return isReconciled(this.#baseline.workload.kind)
-      ? lateReconciliation(this.#workload?.flux)
-      : timedOutRollout(this.#workload?.rollout, this.#baseline.generation);
+    if (isReconciled(this.#baseline.workload.kind)) return lateReconciliation(this.#workload?.flux);
+    const generation = this.#hasSameTemplate() ? Number.POSITIVE_INFINITY : this.#baseline.generation;
+    return timedOutRollout(this.#workload?.rollout, generation);
   }
 
   /**
@@ -94,9 +98,13 @@ class RolloutWatch {
     const { workload, generation } = this.#baseline;
     if (this.#workload === undefined) return undefined;
     const { rollout, flux } = this.#workload;
-    return flux === undefined
-      ? evaluateRollout(workload.kind, rollout, generation)
-      : evaluateReconciliation(this.#baseline, flux);
+    if (flux !== undefined) return evaluateReconciliation(this.#baseline, flux);
+    return this.#hasSameTemplate() ? undefined : evaluateRollout(workload.kind, rollout, generation);
+  }
+
+  #hasSameTemplate(): boolean {
+    const { values } = this.#baseline;
+    return values !== undefined && this.#workload?.rollout.revision === values;
   }
 
   /** Polls occasionally, in case the watch is broken. */

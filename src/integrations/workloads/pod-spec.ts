@@ -1,15 +1,21 @@
 /** Finds the Secrets that a pod spec uses. */
 
+import { posix } from 'node:path';
 import { z } from 'zod';
-import { boundedText, listOf } from '../../clients/kubernetes/fields.ts';
-import type { SecretUse } from '../../ports/workloads.ts';
+import { boundedText, intern, listOf, truncateText } from '../../clients/kubernetes/fields.ts';
+import type { SecretReference } from '../../ports/workloads.ts';
 
-/** Secrets by name, with all the ways in which a pod uses each. */
-export type SecretUses = ReadonlyMap<string, ReadonlySet<SecretUse>>;
+export interface NamedReference extends SecretReference {
+  readonly secret: string;
+  /** Set for a volume that no container mounts. Reloader ignores these. */
+  readonly isUnmounted?: true;
+}
 
 const Named = z.object({ name: boundedText().default('') }).prefault({});
 
+/** Leaves out the literal values of environment variables, which may be secret. */
 const Container = z.object({
+  restartPolicy: z.string().optional(),
   image: boundedText().default(''),
   env: listOf(
     z.object({
@@ -29,13 +35,25 @@ const Container = z.object({
   ),
 });
 
-type Container = z.infer<typeof Container>;
+const Items = z.array(z.object({ key: boundedText(), path: z.string() })).nullish();
+
+const StorageDriver = z.object({ secretRef: Named }).optional();
 
 const Volume = z.object({
   name: z.string(),
-  secret: z.object({ secretName: boundedText().default('') }).prefault({}),
-  projected: z.object({ sources: listOf(z.object({ secret: Named })) }).prefault({}),
+  secret: z.object({ secretName: boundedText().default(''), items: Items }).optional(),
+  projected: z
+    .object({ sources: listOf(z.object({ secret: Named.unwrap().extend({ items: Items }).optional() })) })
+    .optional(),
+  csi: z.object({ nodePublishSecretRef: Named }).optional(),
+  azureFile: z.object({ secretName: boundedText().default('') }).optional(),
+  cephfs: StorageDriver,
+  flexVolume: StorageDriver,
+  iscsi: StorageDriver,
+  rbd: StorageDriver,
 });
+
+type Volume = z.infer<typeof Volume>;
 
 /** The parts of a pod's spec that can name Secrets. */
 export const PodSpec = z.object({
@@ -48,42 +66,95 @@ export const PodSpec = z.object({
 
 export type PodSpec = z.infer<typeof PodSpec>;
 
-/** The Secrets that a pod uses by its own spec, including init containers and projected volumes. */
-export function secretUsesOf(pod: PodSpec): SecretUses {
-  const uses = new Map<string, Set<SecretUse>>();
-  const containers = [...pod.initContainers, ...pod.containers];
-  const found = [...containers.flatMap(envUses), ...volumeUses(pod, containers)];
-  for (const { name } of pod.imagePullSecrets) found.push({ secret: name, use: 'image pull' });
-  for (const { secret, use } of found) {
-    if (secret !== '') uses.set(secret, (uses.get(secret) ?? new Set()).add(use));
-  }
-  return uses;
-}
-
-interface FoundUse {
-  readonly secret: string;
-  readonly use: SecretUse;
-}
-
-function envUses({ env, envFrom }: Container): readonly FoundUse[] {
-  const names = [
-    ...env.map(({ valueFrom }) => valueFrom.secretKeyRef.name),
-    ...envFrom.map(({ secretRef }) => secretRef.name),
+/** Every reference to a Secret in a pod spec. References that differ only in their keys are merged. */
+export function secretReferencesOf(pod: PodSpec): readonly NamedReference[] {
+  const found: readonly NamedReference[] = [
+    ...[...pod.initContainers, ...pod.containers].flatMap(envReferences),
+    ...pod.volumes.flatMap((volume) => [...volumeReferences(volume, pod), ...driverReferences(volume)]),
+    ...pod.imagePullSecrets.map(({ name }) => ({ secret: name, use: 'image pull' as const })),
   ];
-  return names.map((secret) => ({ secret, use: 'env' }));
+  const groups = Map.groupBy(
+    found.filter(({ secret }) => secret !== ''),
+    ({ secret, use, isReadOnce, isUnmounted }) => `${use}/${isReadOnce}/${isUnmounted}/${secret}`,
+  );
+  return [...groups.values()].map((group) => group.reduce(mergeKeys));
 }
 
-/**
- * A subPath is copied when the container starts, and never updated. A volume that no container mounts still
- * has to exist.
- */
-function volumeUses({ volumes }: PodSpec, containers: readonly Container[]): readonly FoundUse[] {
-  const mounts = new Map<string, Set<SecretUse>>();
-  for (const { name, subPath, subPathExpr } of containers.flatMap((each) => each.volumeMounts))
-    mounts.set(name, (mounts.get(name) ?? new Set()).add(subPath || subPathExpr ? 'subPath' : 'volume'));
-  return volumes.flatMap(({ name, secret, projected }) => {
-    const names = [secret.secretName, ...projected.sources.map((source) => source.secret.name)];
-    const uses: readonly SecretUse[] = [...(mounts.get(name) ?? ['volume'])];
-    return names.flatMap((each) => uses.map((use) => ({ secret: each, use })));
+/** A reference with more keys than this counts as reading every key, which limits the size of the cache. */
+const maxKeys = 100;
+
+function mergeKeys({ keys, ...reference }: NamedReference, other: NamedReference): NamedReference {
+  if (keys === undefined || other.keys === undefined) return reference;
+  return { ...reference, ...limitKeys([...keys, ...other.keys]) };
+}
+
+function limitKeys(keys: readonly string[]): Pick<SecretReference, 'keys'> {
+  return keys.length > maxKeys ? {} : { keys: [...new Set(keys)].map(intern) };
+}
+
+function envReferences({ env, envFrom }: PodSpec['containers'][number]): readonly NamedReference[] {
+  return [
+    ...env.flatMap(({ valueFrom: { secretKeyRef } }) =>
+      secretKeyRef.name === ''
+        ? []
+        : { secret: secretKeyRef.name, use: 'env' as const, keys: [intern(secretKeyRef.key)] },
+    ),
+    ...envFrom.map(({ secretRef }) => ({ secret: secretRef.name, use: 'env' as const })),
+  ];
+}
+
+interface VolumeSource {
+  readonly name: string;
+  readonly items?: z.infer<typeof Items>;
+}
+
+function volumeReferences({ name, secret, projected }: Volume, pod: PodSpec): readonly NamedReference[] {
+  const sources: readonly VolumeSource[] = [
+    ...(secret === undefined ? [] : [{ name: secret.secretName, items: secret.items }]),
+    ...(projected?.sources.flatMap((source) => source.secret ?? []) ?? []),
+  ];
+  if (sources.length === 0) return [];
+  const mountsIn = (containers: PodSpec['containers'], isInit: boolean) =>
+    containers.flatMap(({ volumeMounts, restartPolicy }) =>
+      volumeMounts
+        .filter((mount) => mount.name === name)
+        // An init container with this restart policy is a sidecar, which keeps running.
+        .map((mount) => ({ ...mount, isReadOnce: isInit && restartPolicy !== 'Always' })),
+    );
+  const mounts = [...mountsIn(pod.initContainers, true), ...mountsIn(pod.containers, false)];
+  return sources.flatMap((source): readonly NamedReference[] => {
+    const whole = { secret: source.name, use: 'volume' as const, ...keysUnder(source) };
+    if (mounts.length === 0) return [{ ...whole, isUnmounted: true }];
+    return mounts.map(({ subPath, subPathExpr, isReadOnce }) => {
+      // The kubelet never updates a subPath mount. The file that a subPathExpr selects differs from pod to pod.
+      if (subPath || subPathExpr)
+        return { secret: source.name, use: 'subPath', ...keysUnder(source, subPath) };
+      return isReadOnce ? { ...whole, isReadOnce } : whole;
+    });
   });
+}
+
+/** The keys whose files are at or under a path in the volume. Without `items`, each file is named after its key. */
+function keysUnder({ items }: VolumeSource, subPath = ''): Pick<SecretReference, 'keys'> {
+  const clean = (path: string): string => posix.join('/', path, '/');
+  const root = clean(subPath);
+  // The kubelet keeps the files in directories such as `..data`, which contain every key.
+  const isWhole = root === '/' || root.startsWith('/..');
+  if (items == null || items.length === 0) return isWhole ? {} : { keys: [truncateText(root.slice(1, -1))] };
+  return limitKeys(items.filter(({ path }) => isWhole || clean(path).startsWith(root)).map(({ key }) => key));
+}
+
+/** A storage driver reads its credentials when it mounts the volume. */
+function driverReferences({
+  csi,
+  azureFile,
+  cephfs,
+  flexVolume,
+  iscsi,
+  rbd,
+}: Volume): readonly NamedReference[] {
+  const drivers = [cephfs, flexVolume, iscsi, rbd].map((driver) => driver?.secretRef.name);
+  return [csi?.nodePublishSecretRef.name, azureFile?.secretName, ...drivers].flatMap((secret) =>
+    secret === undefined ? [] : { secret, use: 'volume', isReadOnce: true, isUnmounted: true },
+  );
 }

@@ -23,9 +23,16 @@ const reloaderAnnotations = {
   search: 'reloader.stakater.com/search',
   list: 'secret.reloader.stakater.com/reload',
   exclude: 'secrets.exclude.reloader.stakater.com/reload',
+  pausedAt: 'deployment.reloader.stakater.com/paused-at',
+  // These two are set on the Secret.
+  match: 'reloader.stakater.com/match',
+  ignore: 'reloader.stakater.com/ignore',
 } as const;
 
-/** The pod template's annotations count only if the workload itself has none, as in Reloader. */
+/**
+ * As in Reloader, the pod template's annotations count only if the workload itself has none, and exclusions count only
+ * on the workload.
+ */
 export function reloaderSettings(own: Annotations, template: Annotations): ReloaderSettings | undefined {
   const annotations = [own, template].find((each) =>
     [
@@ -41,7 +48,7 @@ export function reloaderSettings(own: Annotations, template: Annotations): Reloa
       isTrue(annotations[reloaderAnnotations.auto]) || isTrue(annotations[reloaderAnnotations.secretAuto]),
     search: annotations[reloaderAnnotations.search] === 'true',
     listed: splitList(annotations[reloaderAnnotations.list]),
-    excluded: splitList(annotations[reloaderAnnotations.exclude]),
+    excluded: splitList(own?.[reloaderAnnotations.exclude]),
   };
 }
 
@@ -62,15 +69,22 @@ function splitList(text: string | undefined): readonly string[] {
 
 /**
  * Whether Reloader restarts the workload when this Secret changes. `mounted`: the workload uses it in env or
- * in a volume. `matched`: the Secret has the match annotation.
+ * in a mounted volume.
  */
 export function isRestartedByReloader(
   settings: ReloaderSettings | undefined,
-  secret: { readonly name: string; readonly mounted: boolean; readonly matched: boolean },
+  secret: { readonly name: string; readonly mounted: boolean; readonly annotations: Annotations },
 ): boolean {
   if (settings === undefined || settings.excluded.includes(secret.name)) return false;
+  if (secret.annotations?.[reloaderAnnotations.ignore] === 'true') return false;
   if (settings.listed.some((pattern) => matchesPattern(pattern, secret.name))) return true;
-  return secret.mounted && (settings.auto || (settings.search && secret.matched));
+  const isMatched = secret.annotations?.[reloaderAnnotations.match] === 'true';
+  return secret.mounted && (settings.auto || (settings.search && isMatched));
+}
+
+/** Reloader pauses a Deployment for its `pause-period` to combine several restarts, and then resumes it. */
+export function isPausedByReloader(annotations: Annotations): boolean {
+  return annotations?.[reloaderAnnotations.pausedAt] !== undefined;
 }
 
 function matchesPattern(pattern: string, name: string): boolean {

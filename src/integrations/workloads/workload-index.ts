@@ -7,7 +7,7 @@ import { systemClock } from '../../core/clock.ts';
 import { MultiMap } from '../../core/multi-map.ts';
 import { Namespace, ResourceName } from '../../core/names.ts';
 import { parseDuration } from '../../core/time.ts';
-import type { Workload, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
+import type { SecretReference, Workload, WorkloadKind, WorkloadName } from '../../ports/workloads.ts';
 import { secretUses } from '../../ports/workloads.ts';
 import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { isRestartedByReloader } from './reloader.ts';
@@ -50,7 +50,7 @@ export class WorkloadIndex {
     const key = keyOf(summary.workload);
     const { namespace } = summary.workload;
     this.#summaries.set(key, summary);
-    for (const secret of summary.uses.keys()) this.#bySecret.add(`${namespace}/${secret}`, key);
+    for (const secret of secretNamesOf(summary)) this.#bySecret.add(`${namespace}/${secret}`, key);
     if (summary.imagePullAccount !== undefined)
       this.#byAccount.add(`${namespace}/${summary.imagePullAccount}`, key);
   }
@@ -60,7 +60,7 @@ export class WorkloadIndex {
     const summary = this.#summaries.get(key);
     if (summary === undefined) return;
     const { namespace } = workload;
-    for (const secret of summary.uses.keys()) this.#bySecret.delete(`${namespace}/${secret}`, key);
+    for (const secret of secretNamesOf(summary)) this.#bySecret.delete(`${namespace}/${secret}`, key);
     if (summary.imagePullAccount !== undefined)
       this.#byAccount.delete(`${namespace}/${summary.imagePullAccount}`, key);
     this.#summaries.delete(key);
@@ -104,19 +104,22 @@ export class WorkloadIndex {
     }
     return [...keys].toSorted().flatMap((key) => {
       const summary = this.#summaries.get(key);
-      return summary === undefined ? [] : this.#view(summary, secret);
+      const view = summary && this.#view(summary, secret);
+      return view !== undefined && (view.uses.length > 0 || view.restartedBy.who === 'reloader') ? view : [];
     });
   }
 
   #view(summary: WorkloadSummary, secret: ResourceName): Workload {
     const { workload, replicas, rollout } = summary;
-    const uses = new Set(summary.uses.get(secret));
+    const references: SecretReference[] = summary.references
+      .filter((each) => each.secret === secret)
+      .map(({ secret: _secret, isUnmounted: _isUnmounted, ...reference }) => reference);
     const account = this.#accounts.get(`${workload.namespace}/${summary.imagePullAccount ?? ''}`);
-    if (account?.pullSecrets.includes(secret) === true) uses.add('image pull');
+    if (account?.pullSecrets.includes(secret) === true) references.push({ use: 'image pull' });
     return {
       ...workload,
-      uses: secretUses.filter((use) => uses.has(use)),
-      ...keysOf(summary, secret),
+      uses: secretUses.filter((use) => references.some((each) => each.use === use)),
+      ...(references.some(({ keys, isReadOnce }) => keys ?? isReadOnce) && { references }),
       restartedBy: this.#restartedBy(summary, secret),
       replicas,
       ready: rollout.ready,
@@ -136,18 +139,21 @@ export class WorkloadIndex {
         ? { who: 'flux' }
         : { who: 'no', why: describeNextUpgrade(summary.flux) };
     }
-    const uses = [...(summary.uses.get(secret) ?? [])];
-    const mounted = uses.some((use) => use !== 'image pull');
-    const matched = this.#secrets.annotationsOf(namespace, secret)['reloader.stakater.com/match'] === 'true';
+    const mounted = summary.references.some(
+      (each) => each.secret === secret && each.use !== 'image pull' && each.isUnmounted !== true,
+    );
+    const annotations = this.#secrets.annotationsOf(namespace, secret);
     return {
-      who: isRestartedByReloader(summary.reloader, { name: secret, mounted, matched }) ? 'reloader' : 'bot',
+      who: isRestartedByReloader(summary.reloader, { name: secret, mounted, annotations })
+        ? 'reloader'
+        : 'bot',
     };
   }
 }
 
-function keysOf({ keys }: WorkloadSummary, secret: ResourceName): Pick<Workload, 'keys'> {
-  const taken = keys?.get(secret) ?? [];
-  return taken.length === 0 ? {} : { keys: taken };
+/** Includes the Secrets that the workload only lists for Reloader, as an app does that reads them through the API. */
+function secretNamesOf({ references, reloader }: WorkloadSummary): readonly string[] {
+  return [...references.map(({ secret }) => secret), ...(reloader?.listed ?? [])];
 }
 
 /**

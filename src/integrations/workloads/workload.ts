@@ -10,17 +10,17 @@ import type { FluxProgress } from '../flux/secret-consumers.ts';
 import { readFluxConsumer, suspendedMessage } from '../flux/secret-consumers.ts';
 import type { OwnPassword } from './database-images.ts';
 import { ownPasswordsOf } from './database-images.ts';
-import type { SecretUses } from './pod-spec.ts';
-import { PodSpec, secretUsesOf } from './pod-spec.ts';
+import type { NamedReference } from './pod-spec.ts';
+import { PodSpec, secretReferencesOf } from './pod-spec.ts';
 import type { ReloaderSettings } from './reloader.ts';
-import { reloaderSettings } from './reloader.ts';
+import { isPausedByReloader, reloaderSettings } from './reloader.ts';
 
 /** The cached part of a workload. */
 export interface WorkloadSummary {
   readonly workload: WorkloadName;
   readonly uid: string;
   readonly resourceVersion: string;
-  readonly uses: SecretUses;
+  readonly references: readonly NamedReference[];
   /** The ServiceAccount whose image pull Secrets its pods get. Absent if the pods name their own. */
   readonly imagePullAccount?: string;
   readonly reloader?: ReloaderSettings;
@@ -35,8 +35,6 @@ export interface WorkloadSummary {
   /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
   readonly rollout: RolloutStatus;
-  /** Maps each Secret to the keys that the workload uses. The list is empty if every key counts. */
-  readonly keys?: ReadonlyMap<string, readonly string[]>;
   /** Present only for a Flux object, which has no pods. */
   readonly flux?: FluxProgress;
 }
@@ -45,6 +43,8 @@ export interface WorkloadSummary {
 export interface RolloutStatus {
   readonly generation: number;
   readonly observedGeneration: number;
+  /** Changes whenever the controller starts to roll out another pod template. Absent until it has reported one. */
+  readonly revision?: string | undefined;
   readonly desired: number;
   readonly total: number;
   readonly updated: number;
@@ -100,8 +100,8 @@ const Manifest = z.object({
       updatedNumberScheduled: Count,
       numberReady: Count,
       numberAvailable: Count,
-      currentRevision: z.string().optional(),
-      updateRevision: z.string().optional(),
+      currentRevision: boundedText().optional(),
+      updateRevision: boundedText().optional(),
       conditions: listOf(
         z.object({
           type: boundedText(),
@@ -130,14 +130,14 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
   const notRestartedReason =
     kind === 'CronJob'
       ? 'reads the new value at its next run'
-      : findNotRestartedReason(kind, spec, rollout.desired);
+      : findNotRestartedReason(kind, manifest, rollout.desired);
   const reloader = reloaderSettings(metadata.annotations, template.metadata.annotations);
   const mark = truncateText(template.metadata.annotations?.[restartAnnotation] ?? '') || undefined;
   return {
     workload: { kind, namespace: metadata.namespace, name: metadata.name },
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion,
-    uses: secretUsesOf(pod),
+    references: secretReferencesOf(pod),
     ...(pod.imagePullSecrets.length > 0 ? {} : { imagePullAccount: pod.serviceAccountName || 'default' }),
     reloader,
     notRestartedReason,
@@ -168,8 +168,7 @@ function summariseFluxConsumer(kind: ReconciledKind, object: unknown): WorkloadS
     workload: { kind, namespace, name },
     uid,
     resourceVersion,
-    uses: new Map([...secrets.keys()].map((secret) => [secret, new Set([use])])),
-    keys: secrets,
+    references: [...secrets].map(([secret, keys]) => ({ secret, use, ...(keys.length > 0 && { keys }) })),
     notRestartedReason: progress.suspended ? `it is suspended: ${suspendedMessage}` : undefined,
     replicas: 0,
     mark,
@@ -192,6 +191,10 @@ const noPods = {
 /** Matches `ghcr.io/home-operations/postgres-init` and its copies, which set the app user's password on every start. */
 const postgresInit = /(?:^|\/)postgres-init(?:[:@]|$)/;
 
+const deploymentRevision = 'deployment.kubernetes.io/revision';
+
+const daemonSetRevision = 'deprecated.daemonset.template.generation';
+
 function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest): RolloutStatus {
   const { observedGeneration } = status;
   const conditions = status.conditions.map(({ type, status: state, reason }) => ({
@@ -199,7 +202,9 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
     status: state,
     reason,
   }));
-  const general = { generation: metadata.generation, observedGeneration, conditions };
+  const annotated = metadata.annotations?.[kind === 'DaemonSet' ? daemonSetRevision : deploymentRevision];
+  const revision = status.updateRevision ?? (annotated && truncateText(annotated));
+  const general = { generation: metadata.generation, observedGeneration, revision, conditions };
   if (kind === 'DaemonSet') {
     return {
       ...general,
@@ -225,11 +230,11 @@ function rolloutStatus(kind: WorkloadKind, { metadata, spec, status }: Manifest)
 
 function findNotRestartedReason(
   kind: WorkloadKind,
-  spec: Manifest['spec'],
+  { metadata, spec }: Manifest,
   desired: number,
 ): string | undefined {
   const { paused, updateStrategy } = spec;
-  if (kind === 'Deployment' && paused) return 'it is paused';
+  if (kind === 'Deployment' && paused && !isPausedByReloader(metadata.annotations)) return 'it is paused';
   if (kind !== 'Deployment' && updateStrategy.type === 'OnDelete') {
     return 'its update strategy is OnDelete: pods are replaced when somebody deletes them';
   }

@@ -104,11 +104,11 @@ test('a HelmRelease that Flux upgrades in its own time keeps the card from sayin
 });
 
 test('a HelmRelease that takes other keys of the Secret has nothing to do with it', async () => {
-  const other = withFlux({ ...untold, keys: ['password'] });
+  const other = withFlux({ ...untold, references: [{ use: 'valuesFrom', keys: ['password'] }] });
   const [sonarr] = other.cluster.readersOf(VaultPath.parse('media/sonarr'));
   other.cluster.add({ ...sonarr!, isPlain: true });
   expect(shownText(await other.ask(rotation))).not.toContain('HelmRelease');
-  const same = withFlux({ ...untold, keys: ['token'] });
+  const same = withFlux({ ...untold, references: [{ use: 'valuesFrom', keys: ['token'] }] });
   same.cluster.add({ ...sonarr!, isPlain: true });
   expect(shownText(await same.ask(rotation))).toContain('HelmRelease');
 });

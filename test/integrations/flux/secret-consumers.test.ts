@@ -173,7 +173,7 @@ describe('a HelmRelease that takes values from a Secret', () => {
     ];
     const cluster = await start(helmRelease({ valuesFrom }));
     await until(() => usersOf(cluster).length === 1, 'the cache');
-    expect(usersOf(cluster)).toMatchObject([{ keys: ['values.yaml', 'password'] }]);
+    expect(usersOf(cluster)).toMatchObject([{ references: [{ keys: ['values.yaml', 'password'] }] }]);
     expect(cluster.adapter.secretSync.externalSecret(name('media/jellyfin'))?.isPlain).toBe(true);
   });
 
@@ -212,13 +212,13 @@ describe('what somebody wrote into such an object', () => {
       { kind: 'ConfigMap', name: 'other' },
       ...Array.from({ length: 5_000 }, (_, index) => ({ kind: 'Secret', name: `s${index}` })),
     ];
-    const { uses, flux } = readWorkload('HelmRelease', {
+    const { references, flux } = readWorkload('HelmRelease', {
       metadata,
       spec: { interval: '1h'.repeat(5_000), valuesFrom: secrets },
       status: { lastAttemptedConfigDigest: `sha256:${'a'.repeat(10_000)}`, history: 'no list' },
     });
-    expect([...uses.keys()].slice(0, 2)).toEqual(['s0', 's1']);
-    expect(uses.size).toBe(100);
+    expect(references.slice(0, 2).map(({ secret }) => secret)).toEqual(['s0', 's1']);
+    expect(references.length).toBe(100);
     expect(flux).toMatchObject({ values: undefined, interval: undefined, succeededAt: undefined });
   });
 });

@@ -140,6 +140,20 @@ describe('a restart', () => {
 });
 
 describe('a rollout that somebody else starts', () => {
+  test.each(['Deployment', 'StatefulSet'] as const)('is not mistaken for scaling a %s', async (kind) => {
+    const { adapter, standIn } = await startCluster({ objects: [workload(kind)] });
+    const current = () => standIn.object(kind, 'media', 'jellyfin');
+    await until(() => current()?.status?.['readyReplicas'] === 1, 'the first pod');
+    const ticket = await adapter.workloads.watchRollout(named(kind), call());
+    const scaled = workload(kind, { replicas: 2 }, current()?.metadata.annotations);
+    standIn.put(scaled as Parameters<typeof standIn.put>[0]);
+    await until(() => current()?.status?.['readyReplicas'] === 2, 'the second pod');
+    expect(await adapter.workloads.awaitRollout(ticket, call(300))).toMatchObject({
+      state: 'late',
+      message: 'no rollout has begun',
+    });
+  });
+
   test('is awaited with a ticket from before', async () => {
     const { adapter, standIn } = await startCluster({ objects: [workload('Deployment')] });
     const ticket = await adapter.workloads.watchRollout(named('Deployment'), call());

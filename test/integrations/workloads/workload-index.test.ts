@@ -101,6 +101,49 @@ describe('how a pod uses a Secret', () => {
     expect(using('app', [workload('Deployment', 'a', { pod })])[0]?.uses).toEqual(uses);
   });
 
+  const items = [
+    { key: 'user', path: 'db/user' },
+    { key: 'token', path: 'api/token' },
+  ];
+  const withItems = { secret: { secretName: 'app', items } };
+  const variable = (key: string) => ({ name: key, valueFrom: { secretKeyRef: { name: 'app', key } } });
+  const inInit = (extra: object) => ({
+    ...volume(secret),
+    initContainers: [{ volumeMounts: [{ name: 'v' }], ...extra }],
+  });
+  test.each([
+    ['variables', container({ env: [variable('a'), variable('b')] }), [{ use: 'env', keys: ['a', 'b'] }]],
+    [
+      'a variable next to envFrom',
+      container({ env: [variable('a')], envFrom: [{ secretRef: { name: 'app' } }] }),
+      undefined,
+    ],
+    ['a volume with items', volume(withItems, { name: 'v' }), [{ use: 'volume', keys: ['user', 'token'] }]],
+    [
+      'a projected volume with items',
+      volume({ projected: { sources: [{ secret: { name: 'app', items } }] } }, { name: 'v' }),
+      [{ use: 'volume', keys: ['user', 'token'] }],
+    ],
+    ['a subPath', volume(secret, { name: 'v', subPath: './k' }), [{ use: 'subPath', keys: ['k'] }]],
+    [
+      'a subPath of items',
+      volume(withItems, { name: 'v', subPath: 'db' }),
+      [{ use: 'subPath', keys: ['user'] }],
+    ],
+    ['a subPath inside ..data', volume(secret, { name: 'v', subPath: '..data/k' }), undefined],
+    ['a subPathExpr', volume(secret, { name: 'v', subPathExpr: '$(POD)' }), undefined],
+    ['a mount in an init container', inInit({}), [{ use: 'volume', isReadOnce: true }]],
+    ['a mount in a sidecar', inInit({ restartPolicy: 'Always' }), undefined],
+    [
+      'the credentials of a CSI volume',
+      volume({ csi: { nodePublishSecretRef: { name: 'app' } } }, { name: 'v' }),
+      [{ use: 'volume', isReadOnce: true }],
+    ],
+  ])('records which keys are read, and when, for %s', (_words, pod, references) => {
+    const found = using('app', [workload('Deployment', 'a', { pod })]);
+    expect(found.map((each) => each.references)).toEqual([references]);
+  });
+
   test('the image pull Secrets of the ServiceAccount count if the pod names none', () => {
     const index = new WorkloadIndex(noMarks);
     const pod = { containers: [] };
@@ -162,7 +205,41 @@ describe('who restarts a workload', () => {
       'bot',
     ],
     [
-      'the workload has the word, not its pods',
+      'an exclusion on the pod template, which Reloader ignores',
+      {
+        podAnnotations: {
+          'reloader.stakater.com/auto': 'true',
+          'secrets.exclude.reloader.stakater.com/reload': 'app',
+        },
+      },
+      'reloader',
+    ],
+    [
+      'auto, with a volume that no container mounts',
+      {
+        annotations: { 'reloader.stakater.com/auto': 'true' },
+        pod: { containers: [], volumes: [{ name: 'v', secret: { secretName: 'app' } }] },
+      },
+      'bot',
+    ],
+    [
+      'listed, but not in the pod spec',
+      { annotations: { 'secret.reloader.stakater.com/reload': 'app' }, pod: { containers: [] } },
+      'reloader',
+    ],
+    [
+      'paused by Reloader',
+      {
+        annotations: {
+          'reloader.stakater.com/auto': 'true',
+          'deployment.reloader.stakater.com/paused-at': '2026-12-01T10:00:00Z',
+        },
+        spec: { paused: true },
+      },
+      'reloader',
+    ],
+    [
+      'annotations on the workload override those on its pods',
       {
         annotations: { 'secret.reloader.stakater.com/reload': 'x' },
         podAnnotations: { 'reloader.stakater.com/auto': 'true' },
@@ -179,6 +256,16 @@ describe('who restarts a workload', () => {
     ],
   ])('%s', (_words, parts, who) => {
     expect(by('Deployment', parts)).toEqual({ who });
+  });
+
+  test('Reloader skips a Secret with the ignore annotation', () => {
+    const index = new WorkloadIndex({
+      ...noMarks,
+      annotationsOf: () => ({ 'reloader.stakater.com/ignore': 'true' }),
+    });
+    index.put(workload('Deployment', 'a', { annotations: { 'secret.reloader.stakater.com/reload': 'app' } }));
+    const [found] = index.using(Namespace.parse('media'), ResourceName.parse('app'));
+    expect(found?.restartedBy).toEqual({ who: 'bot' });
   });
 
   test('`search` applies to a Secret with the match annotation', () => {

@@ -5,7 +5,12 @@ import type { PropertyName } from '../../src/core/names.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { nameOrCount, plural } from '../../src/core/text.ts';
 import type { DatabaseUsage } from '../../src/delivery/database-usage.ts';
-import type { ConsumerProgress, DatabaseUserProgress, ReaderProgress } from '../../src/delivery/state.ts';
+import type {
+  ConsumerProgress,
+  DatabaseUserProgress,
+  OtherHolder,
+  ReaderProgress,
+} from '../../src/delivery/state.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import { nameDeployers, nameWorkloads, partitionByAction } from '../../src/delivery/workload-cards.ts';
 import type { Secret } from '../../src/permissions/visible-secrets.ts';
@@ -16,6 +21,7 @@ import { reconcilerOf } from '../../src/ports/workloads.ts';
 export interface Usage {
   readonly properties: readonly PropertyName[];
   readonly planned: readonly ReaderProgress[];
+  readonly others: readonly OtherHolder[];
   readonly databaseUsers: readonly DatabaseUserProgress[];
   /** Lines that say how a database picks up new values when the database or an app starts. */
   readonly startupNotes: readonly string[];
@@ -33,7 +39,7 @@ export function readersInUse(
 
 export function usesCard(
   secret: Pick<Secret, 'name' | 'where' | 'readers' | 'dynamicRoles'>,
-  { properties, planned, databaseUsers, startupNotes, consumers, staleCacheNotes }: Usage,
+  { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes }: Usage,
 ): Card {
   const { restarted, reconciled } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
   const subject = properties.length === 0 ? secret.name : `${properties.join(', ')} of ${secret.name}`;
@@ -55,6 +61,7 @@ export function usesCard(
       ...startupNotes,
       ...secret.dynamicRoles.map((role) => `Vault makes it a user of its own at ${newUserPath(role)}.`),
       ...consumers.map(consumerLine),
+      ...others.map(otherLine),
       ...staleCacheNotes,
     ],
     details: [
@@ -90,12 +97,16 @@ function readerLine(reader: SyncedSecret, planned: readonly ReaderProgress[]): s
 function onRotation(reader: SyncedSecret, planned: readonly ReaderProgress[]): string {
   const name = formatObjectName(reader);
   const plan = planned.find((each) => formatObjectName(each) === name);
-  if (plan === undefined) return 'would not be touched, it reads none of the properties that are there';
+  if (plan === undefined) return 'would not be touched, because its Secret wouldn’t change';
   if (plan.why !== undefined) return plan.why;
   const [unprovable] = reader.unprovable;
   return unprovable === undefined
     ? 'would be synced, and proven'
     : `would be synced; not provable: ${unprovable}`;
+}
+
+function otherLine({ kind, namespace, name, why }: OtherHolder): string {
+  return `${kind} ${namespace === undefined ? name : `${namespace}/${name}`}: ${why}`;
 }
 
 function databaseLine({ server, user, operator, why }: DatabaseUserProgress): string {

@@ -31,8 +31,9 @@ export const uses = defineCommand({
     const changes = await Promise.all(
       secret.paths.map(async (path) => {
         const named = properties.length > 0 ? properties : await context.vault.properties(path, context.call);
-        const change = { readers: context.secretSync.readersOf(path), path, properties: named };
-        return { ...change, databases: await findDatabaseUsage(context, change, context.call) };
+        const recipients = await recipientsOfKeys(context, { path, keys: named });
+        const change = { readers: recipients.readers, path, properties: named };
+        return { ...change, recipients, databases: await findDatabaseUsage(context, change, context.call) };
       }),
     );
     const startupNotes = changes.flatMap(({ databases }) => startupLines(databases));
@@ -40,7 +41,7 @@ export const uses = defineCommand({
     const preview = (recipients: Recipients, isOtherLogin = false) =>
       previewDelivery(context, recipients, { mode: 'needed', isOtherLogin });
     const plans = await Promise.all([
-      ...changes.map((change) => preview(recipientsOfKeys(context, change))),
+      ...changes.map(({ recipients, databases }) => preview({ ...recipients, databases })),
       ...staticRoles.map((role) =>
         preview(
           recipientsOfCredentials(context, context.secretSync.readersOfRole(role)),
@@ -53,7 +54,8 @@ export const uses = defineCommand({
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
     const staleCacheNotes = staleCacheLines(context.cluster);
-    const usage = { properties, planned, databaseUsers, startupNotes, consumers, staleCacheNotes };
+    const others = plans.flatMap((plan) => plan.others ?? []);
+    const usage = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
     const { mount } = context.vault;
     return {
       card: usesCard(secret, usage),

@@ -24,6 +24,10 @@ export class MultiMap {
     return this.#entries.has(key);
   }
 
+  keys(): Iterable<string> {
+    return this.#entries.keys();
+  }
+
   get(key: string): Iterable<string> {
     const values = this.#entries.get(key) ?? [];
     return typeof values === 'string' ? [values] : values;

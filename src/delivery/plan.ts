@@ -47,10 +47,12 @@ export async function planDelivery(
  */
 export async function previewDelivery(
   context: PlanContext,
-  { readers, consumers, databases, others = [], updateBlockerOf }: Recipients,
+  recipients: Recipients,
   { mode, isOtherLogin, maySync = () => true }: DeliveryRules,
 ): Promise<DeliveryState> {
   const { permissions, actor, settings } = context;
+  const { readers, databases, updateBlockerOf, doubtAbout } = recipients;
+  const { consumers, others } = settlePossibleConsumers(recipients, mode);
   const policyStatusOf = await fetchPolicyStatuses(context, consumers);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
     if (!maySync(reader.namespace))
@@ -61,7 +63,11 @@ export async function previewDelivery(
   };
   const allOthers = [...others, ...unseenHolders(context.cluster)];
   return {
-    readers: readers.map((reader) => planReader(reader, reasonToSkip(reader))),
+    readers: readers.map((reader) =>
+      recipients.hasRefreshed?.(reader) === true
+        ? { namespace: reader.namespace, name: reader.name, state: 'live' }
+        : planReader(reader, reasonToSkip(reader), doubtAbout?.(reader)),
+    ),
     databaseUsers: databases === undefined ? [] : planDatabaseUsers(databases, mode === 'all'),
     consumers: planConsumers(consumers, {
       mode,
@@ -83,9 +89,34 @@ function unseenHolders(cluster: PlanContext['cluster']): readonly OtherHolder[] 
   return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
 }
 
-function planReader({ namespace, name }: SyncedSecret, problem: string | undefined): ReaderProgress {
+/**
+ * A workload whose Secret may not change is restarted only on request, or if the value is a database password:
+ * being locked out is worse than a needless restart. Otherwise it is reported as unverifiable.
+ */
+function settlePossibleConsumers(
+  { consumers, possibleConsumers = [], others = [], databases }: Recipients,
+  mode: DeliveryRules['mode'],
+): { readonly consumers: Recipients['consumers']; readonly others: readonly OtherHolder[] } {
+  const isPassword =
+    databases !== undefined &&
+    [databases.users, databases.atStart.ofApps, databases.atStart.ofServers].some(({ length }) => length > 0);
+  if (mode === 'all' || isPassword) return { consumers: [...consumers, ...possibleConsumers], others };
+  const holders = possibleConsumers.map(({ workload: { kind, namespace, name }, reader }): OtherHolder => {
+    const why = `Chatelaine doesn’t restart it, because it can’t tell whether the keys that it uses from Secret ${reader.targetSecret} change. If they do, restart it.`;
+    return { kind, namespace, name, state: 'unverifiable', why };
+  });
+  const unique = new Map(holders.map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each]));
+  return { consumers, others: [...others, ...unique.values()] };
+}
+
+/** A waiting reader with a `why` is synced, but ends as unverifiable for that reason. */
+function planReader(
+  { namespace, name }: SyncedSecret,
+  problem: string | undefined,
+  doubt: string | undefined,
+): ReaderProgress {
   return problem === undefined
-    ? { namespace, name, state: 'waiting' }
+    ? { namespace, name, state: 'waiting', ...(doubt !== undefined && { why: doubt }) }
     : { namespace, name, state: 'skipped', why: problem };
 }
 

@@ -1,47 +1,110 @@
 /** Finds the ExternalSecrets and workloads that a changed value reaches. */
 
 import type { VaultPath } from '../core/names.ts';
-import { PropertyName } from '../core/names.ts';
+import { formatObjectName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
-import type { SecretRead, SyncedSecret, UpdateBlocker } from '../ports/secret-sync.ts';
-import { extractedAs } from '../ports/secret-sync.ts';
+import type {
+  ForeignReader,
+  SecretEffect,
+  SyncedSecret,
+  UpdateBlocker,
+  VaultWrite,
+} from '../ports/secret-sync.ts';
+import type { SecretChange } from './affected-workloads.ts';
 import { affectedWorkloads } from './affected-workloads.ts';
 import type { DatabaseUsage } from './database-usage.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { OtherHolder } from './state.ts';
+import { formatWorkload } from './state.ts';
 
 /** Everything that must receive a new value. */
 export interface Recipients {
   readonly readers: readonly SyncedSecret[];
   readonly consumers: readonly Consumer[];
+  /** The workloads whose Secret keys may or may not change. */
+  readonly possibleConsumers?: readonly Consumer[];
   readonly others?: readonly OtherHolder[];
   /** The databases whose operators set the value as a password. */
   readonly databases?: DatabaseUsage;
   /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */
   readonly updateBlockerOf?: (reader: SyncedSecret) => UpdateBlocker | undefined;
+  /** Whether an ExternalSecret that can't be force-synced has already read the newest value. */
+  readonly hasRefreshed?: (reader: SyncedSecret) => boolean;
+  /** Returns why a successful sync doesn't show that the Secret has the new value, or undefined if it does. */
+  readonly doubtAbout?: (reader: SyncedSecret) => string | undefined;
 }
 
-interface KeyChange {
-  readonly path: VaultPath;
-  readonly properties: readonly PropertyName[];
-  readonly databases: DatabaseUsage;
-}
-
-/** Finds the recipients of new values for some keys of a KV path. */
-export function recipientsOfKeys(
-  context: PlanContext,
-  { path, properties, databases }: KeyChange,
-): Recipients {
-  const readers = context.secretSync.readersOf(path).filter((each) => isAffected(each, path, properties));
+/** Finds the recipients of new values for some keys of a KV path. Reads key names from Vault. */
+export async function recipientsOfKeys(context: PlanContext, write: VaultWrite): Promise<Recipients> {
+  const { secretSync, vault, call } = context;
+  const all = await secretSync.predictEffects(write, vault, call);
+  const effects = all.filter(({ state }) => state !== 'unchanged' && state !== 'overridden');
+  const byName = new Map(effects.map((effect) => [formatObjectName(effect.reader), effect]));
+  const { consumers } = affectedWorkloads(context, effects.flatMap(certainChange));
+  const possible = affectedWorkloads(context, effects.map(possibleChange));
+  const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
+  const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
   return {
-    readers,
-    ...affectedWorkloads(
-      context,
-      readers.map((reader) => ({ reader, keys: changedKeys(reader, path, properties) })),
-    ),
-    databases,
-    updateBlockerOf: (reader) => reasonForNoUpdates(reader, path, properties),
+    readers: effects.map(({ reader }) => reader),
+    consumers: possible.consumers.filter(isCertain),
+    possibleConsumers: possible.consumers.filter((each) => !isCertain(each)),
+    others: [
+      ...all.flatMap((effect) => (effect.state === 'overridden' ? overriddenHolder(context, effect) : [])),
+      ...secretSync.foreignReadersOf(write).map(foreignHolder),
+      ...possible.others,
+    ],
+    updateBlockerOf: (reader) => reader.updateBlocker ?? pinBlocker(byName.get(formatObjectName(reader))),
+    doubtAbout(reader) {
+      const effect = byName.get(formatObjectName(reader));
+      return effect?.state === 'unknown' ? effect.why : undefined;
+    },
   };
+}
+
+/**
+ * The sync also replaces generated values, whatever the write changes. The workloads of a pinned ExternalSecret are
+ * included so that they are reported as outdated.
+ */
+function certainChange(effect: SecretEffect): readonly SecretChange[] {
+  const { reader } = effect;
+  const isRegenerated = reader.generated?.some(({ by }) => by !== 'hidden-template') === true;
+  if (effect.state === 'pinned' || isRegenerated) return [{ reader, keys: undefined }];
+  return effect.state === 'changed' ? [{ reader, keys: effect.keys }] : [];
+}
+
+function possibleChange(effect: SecretEffect): SecretChange {
+  const { reader } = effect;
+  if (effect.state !== 'changed' || reader.generated !== undefined) return { reader, keys: undefined };
+  return { reader, keys: effect.possibleKeys && [...effect.keys, ...effect.possibleKeys] };
+}
+
+function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined {
+  if (effect?.state !== 'pinned') return undefined;
+  return {
+    why: `it pins version ${[...new Set(effect.versions)].join(', ')}`,
+    fix: 'take out remoteRef.version',
+  };
+}
+
+/** Threat: someone learns the key names of a path that they may not read. */
+function overriddenHolder(
+  { permissions, actor, vault }: PlanContext,
+  {
+    reader: { namespace, name },
+    by: path,
+  }: { readonly reader: SyncedSecret; readonly by: VaultPath | undefined },
+): OtherHolder {
+  const isVisible = path !== undefined && permissions.allows(actor, 'read', { namespace, path });
+  const source = isVisible ? `${vault.mount}/${path}` : 'another entry';
+  const why = `It gets the same key from ${source}, which takes precedence, so its Secret doesn’t change.`;
+  return { kind: 'ExternalSecret', namespace, name, state: 'unaffected', why };
+}
+
+function foreignHolder({ namespace, name, storeKind, isStoreMissing }: ForeignReader): OtherHolder {
+  const why = isStoreMissing
+    ? `It refers to this path, but its ${storeKind} doesn’t exist, so its Secret may still have an old value.`
+    : `It reads the same path through a ${storeKind} that may point at this Vault. If it does, add the store’s URL to \`vault.knownAs\`.`;
+  return { kind: 'ExternalSecret', namespace, name, state: 'unverifiable', why };
 }
 
 /** The recipients of new credentials from Vault's database engine, given the ExternalSecrets that read them. */
@@ -53,60 +116,5 @@ export function recipientsOfCredentials(context: PlanContext, readers: readonly 
       readers.map((reader) => ({ reader, keys: undefined })),
     ),
     updateBlockerOf: (reader) => reader.updateBlocker,
-  };
-}
-
-/** Whether an ExternalSecret reads one of these keys. */
-export function isAffected(
-  reader: SyncedSecret,
-  path: VaultPath,
-  properties: readonly PropertyName[],
-): boolean {
-  return readsOf(reader, path, properties).length > 0;
-}
-
-function readsOf(
-  { reads }: SyncedSecret,
-  path: VaultPath,
-  properties: readonly PropertyName[],
-): readonly SecretRead[] {
-  return reads.filter((read) => {
-    if (read.how === 'find') return path === read.path || path.startsWith(`${read.path}/`);
-    if (read.path !== path) return false;
-    const { property } = read;
-    if (property === undefined) return true;
-    return properties.some(
-      (each) => property === each || property.startsWith(`${each}.`) || each.startsWith(`${property}.`),
-    );
-  });
-}
-
-/** Returns the Secret keys that these Vault keys end up in, or undefined if they may end up in any. */
-function changedKeys(
-  reader: SyncedSecret,
-  path: VaultPath,
-  properties: readonly PropertyName[],
-): readonly string[] | undefined {
-  if (reader.isPlain !== true || reader.generated !== undefined) return undefined;
-  const keys = readsOf(reader, path, properties).flatMap((read) =>
-    read.how === 'extract' ? properties.flatMap((property) => extractedAs(read, property)) : [read.secretKey],
-  );
-  return keys.every((key) => key !== undefined) ? keys : undefined;
-}
-
-/**
- * Returns why an ExternalSecret will never sync new values of these keys, and how to fix that in Git. Returns
- * undefined if it will sync them.
- */
-export function reasonForNoUpdates(
-  reader: SyncedSecret,
-  path: VaultPath,
-  properties: readonly PropertyName[],
-): UpdateBlocker | undefined {
-  const versions = readsOf(reader, path, properties).map(({ version }) => version);
-  if (reader.updateBlocker !== undefined || versions.includes(undefined)) return reader.updateBlocker;
-  return {
-    why: `it pins version ${[...new Set(versions)].join(', ')}`,
-    fix: 'take out remoteRef.version',
   };
 }

@@ -59,7 +59,7 @@ async function syncOne(
   reader: ReaderProgress,
   { call, limit, update }: SyncOptions,
 ): Promise<void> {
-  const { namespace, name, regenerates } = reader;
+  const { namespace, name, regenerates, why: doubt } = reader;
   const base = { namespace, name, ...(regenerates && { regenerates }) };
   // The permission may have been revoked since the user confirmed.
   const confirmed =
@@ -77,9 +77,9 @@ async function syncOne(
         retryOnConflict,
       ),
     );
-    update({ ...base, state: 'working' });
+    update({ ...base, state: 'working', ...(doubt !== undefined && { why: doubt }) });
     const outcome = await context.secretSync.awaitSync(ticket, call);
-    update({ ...base, ...describeSync(outcome), tookMs: elapsedMs() });
+    update({ ...base, ...describeSync(outcome, doubt), tookMs: elapsedMs() });
   } catch (error) {
     context.call.signal.throwIfAborted();
     if (!isRecoverable(error, context.call)) throw error;
@@ -97,7 +97,11 @@ async function syncOne(
   }
 }
 
-function describeSync(outcome: SyncOutcome): Pick<ReaderProgress, 'state' | 'why'> {
+function describeSync(
+  outcome: SyncOutcome,
+  doubt: string | undefined,
+): Pick<ReaderProgress, 'state' | 'why'> {
+  if (outcome.state === 'live' && doubt !== undefined) return { state: 'unprovable', why: doubt };
   const why = notLiveReason(outcome);
   return { state: outcome.state, why };
 }

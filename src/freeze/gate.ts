@@ -78,6 +78,8 @@ const allowedWhileFrozen: { readonly [Name in keyof Ports]-?: Methods<NonNullabl
     'readersOf',
     'readersOfRole',
     'possibleReadersOf',
+    'predictEffects',
+    'foreignReadersOf',
     'definingObjects',
     'stores',
     'failures',

@@ -3,7 +3,7 @@
 import type { Call } from '../core/call.ts';
 import type { Namespace, ObjectName, PropertyName, ResourceName, VaultPath } from '../core/names.ts';
 import type { NamespacedObject } from './deployer.ts';
-import type { DynamicRole, StaticRole } from './vault.ts';
+import type { DynamicRole, KeyTree, StaticRole, Vault } from './vault.ts';
 
 /** The bot reads ExternalSecrets and their stores through this port, but never a Secret itself. */
 export interface SecretSync {
@@ -15,6 +15,13 @@ export interface SecretSync {
   secretOwners(namespace: Namespace): readonly SecretOwner[];
   /** The ExternalSecrets that read a path (through data, dataFrom.extract or dataFrom.find), sorted. */
   readersOf(path: VaultPath): readonly SyncedSecret[];
+  /**
+   * Predicts how a write changes the Secret of each ExternalSecret in `readersOf`. Asks Vault for the names of paths
+   * and keys where they decide that. Safe to repeat. Throws cache-not-ready, and Vault's errors other than a denial.
+   */
+  predictEffects(write: VaultWrite, vault: OutlineSource, call: Call): Promise<readonly SecretEffect[]>;
+  /** The ExternalSecrets that may read the written keys through a store that isn't known to use the bot's Vault. */
+  foreignReadersOf(write: VaultWrite): readonly ForeignReader[];
   /** The ExternalSecrets that read the password of a static role in the Vault database engine. */
   readersOfRole(role: StaticRole): readonly SyncedSecret[];
   /**
@@ -53,6 +60,41 @@ export interface SecretSync {
    * Throws policy-not-enforced, kubernetes-missing, kubernetes-denied.
    */
   revalidateStore(store: StoreName, mark: string, call: Call): Promise<void>;
+}
+
+/** New values for some keys of a path. */
+export interface VaultWrite {
+  readonly path: VaultPath;
+  /** Nested keys are named like `smtp.password`. Undefined stands for every key that the path has. */
+  readonly keys: readonly PropertyName[] | undefined;
+  /** The path's current keys, if the caller has already read them. */
+  readonly tree?: KeyTree | undefined;
+}
+
+/** The part of Vault that lists paths and keys. */
+export type OutlineSource = Pick<Vault, 'mount' | 'versionKeys' | 'list' | 'metadata'>;
+
+/** What a write to Vault does to the Secret of one ExternalSecret, once that has synced. */
+export type SecretEffect = { readonly reader: SyncedSecret } & (
+  | {
+      readonly state: 'changed';
+      /** The Secret keys that certainly change. Empty if the bot can't name them. */
+      readonly keys: readonly string[];
+      /** The other keys that may change. Undefined if any may. */
+      readonly possibleKeys: readonly string[] | undefined;
+    }
+  | { readonly state: 'unchanged' }
+  /** A later entry supplies the same key. `by` is that entry's path, if it has one in the bot's mount. */
+  | { readonly state: 'overridden'; readonly by: VaultPath | undefined }
+  /** The Secret would change if the ExternalSecret didn't pin these versions. */
+  | { readonly state: 'pinned'; readonly versions: readonly string[] }
+  | { readonly state: 'unknown'; readonly why: string }
+);
+
+export interface ForeignReader extends ObjectName {
+  readonly storeKind: StoreName['kind'];
+  /** If false, the store exists, but has a URL or Vault namespace that the bot doesn't know. */
+  readonly isStoreMissing: boolean;
 }
 
 export interface SyncedSecret extends ObjectName {

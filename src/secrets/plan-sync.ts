@@ -8,6 +8,7 @@ import type { RestartMode } from '../delivery/restart-decision.ts';
 import { keepsPreviousValue, mayRestart } from '../delivery/restart-decision.ts';
 import { DatabaseUserProgress, formatWorkload } from '../delivery/state.ts';
 import type { Consumer, Secret } from '../permissions/visible-secrets.ts';
+import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { readActiveLogin } from './active-login.ts';
@@ -58,7 +59,11 @@ export async function planSync(
   const login = activeLogin && unverifiedLogin(activeLogin);
   const delivery = await planDelivery(
     context,
-    { readers: secret.readers, consumers },
+    {
+      readers: secret.readers,
+      consumers,
+      hasRefreshed: (reader) => hasRefreshed(reader, [...versions, ...passwords]),
+    },
     {
       mode,
       isOtherLogin: login !== undefined,
@@ -98,6 +103,24 @@ export async function planSync(
       restartable.length > 0 &&
       restartable.every(({ workload }) => mayRestart(permissions, actor, workload.namespace)),
   };
+}
+
+/** Allows for a difference between the clocks of Vault and External Secrets. */
+const clockMarginMs = 2_000;
+
+/**
+ * Whether an ExternalSecret that a ClusterExternalSecret owns has synced since the newest values were written. The bot
+ * can't force such a sync, so it relies on the periodic refresh.
+ */
+function hasRefreshed(reader: SyncedSecret, values: readonly NewestValue[]): boolean {
+  const { owner, ready, unprovable, updateBlocker, refreshTime = '' } = reader;
+  const isSynced = ready.status === 'True' && ready.reason === 'SecretSynced';
+  if (owner === undefined || !isSynced || unprovable.length > 0 || updateBlocker !== undefined) return false;
+  const read = values.filter((each) => each.isReadBy(reader));
+  return (
+    read.length > 0 &&
+    read.every(({ writtenAt }) => Date.parse(refreshTime) >= Date.parse(writtenAt) + clockMarginMs)
+  );
 }
 
 /** Every sync replaces dynamic credentials and generated values. Without a restart, the pods would keep the old ones. */

@@ -10,7 +10,7 @@ import type { DatabaseUsage } from '../delivery/database-usage.ts';
 import { findDatabaseUsage, isSetInDatabase } from '../delivery/database-usage.ts';
 import { planDelivery } from '../delivery/plan.ts';
 import type { PlanContext } from '../delivery/plan-context.ts';
-import { isAffected, reasonForNoUpdates, recipientsOfKeys } from '../delivery/recipients.ts';
+import { recipientsOfKeys } from '../delivery/recipients.ts';
 import { assertEditKeepsValues } from '../delivery/regeneration.ts';
 import type { RestartMode } from '../delivery/restart-decision.ts';
 import type { Secret } from '../permissions/visible-secrets.ts';
@@ -86,25 +86,32 @@ export async function planVersion(context: VersionContext, request: VersionReque
   // The limits stop the bot from pushing the last good version out of Vault. A restore is written by the user, with
   // their own Vault login, and makes an earlier version the newest.
   if (!request.isRestore) assertWithinLimits({ target, metadata, settings, now: clock.now(), words });
-  const affected = readers.filter((reader) => isAffected(reader, path, properties));
+  // A restore may bring back keys that the current version lacks.
+  const keys = request.isRestore ? [...properties, ...expected] : properties;
+  const recipients = await recipientsOfKeys(context, { path, keys, tree });
+  const affected = recipients.readers;
   assertSomeReaderUpdates(
     { target, words },
-    affected.map((reader) => ({ reader, updateBlocker: reasonForNoUpdates(reader, path, properties) })),
+    affected.map((reader) => ({ reader, updateBlocker: recipients.updateBlockerOf?.(reader) })),
   );
   const databases = await findDatabaseUsage(context, { readers: affected, path, properties }, context.call);
-  const delivery = await planDelivery(context, recipientsOfKeys(context, { path, properties, databases }), {
-    mode,
-    doing: `${words.doing} ${target}`,
-    regenerate: request.regenerate,
-    assertAcceptable(plan) {
-      if (!properties.some((name) => isSetInDatabase(name, databases))) return;
-      assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
-      // An ExternalSecret or database operator that is already failing blocks only the rotation of existing keys. A
-      // new key or a value that a person entered may be what fixes the failure.
-      if (words.verb === 'rotate' && created.length === 0)
-        assertNothingFailing(target, affected, databases.trusted.users);
+  const delivery = await planDelivery(
+    context,
+    { ...recipients, databases },
+    {
+      mode,
+      doing: `${words.doing} ${target}`,
+      regenerate: request.regenerate,
+      assertAcceptable(plan) {
+        if (!properties.some((name) => isSetInDatabase(name, databases))) return;
+        assertAllGetNewPassword({ target, doing: words.doing }, plan, mode !== 'none');
+        // An ExternalSecret or database operator that is already failing blocks only the rotation of existing keys. A
+        // new key or a value that a person entered may be what fixes the failure.
+        if (words.verb === 'rotate' && created.length === 0)
+          assertNothingFailing(target, affected, databases.trusted.users);
+      },
     },
-  });
+  );
   const state = {
     target,
     mount: vault.mount,

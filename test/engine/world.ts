@@ -188,6 +188,8 @@ export class Replica {
       namespaces: async () => [],
       readersOf: () => [],
       possibleReadersOf: () => [],
+      predictEffects: async () => [],
+      foreignReadersOf: () => [],
       readersOfRole: () => [],
       definingObjects: () => [],
       workloadsUsing: () => [],

@@ -16,6 +16,7 @@ import type {
   ValueChange,
 } from '../../src/ports/databases.ts';
 import type {
+  SecretEffect,
   SecretOwner,
   SecretRead,
   SecretSync,
@@ -26,6 +27,7 @@ import type {
   SyncOutcome,
   SyncTarget,
   SyncTicket,
+  VaultWrite,
 } from '../../src/ports/secret-sync.ts';
 import type { StaticRole } from '../../src/ports/vault.ts';
 import type {
@@ -177,6 +179,26 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return found.toSorted((a, b) => (formatObjectName(a) < formatObjectName(b) ? -1 : 1));
   }
 
+  /** Knows nothing of precedence or templates: a Secret changes if the ExternalSecret reads one of the keys. */
+  async predictEffects({ path, keys }: VaultWrite): Promise<readonly SecretEffect[]> {
+    return this.readersOf(path).map((reader) => {
+      const matching = reader.reads.filter((read) => covers(read, path) && takes(read, keys));
+      const versions = matching.flatMap(({ version }) => version ?? []);
+      if (matching.length === 0) return { reader, state: 'unchanged' };
+      if (versions.length === matching.length) return { reader, state: 'pinned', versions };
+      const changed = matching.flatMap(({ secretKey }) => secretKey ?? keys ?? []);
+      return { reader, state: 'changed', keys: changed, possibleKeys: [] };
+    });
+  }
+
+  foreignReadersOf() {
+    return this.otherReaders.map((name) => ({
+      ...name,
+      storeKind: 'SecretStore' as const,
+      isStoreMissing: false,
+    }));
+  }
+
   readersOfRole(role: StaticRole) {
     const reads = ({ staticRoles = [] }: SyncedSecret) => staticRoles.some(({ name }) => name === role.name);
     return [...this.external.values()].filter(reads);
@@ -306,6 +328,13 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
 
 function covers(read: SecretRead, path: string): boolean {
   return read.path === path || (read.how === 'find' && path.startsWith(`${read.path}/`));
+}
+
+function takes({ property }: SecretRead, keys: VaultWrite['keys']): boolean {
+  if (property === undefined || keys === undefined) return true;
+  return keys.some(
+    (key) => key === property || key.startsWith(`${property}.`) || property.startsWith(`${key}.`),
+  );
 }
 
 type FakePorts = Cluster & SecretSync & Workloads & Databases;

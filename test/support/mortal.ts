@@ -34,6 +34,7 @@ const atOnce: Record<{ [Name in keyof Ports]: AtOnce<Ports[Name]> }[keyof Ports]
   readersOf: true,
   readersOfRole: true,
   possibleReadersOf: true,
+  foreignReadersOf: true,
   definingObjects: true,
   reviewedSources: true,
   workloadsUsing: true,

@@ -16,6 +16,9 @@ import type { Decoding, GeneratedValue, ReadyCondition, SyncedSecret } from '../
 import { activeLogin } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import { generatedValuesOf } from './generated-values.ts';
+import type { Renaming } from './rewrite.ts';
+import { readRewrite } from './rewrite.ts';
+import { externalSecretFields, findUnknownFields } from './spec-fields.ts';
 import {
   definesKeys,
   maxReferences,
@@ -24,6 +27,8 @@ import {
   propertiesInTemplate,
   SecretTemplate,
 } from './template.ts';
+import type { TemplateTexts } from './template-keys.ts';
+import { readTemplateTexts } from './template-keys.ts';
 import type { ToolAnnotations } from './tool-annotations.ts';
 import { toolAnnotationsOf } from './tool-annotations.ts';
 
@@ -40,6 +45,16 @@ export interface SecretSummary {
   readonly referencesWithMetadata?: readonly Reference[];
   /** The VaultDynamicSecrets in its namespace that it takes values from. Absent if there are none. */
   readonly generators?: readonly string[];
+  /** The generators in `dataFrom`, of any kind. Absent if there are none. */
+  readonly generatorSources?: readonly GeneratorSource[];
+  /** Set if it has more entries than are cached. */
+  readonly isTruncated?: true;
+  /** The fields of its spec that the bot doesn't know. Absent if there are none. */
+  readonly unknownFields?: readonly string[];
+  /** Absent if it has no template, or one that doesn't use the values. */
+  readonly templateTexts?: TemplateTexts;
+  /** The kind of object that it creates, if that isn't a Secret. */
+  readonly targetKind?: string;
   /** The values that every sync replaces. Absent if there are none. */
   readonly generated?: readonly GeneratedValue[];
   /** The names that its template passes through `b64dec`. Absent if there are none. */
@@ -83,19 +98,36 @@ export interface StoreRef {
 }
 
 /** An entry of data or dataFrom that reads from a store. */
-export type Reference =
-  | {
-      readonly how: 'data' | 'extract';
-      readonly store: StoreRef;
-      readonly key: string;
-      readonly property?: string;
-      readonly secretKey?: string;
-      readonly version?: string;
-      readonly decoding?: Decoding;
-      /** Set if the reference reads custom_metadata instead of values. */
-      readonly isMetadata?: true;
-    }
-  | { readonly how: 'find'; readonly store: StoreRef; readonly path?: string; readonly regexp?: string };
+export type Reference = Renaming &
+  (
+    | {
+        readonly how: 'data' | 'extract';
+        readonly store: StoreRef;
+        readonly key: string;
+        readonly property?: string;
+        readonly secretKey?: string;
+        readonly version?: string;
+        readonly decoding?: Decoding;
+        /** Set if the reference reads custom_metadata instead of values. */
+        readonly isMetadata?: true;
+      }
+    | {
+        readonly how: 'find';
+        readonly store: StoreRef;
+        readonly path?: string;
+        readonly regexp?: string;
+        readonly tags?: Readonly<Record<string, string>>;
+        /** Set if it stands for entries that are too large to cache. */
+        readonly isPlaceholder?: true;
+      }
+  );
+
+export interface GeneratorSource extends Renaming {
+  /** The index in `dataFrom`. */
+  readonly position: number;
+  readonly kind: string;
+  readonly name: string;
+}
 
 const Ref = z.object({ name: boundedText().catch(''), kind: boundedText().optional() });
 
@@ -115,11 +147,13 @@ export const ReadingSpec = z.object({
   data: listOf(z.object({ secretKey: boundedText(), remoteRef: Remote, sourceRef: SourceRef })),
   dataFrom: listOf(
     z.object({
-      extract: Remote.optional(),
+      extract: Remote.extend({ conversionStrategy: z.string().optional() }).optional(),
       find: z
         .object({
           path: boundedText().optional(),
           name: z.object({ regexp: boundedText().optional() }).optional(),
+          tags: z.record(z.string(), z.string()).nullish(),
+          conversionStrategy: z.string().optional(),
         })
         .optional(),
       rewrite: listOf(z.unknown()),
@@ -150,6 +184,7 @@ const Manifest = z.object({
         creationPolicy: boundedText().default('Owner'),
         immutable: z.boolean().default(false),
         template: SecretTemplate.optional(),
+        manifest: z.object({ kind: z.string() }).nullish(),
       })
       .prefault({}),
   }),
@@ -181,6 +216,7 @@ export function readExternalSecret(object: unknown): SecretSummary {
     references,
     ...(all.length === references.length ? {} : { referencesWithMetadata: all }),
     ...generatorsOf(spec),
+    ...blindSpotsOf(object, all),
     ...valueTransformsOf(spec),
     ...choiceOf(spec),
     ...targetFields(metadata, spec),
@@ -191,6 +227,17 @@ export function readExternalSecret(object: unknown): SecretSummary {
     deleting: metadata.deletionTimestamp !== undefined,
     ...statusFields(status),
     isCurrent: status?.syncedResourceVersion?.startsWith(`${metadata.generation}-`) ?? false,
+  };
+}
+
+function blindSpotsOf(
+  object: unknown,
+  references: readonly Reference[],
+): Pick<SecretSummary, 'unknownFields' | 'isTruncated'> {
+  const unknownFields = findUnknownFields((object as { readonly spec: unknown }).spec, externalSecretFields);
+  return {
+    ...(unknownFields && { unknownFields }),
+    ...(references.length > maxReferences && { isTruncated: true }),
   };
 }
 
@@ -209,15 +256,41 @@ function generatorsOf({ dataFrom }: ReadingSpec): Pick<SecretSummary, 'generator
   return names.length === 0 ? {} : { generators: names.slice(0, maxGenerators) };
 }
 
+function generatorSourcesOf({ dataFrom }: ReadingSpec): readonly GeneratorSource[] {
+  return dataFrom.flatMap(({ sourceRef, extract, find, rewrite }, position) => {
+    const ref = sourceRef?.generatorRef;
+    if (ref === undefined || (find ?? extract) !== undefined) return [];
+    return { position, kind: ref.kind ?? '', name: ref.name, ...renamingOf(rewrite) };
+  });
+}
+
+function renamingOf(rewrite: readonly unknown[], conversionStrategy?: string): Renaming | undefined {
+  if (rewrite.length > 0) return { rewrite: readRewrite(rewrite) };
+  return conversionStrategy === 'Unicode' ? { isUnicode: true } : undefined;
+}
+
 function valueTransformsOf(
   spec: Manifest['spec'],
-): Pick<SecretSummary, 'generated' | 'decodedInTemplate' | 'renamedInTemplate'> {
+): Pick<
+  SecretSummary,
+  | 'generated'
+  | 'decodedInTemplate'
+  | 'renamedInTemplate'
+  | 'templateTexts'
+  | 'generatorSources'
+  | 'isTruncated'
+> {
   if (spec.dataFrom.length === 0 && spec.target.template === undefined) return {};
   const generated = generatedValuesOf(spec);
   const isRewritten = spec.dataFrom.some(({ rewrite }) => rewrite.length > 0);
   const decodedInTemplate = namesDecodedIn(spec.target.template, isRewritten);
   const renamedInTemplate = namesRenamedIn(spec.target.template);
+  const templateTexts = readTemplateTexts(spec.target.template);
+  const generatorSources = generated.length === 0 ? [] : generatorSourcesOf(spec);
   return {
+    ...(templateTexts && { templateTexts }),
+    ...(generatorSources.length > 0 && { generatorSources: generatorSources.slice(0, maxGenerators) }),
+    ...(generatorSources.length > maxGenerators && { isTruncated: true }),
     ...(generated.length === 0 ? {} : { generated }),
     ...(decodedInTemplate.length === 0 ? {} : { decodedInTemplate }),
     ...(renamedInTemplate.length === 0 ? {} : { renamedInTemplate }),
@@ -250,9 +323,9 @@ function allReferences(spec: ReadingSpec): readonly Reference[] {
       });
     }
   }
-  for (const { extract, find, sourceRef } of spec.dataFrom) {
-    const store = sourceRef?.storeRef ?? defaultRef;
-    if (store !== undefined) all.push(...dataFromReferences(toStoreRef(store), extract, find));
+  for (const entry of spec.dataFrom) {
+    const store = entry.sourceRef?.storeRef ?? defaultRef;
+    if (store !== undefined) all.push(...dataFromReferences(toStoreRef(store), entry));
   }
   return all;
 }
@@ -312,25 +385,22 @@ function remoteFields({ key, property, version, decodingStrategy, metadataPolicy
 type DataFrom = ReadingSpec['dataFrom'][number];
 
 /** `find` takes precedence over `extract`, as in External Secrets. A generator has neither. */
-function dataFromReferences(
-  store: StoreRef,
-  extract: DataFrom['extract'],
-  find: DataFrom['find'],
-): readonly Reference[] {
+function dataFromReferences(store: StoreRef, { extract, find, rewrite }: DataFrom): readonly Reference[] {
+  const renaming = renamingOf(rewrite, (find ?? extract)?.conversionStrategy);
   if (find !== undefined) {
-    const { path, name } = find;
+    const { path, name, tags } = find;
     const regexp = name === undefined ? undefined : (name.regexp ?? '');
-    return [
-      {
-        how: 'find',
-        store,
-        path,
-        regexp,
-      },
-    ];
+    return [{ how: 'find', store, path, regexp, ...tagFields(tags), ...renaming }];
   }
   if (extract === undefined) return [];
-  return [{ how: 'extract', store, ...remoteFields(extract) }];
+  return [{ how: 'extract', store, ...remoteFields(extract), ...renaming }];
+}
+
+const maxTagsLength = 2_048;
+
+function tagFields(tags: Readonly<Record<string, string>> | null | undefined) {
+  if (tags === null || tags === undefined) return undefined;
+  return JSON.stringify(tags).length > maxTagsLength ? { isPlaceholder: true as const } : { tags };
 }
 
 /** The store named for all entries, or else the first entry's own store. */
@@ -346,6 +416,10 @@ function targetFields(metadata: Manifest['metadata'], { target, dataFrom }: Mani
   const templateProperties = isRenamed ? undefined : propertiesInTemplate(target.template);
   return {
     targetSecret: target.name ?? metadata.name,
+    ...(target.manifest &&
+      target.manifest.kind !== 'Secret' && {
+        targetKind: target.manifest.kind.replace(/\W/g, '').slice(0, 63),
+      }),
     templateProperties,
     isPlain: !isRenamed && !definesKeys(target.template),
     creationPolicy: intern(target.creationPolicy),

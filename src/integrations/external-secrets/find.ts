@@ -4,6 +4,7 @@ import { LRUCache } from 'lru-cache';
 import { RE2JS } from 're2js';
 import type { Reference } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
+import { normaliseKey, rawPath } from './key-paths.ts';
 
 /** A `dataFrom.find` that searches the bot's mount. */
 export interface FindSearch {
@@ -19,7 +20,30 @@ export interface FindSearch {
   readonly isFlat?: true;
 }
 
-export function toFindSearch(
+/**
+ * The folders of the mount that a `find` may search. There are two if its path starts with the mount, which External
+ * Secrets 2.14 and later remove, and earlier versions take as a folder name.
+ */
+export function searchesOf(
+  reference: Reference & { readonly how: 'find' },
+  layout: VaultLayout,
+  mount: string,
+): readonly FindSearch[] {
+  const folders = new Set([rawPath(reference, layout, mount)]);
+  const written = `${reference.path}/`;
+  if (layout.isOpenBao !== true && layout.path !== undefined && written.startsWith(`${layout.path}/`))
+    folders.add(normaliseKey(layout, written, mount));
+  return [...folders].flatMap((folder) =>
+    folder === undefined ? [] : toFindSearch(reference, folder, layout),
+  );
+}
+
+/** The key under which a search delivers a path, before it is converted or rewritten. */
+export function foundName({ folder, prefix }: FindSearch, path: string): string {
+  return prefix + path.slice(folder === '' ? 0 : folder.length + 1);
+}
+
+function toFindSearch(
   reference: Reference & { readonly how: 'find' },
   folder: string,
   layout: VaultLayout,
@@ -41,8 +65,9 @@ export function findMayMatch(find: FindSearch, path: string): boolean {
   if (!path.startsWith(root)) return false;
   if (find.isFlat && path.includes('/', root.length)) return false;
   if (find.regexp === undefined) return true;
+  if (!isExact(find)) return true;
   const pattern = cachedPattern(find.regexp);
-  return pattern !== 'invalid' && pattern.matcher(find.prefix + path.slice(root.length)).find();
+  return pattern !== 'invalid' && pattern.matcher(foundName(find, path)).find();
 }
 
 /*
@@ -50,6 +75,13 @@ export function findMayMatch(find: FindSearch, path: string): boolean {
  * JavaScript's own engine, anyone who can write an ExternalSecret could hang the bot with a pattern.
  */
 const patterns = new LRUCache<string, RE2JS | 'invalid'>({ max: 500 });
+
+/** A longer pattern is too expensive to compile, so it may match anything. */
+const maxPatternLength = 1_000;
+
+export function isExact({ regexp = '' }: FindSearch): boolean {
+  return regexp.length <= maxPatternLength;
+}
 
 function cachedPattern(source: string): RE2JS | 'invalid' {
   const cached = patterns.get(source);
@@ -61,7 +93,7 @@ function cachedPattern(source: string): RE2JS | 'invalid' {
 
 function compilePattern(source: string): RE2JS | 'invalid' {
   try {
-    return source.length > 1000 ? 'invalid' : RE2JS.compile(source);
+    return RE2JS.compile(source);
   } catch {
     return 'invalid';
   }

@@ -3,18 +3,26 @@
 import { MultiMap } from '../../core/multi-map.ts';
 import type { ObjectName, VaultPath } from '../../core/names.ts';
 import { formatObjectName, Namespace, ResourceName } from '../../core/names.ts';
-import type { GeneratedValue, SecretOwner, Store, SyncedSecret } from '../../ports/secret-sync.ts';
+import type {
+  ForeignReader,
+  GeneratedValue,
+  SecretOwner,
+  Store,
+  SyncedSecret,
+  VaultWrite,
+} from '../../ports/secret-sync.ts';
 import type { StaticRole } from '../../ports/vault.ts';
 import { credentialsPath } from '../../ports/vault.ts';
 import type { EngineLogin } from './engine-logins.ts';
 import { parseLogin } from './engine-logins.ts';
-import type { SecretSummary, StoreRef } from './external-secret.ts';
+import type { GeneratorSource, SecretSummary, StoreRef } from './external-secret.ts';
 import { findMayMatch } from './find.ts';
-import type { LayoutLookup } from './key-paths.ts';
+import type { LayoutLookup, VaultLayout } from './key-paths.ts';
 import type { SecretView } from './secret-view.ts';
-import { mayReferTo, valueReferences, viewSecret } from './secret-view.ts';
+import { mayReferTo, mayTakeKeys, valueReferences, viewSecret, withFound } from './secret-view.ts';
+import { describeUnknownFields } from './spec-fields.ts';
 import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
-import { layoutInOwnVault, pointsAtMount } from './stores.ts';
+import { layoutInOwnVault, mayBeOwnVault, pointsAtMount } from './stores.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
   /** The credentials that the generator reads, if they come from the bot's own Vault. */
@@ -35,6 +43,8 @@ interface OwnSource {
 export class SecretIndex {
   readonly #identity: VaultIdentity;
   readonly #stores = new Map<string, StoreSummary>();
+  /** The layouts of the stores that point at the bot's Vault. */
+  readonly #layouts = new Map<string, VaultLayout | undefined>();
   readonly #generators = new Map<string, KnownGenerator>();
   readonly #summaries = new Map<string, SecretSummary>();
   readonly #views = new Map<string, SecretView>();
@@ -74,11 +84,14 @@ export class SecretIndex {
     const key = storeKey(store, store.namespace ?? '');
     const before = this.#stores.get(key);
     this.#stores.set(key, store);
-    if (JSON.stringify(before?.vault) !== JSON.stringify(store.vault)) this.#storeChanged(key);
+    this.#layouts.set(key, layoutInOwnVault(store, this.#identity));
+    const [old, next] = [before, store].map((each) => JSON.stringify([each?.vault, each?.unknownFields]));
+    if (old !== next) this.#storeChanged(key);
   }
 
   removeStore(store: StoreRef & { readonly namespace?: string }): void {
     const key = storeKey(store, store.namespace ?? '');
+    this.#layouts.delete(key);
     if (this.#stores.delete(key)) this.#storeChanged(key);
   }
 
@@ -142,14 +155,35 @@ export class SecretIndex {
 
   /** Builds the view from this summary, which may be newer than the cached one. */
   view(summary: SecretSummary): SecretView | undefined {
-    const layoutOf: LayoutLookup = (store, namespace) =>
-      layoutInOwnVault(this.#stores.get(storeKey(store, namespace)), this.#identity);
+    const layoutOf: LayoutLookup = (store, namespace) => this.layoutOf(store, namespace);
     const logins = this.#generatorsOf(summary).flatMap((each) => each?.login ?? []);
     const view = viewSecret(summary, layoutOf, { mount: this.#identity.mount, generated: logins });
     const generated = this.generatedValues(summary);
-    return view === undefined || generated.length === 0
-      ? view
-      : { ...view, secret: { ...view.secret, generated } };
+    const unknown = this.unknownFieldsReason(summary);
+    if (view === undefined || (generated.length === 0 && unknown === undefined)) return view;
+    const unprovable = [...view.secret.unprovable, ...(unknown === undefined ? [] : [unknown])];
+    return { ...view, secret: { ...view.secret, ...(generated.length > 0 && { generated }), unprovable } };
+  }
+
+  /** Undefined unless the store points at the bot's Vault. */
+  layoutOf(store: StoreRef, namespace: string): VaultLayout | undefined {
+    return this.#layouts.get(storeKey(store, namespace));
+  }
+
+  /** Names the fields of an ExternalSecret or its stores that the bot doesn't know. Undefined if there are none. */
+  unknownFieldsReason({ name, references, unknownFields }: SecretSummary): string | undefined {
+    if (unknownFields !== undefined) return describeUnknownFields('its spec', unknownFields);
+    for (const { store } of references) {
+      const fields = this.#stores.get(storeKey(store, name.namespace))?.unknownFields;
+      if (fields !== undefined) return describeUnknownFields(`its ${store.kind}`, fields);
+    }
+    return undefined;
+  }
+
+  /** Whether a generator reads database credentials from the bot's Vault. */
+  generatesLogin({ name }: SecretSummary, source: GeneratorSource): boolean {
+    const generator = this.#generators.get(generatorKey(name.namespace, source.name));
+    return source.kind === 'VaultDynamicSecret' && generator?.login !== undefined;
   }
 
   /** The values that the next sync replaces. An ExternalSecret that has never synced has none to lose. */
@@ -214,11 +248,41 @@ export class SecretIndex {
 
   readersOf(path: VaultPath): readonly SyncedSecret[] {
     this.#refresh();
-    const keys = new Set(this.#byPath.get(path));
+    const readers = new Map([...this.#byPath.get(path)].map((key) => [key, this.#views.get(key)?.secret]));
     for (const key of this.#withFind) {
-      if (this.#views.get(key)?.finds.some((find) => findMayMatch(find, path)) === true) keys.add(key);
+      const view = this.#views.get(key);
+      if (view?.finds.some((find) => findMayMatch(find, path)) === true)
+        readers.set(key, withFound(view.secret, path));
     }
-    return [...keys].flatMap((key) => this.#views.get(key)?.secret ?? []).toSorted(byName);
+    return [...readers.values()].flatMap((reader) => reader ?? []).toSorted(byName);
+  }
+
+  /** Implements `SecretSync.foreignReadersOf`. Looks only at the users of missing stores and of other Vault URLs. */
+  foreignReadersOf(write: VaultWrite): readonly ForeignReader[] {
+    const found = new Map<string, ForeignReader>();
+    const target = { mount: this.#identity.mount, path: write.path };
+    for (const key of this.#byStore.keys()) {
+      const store = this.#stores.get(key);
+      if (store !== undefined && !mayBeOwnVault(store, this.#identity)) continue;
+      for (const user of this.#byStore.get(key)) {
+        const summary = this.#summaries.get(user);
+        if (summary === undefined) continue;
+        const reference = valueReferences(summary, () => store?.vault).find(
+          (each) =>
+            storeKey(each.store, summary.name.namespace) === key &&
+            mayTakeKeys(each, write.keys) &&
+            mayReferTo(each, store, target),
+        );
+        // An ExternalSecret that has never had a store has no value.
+        if (reference === undefined || (store === undefined && !summary.syncedResourceVersion)) continue;
+        found.set(user, {
+          ...summary.name,
+          storeKind: reference.store.kind,
+          isStoreMissing: store === undefined,
+        });
+      }
+    }
+    return [...found.values()].toSorted(byName);
   }
 
   readersOfRole(role: StaticRole): readonly SyncedSecret[] {
@@ -240,7 +304,8 @@ export class SecretIndex {
         // the active user at this path, although apps in other namespaces depend on it.
         return [...references, ...(choice === undefined ? [] : [choice.by])].some((reference) => {
           const store = storeOf(reference.store);
-          if (through !== undefined && layoutInOwnVault(store, this.#identity) !== undefined) return false;
+          if (through !== undefined && this.layoutOf(reference.store, name.namespace) !== undefined)
+            return false;
           return mayReferTo(reference, store, { mount: this.#identity.mount, path });
         });
       })

@@ -5,6 +5,7 @@ import { awaitSync } from './await-sync.ts';
 import type { SyncContext } from './context.ts';
 import { definingObjects } from './defining-objects.ts';
 import { forceSync } from './force-sync.ts';
+import { predictEffects } from './predict-effects.ts';
 import { revalidateStore } from './revalidate-store.ts';
 import { SecretIndex } from './secret-index.ts';
 import { listFailures } from './sync-failures.ts';
@@ -26,6 +27,8 @@ export function createSecretSync(options: SecretSyncOptions): SecretSync {
     externalSecret: (name) => completeIndex().find(name),
     secretOwners: (namespace) => completeIndex().ownersIn(namespace),
     readersOf: (path) => completeIndex().readersOf(path),
+    predictEffects: async (write, vault, call) => predictEffects(completeIndex(), write, vault, call),
+    foreignReadersOf: (write) => completeIndex().foreignReadersOf(write),
     readersOfRole(role) {
       options.requireLogins();
       return options.index.readersOfRole(role);

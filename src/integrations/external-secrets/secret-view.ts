@@ -9,7 +9,7 @@ import type { EngineLogin } from './engine-logins.ts';
 import { readLogin } from './engine-logins.ts';
 import type { Reference, SecretSummary, StoreRef } from './external-secret.ts';
 import type { FindSearch } from './find.ts';
-import { findMayMatch, toFindSearch } from './find.ts';
+import { findMayMatch, searchesOf } from './find.ts';
 import type { LayoutLookup, VaultLayout } from './key-paths.ts';
 import { rawPath } from './key-paths.ts';
 import { parsePath, parseProperty } from './names.ts';
@@ -44,7 +44,7 @@ export function viewSecret(
     if (raw === undefined) continue;
     const path = parsePath(raw);
     if (path !== undefined) reads.push(toSecretRead(reference, path));
-    if (reference.how === 'find') finds.push(toFindSearch(reference, raw, layout));
+    if (reference.how === 'find') finds.push(...searchesOf(reference, layout, mount));
     else if (path === undefined) unsupportedPaths += 1;
   }
   if (reads.length + finds.length + unsupportedPaths + logins.length === 0) return undefined;
@@ -127,9 +127,25 @@ export function mayReferTo(
     if (raw === undefined) return false;
     // Another provider's `find` doesn't search Vault, and would match almost every path.
     return reference.how === 'find'
-      ? store?.isOtherProvider !== true && findMayMatch(toFindSearch(reference, raw, layout), path)
+      ? store?.isOtherProvider !== true &&
+          searchesOf(reference, layout, written).some((search) => findMayMatch(search, path))
       : raw === path;
   });
+}
+
+/** Whether a reference may read one of these keys from its path. Undefined stands for every key. */
+export function mayTakeKeys(reference: Reference, keys: readonly string[] | undefined): boolean {
+  const property = reference.how === 'find' ? undefined : parseProperty(reference.property ?? '');
+  if (property === undefined || keys === undefined) return true;
+  return keys.some(
+    (key) => key === property || key.startsWith(`${property}.`) || property.startsWith(`${key}.`),
+  );
+}
+
+/** Lists a path that a `find` matches among the reads, unless its folder is listed. The mount's root never is. */
+export function withFound(secret: SyncedSecret, path: VaultPath): SyncedSecret {
+  const isListed = secret.reads.some((read) => read.how === 'find' && path.startsWith(`${read.path}/`));
+  return isListed ? secret : { ...secret, reads: [...secret.reads, { path, how: 'find' }] };
 }
 
 function toSecretRead(reference: Reference, path: VaultPath): SecretRead {

@@ -10,6 +10,7 @@ import type { ReadyCondition, StoreName } from '../../ports/secret-sync.ts';
 import { isAsApplied, Ownership } from '../flux/ownership.ts';
 import type { StoreRef } from './external-secret.ts';
 import type { VaultLayout } from './key-paths.ts';
+import { findUnknownFields, storeFields } from './spec-fields.ts';
 
 /** The cached part of a SecretStore or a ClusterSecretStore. */
 export interface StoreSummary extends StoreRef {
@@ -19,6 +20,8 @@ export interface StoreSummary extends StoreRef {
   readonly isOtherProvider: boolean;
   /** Whether only Flux has set the store's provider. */
   readonly isAsApplied: boolean;
+  /** The fields of a Vault store's spec that the bot doesn't know. Absent if there are none. */
+  readonly unknownFields?: readonly string[];
   /** Absent for a store of another provider. */
   readonly vault?: VaultLayout & { readonly server: string; readonly namespace: string };
 }
@@ -56,8 +59,21 @@ export function readStore(kind: StoreRef['kind'], object: unknown): StoreSummary
     name: metadata.name,
     namespace: metadata.namespace,
     ready: readyCondition(status?.conditions ?? []),
-    ...(vault && { vault }),
+    ...(vault && { vault, unknownFields: unknownStoreFields(object) }),
   };
+}
+
+const Headers = z.object({
+  provider: z.object({ vault: z.object({ headers: z.record(z.string(), z.unknown()) }) }),
+});
+
+/** A namespace header counts as unknown, because it may redirect reads to another Vault namespace. */
+function unknownStoreFields(object: unknown): readonly string[] | undefined {
+  const { spec } = object as { readonly spec: unknown };
+  const headers = Object.keys(Headers.safeParse(spec).data?.provider.vault.headers ?? {});
+  return headers.some((name) => name.toLowerCase() === 'x-vault-namespace')
+    ? ['provider.vault.headers.X-Vault-Namespace']
+    : findUnknownFields(spec, storeFields);
 }
 
 /** The cached part of a VaultDynamicSecret: which path it reads from which Vault, and how it logs in. */
@@ -132,6 +148,15 @@ export function layoutInOwnVault(
   return isSameServer && trimSlashes(vault.namespace) === trimSlashes(identity.namespace ?? '')
     ? vault
     : undefined;
+}
+
+/** Whether a Vault store that isn't known to use the bot's Vault may still reach it, for example through an Ingress. */
+export function mayBeOwnVault(store: StoreSummary, identity: VaultIdentity): boolean {
+  const { vault } = store;
+  if (vault === undefined || layoutInOwnVault(store, identity) !== undefined) return false;
+  // Two Vault namespaces that are both named and differ never share a secret.
+  const [theirs, ours] = [trimSlashes(vault.namespace), trimSlashes(identity.namespace ?? '')];
+  return theirs === '' || ours === '' || theirs === ours;
 }
 
 export function storeResource({ kind, namespace, name }: StoreName): ResourceRef {

@@ -2,6 +2,7 @@
 
 import { checkView } from './block-kit.ts';
 import { findUser, type Method, type MethodContext } from './method.ts';
+import { newView } from './modals.ts';
 import { SlackError, stringArgument } from './read-call.ts';
 import { type Fields, type OpenView, stringOf } from './shapes.ts';
 import type { Origin } from './short-lived-ids.ts';
@@ -40,7 +41,10 @@ const open: Method = {
   token: 'bot',
   run(context, args) {
     const view = checkView(args['view']);
-    return { view: viewObject(context, context.modals.open(redeemTrigger(context, args).user, view)) };
+    const { user, isInModal } = redeemTrigger(context, args);
+    // Some Slack clients show nothing if another modal is open, although the call succeeds.
+    const isLost = isInModal === true && context.modals.of(user) !== undefined;
+    return { view: viewObject(context, isLost ? newView(user, view) : context.modals.open(user, view)) };
   },
 };
 

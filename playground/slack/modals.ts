@@ -94,7 +94,7 @@ export class Modals {
   }
 }
 
-function newView(user: string, definition: ViewDefinition): OpenView {
+export function newView(user: string, definition: ViewDefinition): OpenView {
   return {
     id: randomId('V'),
     user,

@@ -4,6 +4,7 @@ import { basename, join } from 'node:path/posix';
 import { Configuration } from '../config/schema.ts';
 import { ChatelaineError } from '../core/errors.ts';
 import { RepositoryName } from '../core/git-names.ts';
+import { isGithubCloud, webHostname } from '../core/repository-url.ts';
 import { trimEndSlashes, trimSlashes } from '../core/text.ts';
 import { permissionNames } from '../permissions/permissions.ts';
 import type { ClusterSurvey, VaultPod, VaultStore } from '../ports/survey.ts';
@@ -27,9 +28,11 @@ export function parseGitRemote(remote: string): GitRemote | undefined {
   if (!repository.success || /(?:^|\.)(?:gitlab\.com|bitbucket\.org)$/.test(hostname)) return undefined;
   // Drop the port of an SSH URL, because the web server uses a different one.
   const address =
-    protocol === 'http:' ? `http://${host}` : `https://${protocol === 'https:' ? host : hostname}`;
+    protocol === 'http:'
+      ? `http://${host}`
+      : `https://${webHostname(protocol === 'https:' ? host : hostname)}`;
   return {
-    host: /(?:^|\.)github\.com$/.test(hostname) ? 'github' : 'gitea',
+    host: isGithubCloud(hostname) ? 'github' : 'gitea',
     address,
     repository: repository.data,
   };

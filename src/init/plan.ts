@@ -108,7 +108,7 @@ function releaseFiles({ layout, location, chart, configuration }: PlanOptions): 
     {
       path: join(location.folder, `${source.kind.toLowerCase()}.yaml`),
       text: writeManifest(source.manifest, styleOf(layout, source.kind)),
-      why: 'the source of the Helm chart',
+      why: source.purpose,
     },
   ];
 }

@@ -11,9 +11,11 @@ import { closestMatch } from '../core/closest-match.ts';
 import { GitLogin } from '../core/git-names.ts';
 import type { PropertyName } from '../core/names.ts';
 import { Namespace } from '../core/names.ts';
+import { isGithubCloud } from '../core/repository-url.ts';
 import { quote } from '../core/sanitize.ts';
 import { SecretValue } from '../core/secret-value.ts';
 import { trimEndSlashes } from '../core/text.ts';
+import { describeGitPermissions } from '../ports/git-permissions.ts';
 import type { VaultStore } from '../ports/survey.ts';
 import type { GitRemote } from './configuration.ts';
 import type { Checked, Prompt } from './prompt.ts';
@@ -207,7 +209,7 @@ export function askAlerts(prompt: Prompt): Promise<string | undefined> {
 /** Asks for the kind of Git host, which the URL of a self-hosted server doesn't reveal. */
 export async function askGitHost(prompt: Prompt, remote: GitRemote): Promise<GitRemote> {
   const { hostname } = new URL(remote.address);
-  if (hostname === 'github.com') return remote;
+  if (isGithubCloud(hostname)) return remote;
   const host = await prompt.ask<GitRemote['host']>({
     key: 'gitHost',
     ask: `Which Git server does ${hostname} run? (gitea, github)`,
@@ -251,8 +253,8 @@ export async function askGit(
     ask: `Access token of the bot account on ${hostname} (input is hidden; press Enter to skip)`,
     hint:
       remote.host === 'github'
-        ? 'https://github.com/settings/personal-access-tokens, as the bot: Contents and Pull requests, read and write'
-        : `${remote.address}/user/settings/applications, as the bot: repository and issue, read and write`,
+        ? `Sign in as the bot and create a token at ${remote.address}/settings/personal-access-tokens with ${describeGitPermissions('github')}. If another user owns the repository, create a classic token with the repo scope instead.`
+        : `Sign in as the bot and create a token at ${remote.address}/user/settings/applications with the scopes ${describeGitPermissions('gitea')}.`,
     read: (typed) => checks.git(remote, { token: typed }, call),
   });
   return token && { values: new Map([[secretKey('git-token'), token.value]]), plan: token.answer };
@@ -268,7 +270,7 @@ async function askGitApp(
   const id = await prompt.ask({
     key: 'gitAppId',
     ask: 'GitHub App ID',
-    hint: `At ${remote.address}/settings/apps, open your app. The App ID is under “About”.`,
+    hint: `Open your app at ${remote.address}/settings/apps and copy the App ID. The app needs ${describeGitPermissions('github')}.`,
     read: number,
   });
   const installation = await prompt.ask({

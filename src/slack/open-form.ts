@@ -8,6 +8,7 @@ import { toSlackError } from './api-errors.ts';
 import { buildForm } from './build-form.ts';
 import type { Interaction, SlackContext } from './context.ts';
 import { replyPrivately } from './reply.ts';
+import { showModal } from './show-modal.ts';
 
 type FormRequest = Pick<
   Extract<ParseResult, { kind: 'ask' }>,
@@ -51,10 +52,7 @@ export async function openForm(
   const { channel, thread } = interaction;
   const view = buildForm({ command, rawArgs, why, problems, channel, thread }, context.commandNames);
   try {
-    if (interaction.triggerId === undefined) throw new Error('no trigger');
-    const opened = OpenedView.safeParse(
-      await context.call('views.open', { trigger_id: interaction.triggerId, view }),
-    );
+    const opened = OpenedView.safeParse(await showModal(context, interaction, view));
     if (opened.success && interaction.responseUrl !== undefined) {
       context.responseUrls.set(opened.data.view.id, interaction.responseUrl);
     }

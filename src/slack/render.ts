@@ -106,7 +106,12 @@ function titleBlock(card: Card): HeaderBlock | SectionBlock {
 
 /** `verbatim` keeps Slack from turning words into links and channels. */
 function section(text: string): SectionBlock {
-  return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true } };
+  return { type: 'section', text: { type: 'mrkdwn', text, verbatim: true }, ...expandIfLong(text) };
+}
+
+/** Slack folds a tall section behind "See more", which could hide a warning. The height depends on the screen. */
+function expandIfLong(text: string): Pick<SectionBlock, 'expand'> {
+  return text.length > 150 || text.split('\n').length > 3 ? { expand: true } : {};
 }
 
 /** Shows the requester. The request ID is shown here only if the card has no details to hold it. */
@@ -376,7 +381,7 @@ function plainSectionOf(text: string): SectionBlock[] {
 }
 
 function plainSection(text: string): SectionBlock {
-  return { type: 'section', text: { type: 'plain_text', text, emoji: false } };
+  return { type: 'section', text: { type: 'plain_text', text, emoji: false }, ...expandIfLong(text) };
 }
 
 function tableBlocks({ table }: Card, room: number): SectionBlock[] {

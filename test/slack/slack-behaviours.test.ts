@@ -42,9 +42,10 @@ describe('a button inside a modal', () => {
     return { slack, press, visible };
   }
 
-  test('replaces the modal with its answer, more often than Slack can stack views', async () => {
+  test('replaces the modal with its answer or form, more often than Slack can stack views', async () => {
     const { slack, press } = await openModal();
     for (const count of [2, 3, 4]) await press('run:0', `Answer ${count}`);
+    await press('run:1', '/secret rotate');
     slack.closeView(robin.user);
     expect(slack.modal(robin.user)).toBeUndefined();
   });
@@ -76,6 +77,17 @@ describe('a published message', () => {
       expect((await post({ state: 'info', title: 'Rotation' })).isOutdated).toBe(true);
     },
   );
+
+  const lines = Array.from({ length: 8 }, (_, index) => `Line ${index}`);
+  test.each<[string, Partial<Card>]>([
+    ['many plain lines', { lines }],
+    ['many formatted lines', { lines: lines.map((code) => [{ code }]) }],
+    ['one long line', { lines: ['word '.repeat(100)] }],
+  ])('with %s is not folded', async (_what, content) => {
+    const { slack, post } = await preparePoster();
+    await post({ state: 'warning', title: 'Rotation', ...content });
+    expect(slack.conversation(robin.user, robin.channel)).toMatchObject([{ folded: false }]);
+  });
 });
 
 describe('a command in a message runs', () => {

@@ -4,9 +4,9 @@ import type { Call } from '../core/call.ts';
 import type { Answer, Card, Text } from '../core/card.ts';
 import type { CommandNames } from '../core/command-names.ts';
 import type { ErrorCode } from '../core/errors.ts';
+import type { LinkState } from '../core/link-state.ts';
 import type { Actor } from '../core/names.ts';
 import type { ReplyTarget, StoredRequest } from '../ports/surface.ts';
-import type { LinkState } from '../secrets/value-request.ts';
 import type { Command } from './command.ts';
 import type { RawArguments } from './raw-arguments.ts';
 

@@ -1,6 +1,7 @@
 /** The interface for requesting values from a person through the one-time page. */
 
 import type { Call } from '../core/call.ts';
+import type { LinkState } from '../core/link-state.ts';
 import type { Actor, PropertyName } from '../core/names.ts';
 import type { ReplyTarget } from '../ports/surface.ts';
 import type { SecretValues } from '../ports/vault.ts';
@@ -15,8 +16,6 @@ export interface ValueRequests {
   /** Looks up a link by its ID. A link without a usable record counts as expired, because its page won't open. */
   stateOf(linkId: string, call: Call): Promise<LinkState>;
 }
-
-export type LinkState = 'open' | 'used' | 'expired';
 
 export interface ValueRequest {
   /** Selects the handler of the values. */

@@ -2,8 +2,8 @@
 
 import type { Card } from '../core/card.ts';
 import { describeUnknown, isTransient } from '../core/errors.ts';
+import type { LinkState } from '../core/link-state.ts';
 import { poll } from '../core/poll.ts';
-import type { LinkState } from '../secrets/value-request.ts';
 import type { SlackContext } from './context.ts';
 
 const intervalMs = 2_000;

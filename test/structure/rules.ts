@@ -51,7 +51,7 @@ const mayImport: Readonly<Record<string, readonly string[]>> = {
     'src/integrations/external-secrets',
     'src/integrations/workloads/workload-index.ts',
   ],
-  'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts'],
+  'src/integrations/external-secrets': [...integration, 'src/integrations/flux/ownership.ts', 'src/clients/vault/address.ts'],
   'src/integrations/flux': integration,
   'src/integrations/snapshots': integration,
   'src/integrations/vault': [...integration, 'src/clients/http.ts', 'src/clients/vault/replicas.ts'],

@@ -1,0 +1,3 @@
+/** The states of a one-time link. */
+
+export type LinkState = 'open' | 'used' | 'expired';

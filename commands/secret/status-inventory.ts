@@ -3,6 +3,8 @@
 import { isRecoverable } from '../../src/core/interruption.ts';
 import { formatObjectName } from '../../src/core/names.ts';
 import { findDatabaseUsage } from '../../src/delivery/database-usage.ts';
+import { otherHolder } from '../../src/delivery/inventory.ts';
+import { findOtherHolders } from '../../src/delivery/other-holders.ts';
 import { keepsPreviousValue } from '../../src/delivery/restart-decision.ts';
 import { formatWorkload } from '../../src/delivery/state.ts';
 import type { CommandContext } from '../../src/dispatcher/command.ts';
@@ -10,6 +12,7 @@ import type { Consumer, Secret } from '../../src/permissions/visible-secrets.ts'
 import { staleCacheLines } from '../../src/ports/cluster.ts';
 import type { SyncedSecret } from '../../src/ports/secret-sync.ts';
 import { isReconciled } from '../../src/ports/workloads.ts';
+import { currentLocations } from '../../src/secrets/current-locations.ts';
 import type { NewestValue, NewestVersion } from '../../src/secrets/newest-value.ts';
 import { hasRead, isBehind } from '../../src/secrets/newest-value.ts';
 import type { Holder, HolderState, Inventory } from '../../src/verdict/inventory.ts';
@@ -59,12 +62,20 @@ export async function takeInventory(
     })),
   );
   const versions = newest.filter((each): each is NewestVersion => 'version' in each);
-  const databases = await Promise.all(versions.map((version) => databaseHolders(context, secret, version)));
-  const sources = [
-    ...unusable.map(({ where }) => where),
-    ...(staleCacheLines(context.cluster).length === 0 ? [] : ['the cluster']),
-  ].map((name): Holder => ({ type: 'other', name, state: 'unverifiable' }));
-  return { externalSecrets, workloads, others: databases.flat(), sources };
+  const isCacheCurrent = staleCacheLines(context.cluster).length === 0;
+  const [databases, unverifiable] = await Promise.all([
+    Promise.all(versions.map((version) => databaseHolders(context, secret, version))),
+    isCacheCurrent ? findOtherHolders(context, currentLocations(secret, newest)) : [],
+  ]);
+  const sources = [...unusable.map(({ where }) => where), ...(isCacheCurrent ? [] : ['the cluster'])].map(
+    (name): Holder => ({ type: 'other', name, state: 'unverifiable' }),
+  );
+  return {
+    externalSecrets,
+    workloads,
+    others: [...databases.flat(), ...unverifiable.map(otherHolder)],
+    sources,
+  };
 }
 
 type Finding = Pick<Holder, 'state' | 'why'>;

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { formatObjectName } from '../../src/core/names.ts';
 import type { ResultFacts } from '../../src/core/result.ts';
 import { findDatabaseUsage } from '../../src/delivery/database-usage.ts';
+import { uniqueHolders } from '../../src/delivery/other-holders.ts';
 import { previewDelivery } from '../../src/delivery/plan.ts';
 import type { Recipients } from '../../src/delivery/recipients.ts';
 import { recipientsOfCredentials, recipientsOfKeys } from '../../src/delivery/recipients.ts';
@@ -44,7 +45,7 @@ export const uses = defineCommand({
       ...changes.map(({ recipients, databases }) => preview({ ...recipients, databases })),
       ...staticRoles.map((role) =>
         preview(
-          recipientsOfCredentials(context, context.secretSync.readersOfRole(role)),
+          recipientsOfCredentials(context, context.secretSync.readersOfRole(role), role),
           reader.dualLogin !== undefined,
         ),
       ),
@@ -54,7 +55,7 @@ export const uses = defineCommand({
     const planned = plans.flatMap((plan) => plan.readers);
     const databaseUsers = plans.flatMap((plan) => plan.databaseUsers);
     const staleCacheNotes = staleCacheLines(context.cluster);
-    const others = plans.flatMap((plan) => plan.others ?? []);
+    const others = uniqueHolders(plans.flatMap((plan) => plan.others ?? []));
     const usage = { properties, planned, others, databaseUsers, startupNotes, consumers, staleCacheNotes };
     const { mount } = context.vault;
     return {

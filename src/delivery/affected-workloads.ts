@@ -1,11 +1,10 @@
-/** Finds the workloads and other holders that a changed Kubernetes Secret reaches. */
+/** Finds the workloads that a changed Kubernetes Secret reaches. */
 
 import type { Consumer } from '../permissions/visible-secrets.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import type { Workload } from '../ports/workloads.ts';
 import { readsAnyKey } from '../ports/workloads.ts';
 import type { PlanContext } from './plan-context.ts';
-import type { OtherHolder } from './state.ts';
 
 /** The effect of a new value on the Secret that an ExternalSecret creates. */
 export interface SecretChange {
@@ -14,22 +13,16 @@ export interface SecretChange {
   readonly keys: readonly string[] | undefined;
 }
 
-export interface AffectedWorkloads {
-  readonly consumers: readonly Consumer[];
-  readonly others: readonly OtherHolder[];
-}
-
 export function affectedWorkloads(
   { secrets }: Pick<PlanContext, 'secrets'>,
   changes: readonly SecretChange[],
-): AffectedWorkloads {
-  const consumers = changes.flatMap(({ reader, keys }) =>
+): readonly Consumer[] {
+  return changes.flatMap(({ reader, keys }) =>
     secrets.consumersOf([reader]).flatMap(({ workload }) => {
       const affected = narrowToKeys(workload, keys);
       return affected === undefined ? [] : { workload: affected, reader };
     }),
   );
-  return { consumers, others: [] };
 }
 
 /** Returns the workload with only the uses that read these keys, or undefined if the change doesn't concern it. */

@@ -6,6 +6,7 @@ import type { PolicyStatus } from '../ports/admission.ts';
 import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { fetchPolicyStatuses, policyProblem } from './admission-policy.ts';
 import { planDatabaseUsers } from './database-usage.ts';
+import { findOtherHolders, uniqueHolders } from './other-holders.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { Recipients } from './recipients.ts';
 import type { RegenerationRequest } from './regeneration.ts';
@@ -53,7 +54,10 @@ export async function previewDelivery(
   const { permissions, actor, settings } = context;
   const { readers, databases, updateBlockerOf, doubtAbout } = recipients;
   const { consumers, others } = settlePossibleConsumers(recipients, mode);
-  const policyStatusOf = await fetchPolicyStatuses(context, consumers);
+  const [policyStatusOf, unverifiable] = await Promise.all([
+    fetchPolicyStatuses(context, consumers),
+    findOtherHolders(context, recipients.locations),
+  ]);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
     if (!maySync(reader.namespace))
       return describeSkippedSync(reader, `you have no right in ${reader.namespace}`);
@@ -61,7 +65,7 @@ export async function previewDelivery(
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret'));
   };
-  const allOthers = [...others, ...unseenHolders(context.cluster)];
+  const allOthers = [...others, ...unverifiable];
   return {
     readers: readers.map((reader) =>
       recipients.hasRefreshed?.(reader) === true
@@ -81,14 +85,6 @@ export async function previewDelivery(
   };
 }
 
-/** While a watch is broken, the caches may be missing an ExternalSecret or a workload that uses the value. */
-function unseenHolders(cluster: PlanContext['cluster']): readonly OtherHolder[] {
-  const [problem] = cluster.health().problems;
-  if (problem === undefined) return [];
-  const why = `Chatelaine can’t watch the cluster right now, so it may have missed something that uses this value (${problem}).`;
-  return [{ kind: '', name: 'the cluster', state: 'unverifiable', why }];
-}
-
 /**
  * A workload whose Secret may not change is restarted only on request, or if the value is a database password:
  * being locked out is worse than a needless restart. Otherwise it is reported as unverifiable.
@@ -105,8 +101,7 @@ function settlePossibleConsumers(
     const why = `Chatelaine doesn’t restart it, because it can’t tell whether the keys that it uses from Secret ${reader.targetSecret} change. If they do, restart it.`;
     return { kind, namespace, name, state: 'unverifiable', why };
   });
-  const unique = new Map(holders.map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each]));
-  return { consumers, others: [...others, ...unique.values()] };
+  return { consumers, others: [...others, ...uniqueHolders(holders)] };
 }
 
 /** A waiting reader with a `why` is synced, but ends as unverifiable for that reason. */

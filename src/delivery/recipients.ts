@@ -3,6 +3,7 @@
 import type { VaultPath } from '../core/names.ts';
 import { formatObjectName } from '../core/names.ts';
 import type { Consumer } from '../permissions/visible-secrets.ts';
+import type { SecretLocation, ValueLocations } from '../ports/other-holders.ts';
 import type {
   ForeignReader,
   SecretEffect,
@@ -10,6 +11,7 @@ import type {
   UpdateBlocker,
   VaultWrite,
 } from '../ports/secret-sync.ts';
+import type { StaticRole } from '../ports/vault.ts';
 import type { SecretChange } from './affected-workloads.ts';
 import { affectedWorkloads } from './affected-workloads.ts';
 import type { DatabaseUsage } from './database-usage.ts';
@@ -24,6 +26,8 @@ export interface Recipients {
   /** The workloads whose Secret keys may or may not change. */
   readonly possibleConsumers?: readonly Consumer[];
   readonly others?: readonly OtherHolder[];
+  /** Where to search for further holders, such as copies of a Secret. */
+  readonly locations: ValueLocations;
   /** The databases whose operators set the value as a password. */
   readonly databases?: DatabaseUsage;
   /** Returns why an ExternalSecret will never sync the new value, or undefined if it will. */
@@ -40,19 +44,20 @@ export async function recipientsOfKeys(context: PlanContext, write: VaultWrite):
   const all = await secretSync.predictEffects(write, vault, call);
   const effects = all.filter(({ state }) => state !== 'unchanged' && state !== 'overridden');
   const byName = new Map(effects.map((effect) => [formatObjectName(effect.reader), effect]));
-  const { consumers } = affectedWorkloads(context, effects.flatMap(certainChange));
-  const possible = affectedWorkloads(context, effects.map(possibleChange));
+  const consumers = affectedWorkloads(context, effects.flatMap(certainChange));
+  const changes = effects.map(possibleChange);
+  const possible = affectedWorkloads(context, changes);
   const certain = new Set(consumers.map(({ workload }) => formatWorkload(workload)));
   const isCertain = ({ workload }: Consumer): boolean => certain.has(formatWorkload(workload));
   return {
     readers: effects.map(({ reader }) => reader),
-    consumers: possible.consumers.filter(isCertain),
-    possibleConsumers: possible.consumers.filter((each) => !isCertain(each)),
+    consumers: possible.filter(isCertain),
+    possibleConsumers: possible.filter((each) => !isCertain(each)),
     others: [
       ...all.flatMap((effect) => (effect.state === 'overridden' ? overriddenHolder(context, effect) : [])),
       ...secretSync.foreignReadersOf(write).map(foreignHolder),
-      ...possible.others,
     ],
+    locations: { secrets: changes.flatMap(secretLocation), paths: [write.path] },
     updateBlockerOf: (reader) => reader.updateBlocker ?? pinBlocker(byName.get(formatObjectName(reader))),
     doubtAbout(reader) {
       const effect = byName.get(formatObjectName(reader));
@@ -76,6 +81,10 @@ function possibleChange(effect: SecretEffect): SecretChange {
   const { reader } = effect;
   if (effect.state !== 'changed' || reader.generated !== undefined) return { reader, keys: undefined };
   return { reader, keys: effect.possibleKeys && [...effect.keys, ...effect.possibleKeys] };
+}
+
+function secretLocation({ reader, keys }: SecretChange): readonly SecretLocation[] {
+  return keys?.length === 0 ? [] : [{ namespace: reader.namespace, name: reader.targetSecret, keys }];
 }
 
 function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined {
@@ -107,14 +116,20 @@ function foreignHolder({ namespace, name, storeKind, isStoreMissing }: ForeignRe
   return { kind: 'ExternalSecret', namespace, name, state: 'unverifiable', why };
 }
 
-/** The recipients of new credentials from Vault's database engine, given the ExternalSecrets that read them. */
-export function recipientsOfCredentials(context: PlanContext, readers: readonly SyncedSecret[]): Recipients {
+/**
+ * The recipients of new credentials from Vault's database engine, given the ExternalSecrets that read them. `role` is
+ * the static role that gets a new password, if there is one.
+ */
+export function recipientsOfCredentials(
+  context: PlanContext,
+  readers: readonly SyncedSecret[],
+  role?: StaticRole,
+): Recipients {
+  const changes = readers.map((reader) => ({ reader, keys: undefined }));
   return {
     readers,
-    ...affectedWorkloads(
-      context,
-      readers.map((reader) => ({ reader, keys: undefined })),
-    ),
+    consumers: affectedWorkloads(context, changes),
+    locations: { secrets: changes.flatMap(secretLocation), roles: role === undefined ? [] : [role] },
     updateBlockerOf: (reader) => reader.updateBlocker,
   };
 }

@@ -41,6 +41,7 @@ import type { VaultIdentity } from './external-secrets/stores.ts';
 import type { ReviewedRepository } from './flux/applied-from-git.ts';
 import { createFluxDeployer } from './flux/deployer.ts';
 import { createFluxCheck } from './flux/doctor.ts';
+import { createHolderSearch } from './other-holders/other-holders.ts';
 import { findProbes } from './probes.ts';
 import { createSnapshots } from './snapshots/snapshots.ts';
 import { createWorkloads } from './workloads/workloads.ts';
@@ -145,6 +146,16 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
     ...context,
     index: cache.workloads,
     requireWorkloads: () => cache.requireWorkloads(),
+    otherHolders: createHolderSearch({
+      api,
+      workloads: cache.workloads,
+      secrets: cache.secrets,
+      mount: options.vault.mount,
+      requireCaches() {
+        cache.requireSecrets();
+        cache.requireWorkloads();
+      },
+    }),
   });
   const inventory = createInventory(send, cache);
   const { namespace, vault, snapshots: cronJob } = options;

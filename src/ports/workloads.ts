@@ -3,10 +3,16 @@
 import type { Call } from '../core/call.ts';
 import type { ObjectName } from '../core/names.ts';
 import { Namespace, ResourceName } from '../core/names.ts';
+import type { UnverifiableHolder, ValueLocations } from './other-holders.ts';
 
 export interface Workloads {
   /** The workloads that use a Secret. Each is listed once, with all the ways in which it uses the Secret. */
   workloadsUsing(namespace: Namespace, secret: ResourceName): readonly Workload[];
+  /**
+   * The objects that may get a value by a route that the bot can't verify, such as a copy of a Secret. A kind that is
+   * installed but can't be listed is returned as a holder too. Safe to repeat. Throws cache-not-ready.
+   */
+  otherHolders(locations: ValueLocations, call: Call): Promise<readonly UnverifiableHolder[]>;
 
   /**
    * Starts a rolling restart by annotating the pod template, or asks Flux to reconcile a Kustomization. `mark` is the

@@ -64,7 +64,7 @@ async function planSwitch(context: PlanContext, request: RotationRequest): Promi
   assertUsernameSwitches(target, next, { user, other: old });
   const readers = context.secretSync.readersOfRole(next.role);
   const doing = `switching the login of ${target}`;
-  const delivery = await planDelivery(context, recipientsOfCredentials(context, readers), {
+  const delivery = await planDelivery(context, recipientsOfCredentials(context, readers, next.role), {
     mode,
     isOtherLogin: true,
     doing,

@@ -65,7 +65,7 @@ async function planStaticRoleRotation(
   const readers = secretSync.readersOfRole(role);
   const doing = `rotating ${target}`;
   // No app uses the idle role of a dual login, so its new password changes no Secret.
-  const recipients = recipientsOfCredentials(context, idleLogin === undefined ? readers : []);
+  const recipients = recipientsOfCredentials(context, idleLogin === undefined ? readers : [], role);
   const delivery = await planDelivery(context, recipients, {
     mode,
     doing,

@@ -12,6 +12,7 @@ import type { SyncedSecret } from '../ports/secret-sync.ts';
 import { reconcilerOf } from '../ports/workloads.ts';
 import type { ActiveLogin } from './active-login.ts';
 import { readActiveLogin } from './active-login.ts';
+import { currentLocations } from './current-locations.ts';
 import type { NewestValue, NewestVersion } from './newest-value.ts';
 import {
   baseRestartMark,
@@ -62,6 +63,7 @@ export async function planSync(
     {
       readers: secret.readers,
       consumers,
+      locations: currentLocations(secret, [...versions, ...passwords]),
       hasRefreshed: (reader) => hasRefreshed(reader, [...versions, ...passwords]),
     },
     {

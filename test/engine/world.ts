@@ -193,6 +193,7 @@ export class Replica {
       readersOfRole: () => [],
       definingObjects: () => [],
       workloadsUsing: () => [],
+      otherHolders: async () => [],
       stores: () => [],
       failures: () => this.#call('failures', () => []),
       policyStatus: () => this.#call('guard', () => ({ state: 'enforced' as const })),

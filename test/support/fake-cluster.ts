@@ -214,6 +214,10 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return [...(through === undefined ? this.readersOf(path) : []), ...this.otherReaders];
   }
 
+  async otherHolders() {
+    return [];
+  }
+
   workloadsUsing(namespace: Namespace, secret: ResourceName) {
     return this.workloads
       .filter((each) => each.workload.namespace === namespace && each.secret === secret)

@@ -31,6 +31,8 @@ export interface WorkloadSummary {
   readonly rolledOutAt?: string;
   readonly createdAt?: string;
   readonly setsPassword?: true;
+  /** Set if a Flagger Canary owns the workload. */
+  readonly isFlaggerPrimary?: true;
   readonly images?: readonly string[];
   /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
@@ -75,6 +77,7 @@ const Manifest = z.object({
     generation: Count,
     creationTimestamp: z.iso.datetime().optional().catch(undefined),
     annotations: StringMap,
+    ownerReferences: listOf(z.object({ apiVersion: z.string().default('') })),
   }),
   spec: z.object({
     replicas: z.number().int().default(1),
@@ -146,10 +149,21 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     rolledOutAt: manifest.status.conditions.find(({ reason }) => reason === 'NewReplicaSetAvailable')
       ?.lastUpdateTime,
     ...creationOf(kind, manifest),
-    ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) ? { setsPassword: true } : {}),
+    ...traitsOf(metadata, pod),
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...ownPasswordsOf(kind, pod),
     rollout,
+  };
+}
+
+function traitsOf(
+  { ownerReferences }: Manifest['metadata'],
+  pod: PodSpec,
+): Pick<WorkloadSummary, 'setsPassword' | 'isFlaggerPrimary'> {
+  const isFlaggerPrimary = ownerReferences.some(({ apiVersion }) => apiVersion.startsWith('flagger.app/'));
+  return {
+    ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) && { setsPassword: true }),
+    ...(isFlaggerPrimary && { isFlaggerPrimary }),
   };
 }
 

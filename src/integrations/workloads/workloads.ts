@@ -8,6 +8,7 @@ import { restart } from './restart.ts';
 export interface WorkloadsOptions extends RolloutContext {
   /** Throws cache-not-ready until the index has every workload. */
   readonly requireWorkloads: () => void;
+  readonly otherHolders: Workloads['otherHolders'];
 }
 
 export function createWorkloads(options: WorkloadsOptions): Workloads {
@@ -16,6 +17,7 @@ export function createWorkloads(options: WorkloadsOptions): Workloads {
       options.requireWorkloads();
       return options.index.using(namespace, secret);
     },
+    otherHolders: options.otherHolders,
     restart: (workload, mark, call) => restart(options, workload, mark, call),
     watchRollout: (workload, call) => watchRollout(options, workload, call),
     awaitRollout: (baseline, call) => awaitRollout(options, baseline, call),

@@ -1,0 +1,14 @@
+/** The dependencies for finding the other holders of a value. */
+
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import type { SecretTriggers, WorkloadIndex } from '../workloads/workload-index.ts';
+
+export interface HoldersContext {
+  readonly api: KubernetesApi;
+  readonly workloads: WorkloadIndex;
+  readonly secrets: Pick<SecretTriggers, 'annotationsOf'>;
+  /** The bot's KV mount. */
+  readonly mount: string;
+  /** Throws cache-not-ready until both indexes are filled. */
+  readonly requireCaches: () => void;
+}

@@ -1,0 +1,97 @@
+/** Finds the copies that Reflector, replicator, Config Syncer and Flagger make of a Secret. Reads only the caches. */
+
+import { Namespace, ResourceName } from '../../core/names.ts';
+import type { SecretLocation, UnverifiableHolder } from '../../ports/other-holders.ts';
+import type { Workload } from '../../ports/workloads.ts';
+import { readsAnyKey } from '../../ports/workloads.ts';
+import type { HoldersContext } from './context.ts';
+
+type Annotations = Readonly<Record<string, string>>;
+
+interface Copier {
+  readonly tool: string;
+  isEnabled(annotations: Annotations): boolean;
+  /** The annotations that list namespaces, as names or patterns. */
+  readonly namespaceLists: readonly string[];
+}
+
+const reflector = 'reflector.v1.k8s.emberstack.com/reflection';
+
+const replicator = 'replicator.v1.mittwald.de';
+
+/** Accepts every spelling of "true" that one of the tools does. */
+function isTrue(value = ''): boolean {
+  return /^(?:true|t|1)$/i.test(value.trim());
+}
+
+const copiers: readonly Copier[] = [
+  {
+    tool: 'Reflector',
+    isEnabled: (annotations) => isTrue(annotations[`${reflector}-allowed`]),
+    namespaceLists: [`${reflector}-auto-namespaces`, `${reflector}-allowed-namespaces`],
+  },
+  {
+    tool: 'kubernetes-replicator',
+    isEnabled: (annotations) =>
+      isTrue(annotations[`${replicator}/replication-allowed`]) ||
+      `${replicator}/replicate-to` in annotations ||
+      `${replicator}/replicate-to-matching` in annotations,
+    namespaceLists: [`${replicator}/replicate-to`, `${replicator}/replication-allowed-namespaces`],
+  },
+  {
+    tool: 'Config Syncer',
+    isEnabled: (annotations) => 'kubed.appscode.com/sync' in annotations,
+    namespaceLists: [],
+  },
+];
+
+/**
+ * The bot can't read Secrets, so it can't list the copies. It reports the source, and also the workloads that use a
+ * Secret of the same name in a namespace that the annotations name. Namespace patterns are never evaluated, because
+ * a tenant could write one that takes minutes to match.
+ */
+export function secretCopies(
+  { secrets, workloads }: HoldersContext,
+  { namespace, name, keys }: SecretLocation,
+): readonly UnverifiableHolder[] {
+  const annotations = secrets.annotationsOf(namespace, name);
+  return copiers
+    .filter((copier) => copier.isEnabled(annotations))
+    .flatMap(({ tool, namespaceLists }) => {
+      const users = namespaceLists
+        .flatMap((list) => annotations[list]?.split(',') ?? [])
+        .flatMap((entry) => Namespace.safeParse(entry.trim()).data ?? [])
+        .filter((other) => other !== namespace)
+        .flatMap((other) => workloads.using(other, name))
+        .filter((workload) => usesKeys(workload, keys));
+      const source = `${tool} may copy it to other namespaces. Chatelaine can’t check the copies, so restart the workloads that use them yourself.`;
+      const user = `It appears to use a copy that ${tool} makes of the Secret. Restart it once the copy has been updated.`;
+      return [
+        { kind: 'Secret', namespace, name, why: source },
+        ...users.map((workload) => holderOf(workload, user)),
+      ];
+    });
+}
+
+/** Flagger runs `NAME-primary` with a copy of each Secret, which has the same suffix. */
+export function flaggerPrimaries(
+  { workloads }: HoldersContext,
+  { namespace, name, keys }: SecretLocation,
+): readonly UnverifiableHolder[] {
+  const copy = ResourceName.safeParse(`${name}-primary`).data;
+  if (copy === undefined) return [];
+  const why =
+    'It uses Flagger’s copy of the Secret, which changes only when a canary is promoted. Check that the promotion succeeds.';
+  return workloads
+    .using(namespace, copy)
+    .filter((workload) => workloads.summary(workload)?.isFlaggerPrimary === true && usesKeys(workload, keys))
+    .map((workload) => holderOf(workload, why));
+}
+
+function usesKeys({ references }: Workload, keys: SecretLocation['keys']): boolean {
+  return references?.some((each) => readsAnyKey(each, keys)) ?? true;
+}
+
+function holderOf({ kind, namespace, name }: Workload, why: string): UnverifiableHolder {
+  return { kind, namespace, name, why };
+}

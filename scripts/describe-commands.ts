@@ -14,7 +14,7 @@ export function commandsPage(): string {
   );
   return `# Commands
 
-In Slack they are typed with their slash; [in a terminal](guide.md#from-a-terminal) as \`chatelaine secret list\`, with
+In Slack they are typed with their slash; [in a terminal](cli.md) as \`chatelaine secret list\`, with
 \`--output json\` for programs. What is missing or ambiguous is asked for: by a form in Slack, by words in a terminal. A secret is named as
 \`namespace/name\` of its ExternalSecret, or by its name alone where that is unique among those that you may see.
 

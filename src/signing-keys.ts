@@ -30,7 +30,7 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
       doing: `reading signing.${name}`,
       wrong: source === undefined ? 'the configuration names none' : 'there is none, or one is too short',
       state: 'Chatelaine did not start.',
-      next: 'Each line is one key, as `openssl rand -hex 32` makes it; docs/guide.md says where they go.',
+      next: 'Each line is one key, as `openssl rand -hex 32` makes it; docs/signing-keys.md says where they go.',
     });
   };
   const keys = { bot: read('bot'), terminal: read('terminal'), agent: read('agent') };

@@ -93,7 +93,7 @@ export const Git = z
           z.strictObject({
             token: secretSource.meta({
               description:
-                'Access token with the permissions listed in docs/install.md. It is read again on each use.',
+                'Access token with the permissions listed in docs/git-host.md. It is read again on each use.',
             }),
           }),
           z.strictObject({

@@ -45,10 +45,10 @@ test.each([
 });
 
 test('the documentation lists the same permissions', () => {
-  const guide = readFileSync(new URL('../../docs/guide.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/git-host.md', import.meta.url), 'utf8');
   for (const permissions of Object.values(gitPermissions))
-    expect(guide).toContain(permissions.map((each) => `\`${each}\``).join(', '));
-  expect(guide).toContain(`\`${labelPermission}\``);
+    expect(page).toContain(permissions.map((each) => `\`${each}\``).join(', '));
+  expect(page).toContain(`\`${labelPermission}\``);
 });
 
 test('an Enterprise Grid channel link is accepted for alerts', async () => {

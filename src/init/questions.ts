@@ -240,7 +240,7 @@ export async function askGit(
     ask: `How should the bot sign in to ${hostname} to open pull requests? (${methods.join(', ')})`,
     hint:
       remote.host === 'github'
-        ? 'app: your own GitHub App. token: an access token of a dedicated bot account. docs/install.md lists the permissions for both.'
+        ? 'app: your own GitHub App. token: an access token of a dedicated bot account. docs/git-host.md lists the permissions for both.'
         : 'token: an access token of a dedicated bot account with write access to the repository.',
     default: 'token',
     read: (typed) =>

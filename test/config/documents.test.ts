@@ -9,6 +9,7 @@ import {
   configurationSchema,
   exampleConfiguration,
 } from '../../scripts/describe-configuration.ts';
+import { constantValue } from '../../scripts/describe-limits.ts';
 import { documents } from '../../scripts/docs.ts';
 import { fieldsOf } from '../../src/dispatcher/fields.ts';
 
@@ -103,4 +104,11 @@ test('the reference page of the commands has every command and every flag', () =
     expect(section).toContain(`the right \`${command.permission}\``);
     for (const example of command.examples) expect(section).toContain(`/${example}`);
   }
+});
+
+test('the limits page multiplies out a constant, and fails if it can’t find or evaluate one', () => {
+  const source = 'const waitMsLong = 1;\nexport const waitMs = 5 * 60_000;\nconst laterMs = 2 * dayMs;\n';
+  expect(constantValue(source, 'waitMs')).toBe(300_000);
+  expect(() => constantValue(source, 'laterMs')).toThrow('laterMs');
+  expect(() => constantValue(source, 'missing')).toThrow('missing');
 });

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { git } from '../servers/bare-repository.ts';
 import type { ForgeRepository } from '../servers/gitea.ts';
@@ -25,19 +25,20 @@ export interface StrangerOptions {
   readonly env: Readonly<Record<string, string>>;
 }
 
-/** Clones the repository, and Chatelaine beside it, as docs/install.md has it. */
+/** Clones the repository and puts the `chatelaine` command on the PATH, as docs/install.md requires. */
 export async function sitDown({ home, repository, gitEnv, env }: StrangerOptions): Promise<Stranger> {
   await mkdir(home);
-  await symlink(root, join(home, 'chatelaine'));
+  const bin = join(home, 'bin');
+  await mkdir(bin);
+  const launcher = `#!/bin/sh\nexec '${process.execPath}' '${join(root, 'src', 'main.ts')}' "$@"\n`;
+  await writeFile(join(bin, 'chatelaine'), launcher, { mode: 0o755 });
   const clone = join(home, 'home-ops');
   await git(['clone', '--quiet', repository.url, clone], '', gitEnv);
   const all = {
-    PATH: process.env['PATH'] ?? '',
+    PATH: `${bin}:${process.env['PATH'] ?? ''}`,
     HOME: home,
     NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     GIT_CONFIG_GLOBAL: '/dev/null',
-    // It would ask the registry whether there is a newer npm.
-    npm_config_update_notifier: 'false',
     ...gitEnv,
     ...env,
   };
@@ -68,8 +69,8 @@ export async function readInstallPage() {
   };
   return {
     commands: {
-      withAnswers: find(/^(npm .+ init --yes --answers answers\.yaml)$/m),
-      vault: find(/`(npm [^`]+ init vault)`/),
+      withAnswers: find(/^(chatelaine init --yes --answers answers\.yaml)$/m),
+      vault: find(/`(chatelaine init vault)`/),
     },
     answers: find(/```yaml\n(botToken:[^`]+)```/),
   };

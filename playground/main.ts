@@ -92,14 +92,17 @@ async function main(): Promise<number> {
 }
 
 const roles: Readonly<Record<string, string>> = {
-  [people.requester]: 'can rotate and propose in media and home',
+  [people.requester]: 'can rotate and create secrets in media and home',
   [people.admin]: 'admin',
   [people.viewer]: 'read-only',
   [people.guest]: 'guest, no access',
   [people.stranger]: 'from another workspace, no access',
 };
 
-const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/secret list', '/vault status'];
+const examples = ['/secret rotate media/jellyfin api-key', '/secret new', '/vault status', '/secret list'];
+
+/** Seeded to fail, so that there is an alert to look at. */
+const staged = ['home/mealie'];
 
 /** Serves the page until the process is interrupted. Throws if the port is in use. */
 async function servePage(scene: Scene, port: number): Promise<void> {
@@ -113,6 +116,7 @@ async function servePage(scene: Scene, port: number): Promise<void> {
     user: people.requester,
     roles,
     examples,
+    staged,
   });
   process.stdout.write(`The playground is at ${page.url}\nPress Ctrl-C to stop it.\n`);
   await stopSignal();

@@ -16,7 +16,7 @@ export function panelsOf(world: World): readonly PagePanel[] {
       vault.write(path, data, 'kv rollback');
     }),
     { id: 'replicas', title: 'Vault', rows: () => replicaRows(world) },
-    { id: 'access', title: 'Access by /secret lease', rows: () => accessRows(world) },
+    { id: 'access', title: 'Temporary access (/secret lease)', rows: () => accessRows(world) },
     { id: 'secrets', title: 'Secrets in Vault', rows: () => secretRows(world) },
     {
       id: 'external-secrets',
@@ -53,7 +53,7 @@ function replicaRows({ vault }: World): readonly PanelRow[] {
 function accessRows({ vault: { access } }: World): readonly PanelRow[] {
   return access.all().map((each) => {
     const acts = {
-      asked: [{ id: 'approve', label: 'Approve as somebody else', run: () => access.approve(each) }],
+      asked: [{ id: 'approve', label: 'Approve as another user', run: () => access.approve(each) }],
       approved: [{ id: 'log-in', label: `Log in as ${each.person}`, run: () => access.logIn(each) }],
       open: [{ id: 'log-out', label: 'Log out', run: () => access.logOut(each) }],
       ended: [],

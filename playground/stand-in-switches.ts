@@ -9,13 +9,13 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
   return [
     ...slackSwitches(slack),
     createSwitch('vault-down', 'Vault', 'Unreachable', booleanFault(vault.faults, 'down')),
-    createSwitch('vault-denied', 'Vault', 'Refuses everything (403)', booleanFault(vault.faults, 'denied')),
-    createSwitch('vault-slow', 'Vault', 'Slow answers (1 s)', slowFault(vault.faults)),
+    createSwitch('vault-denied', 'Vault', 'Deny all requests (403)', booleanFault(vault.faults, 'denied')),
+    createSwitch('vault-slow', 'Vault', 'Slow responses (1 s)', slowFault(vault.faults)),
     {
       id: 'vault-conflict',
       group: 'Vault',
-      label: 'Somebody else writes first',
-      hint: 'the next write only',
+      label: 'Another client writes first',
+      hint: 'next write only',
       get: () => vault.faults.conflict > 0,
       set: (on) => {
         vault.faults.conflict = on ? 1 : 0;
@@ -24,8 +24,8 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
     {
       id: 'vault-lost',
       group: 'Vault',
-      label: 'The answer gets lost',
-      hint: 'the next write only',
+      label: 'Drop the response',
+      hint: 'next write only',
       get: () => vault.faults.loseAnswer > 0,
       set: (on) => {
         vault.faults.loseAnswer = on ? 1 : 0;
@@ -41,7 +41,7 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
     createSwitch(
       'kubernetes-store',
       'Kubernetes',
-      'External Secrets is refused by Vault',
+      'Vault denies External Secrets',
       booleanFault(kubernetes.faults, 'storeDenied'),
     ),
     createSwitch(
@@ -54,7 +54,7 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
     createSwitch(
       'postgres-operator',
       'PostgreSQL',
-      'CloudNativePG’s operator doesn’t run',
+      'The CloudNativePG operator is down',
       booleanFault(kubernetes.faults, 'databaseOperatorAway'),
     ),
     jellyfinSwitch(
@@ -62,11 +62,7 @@ export function switchesOf({ slack, vault, kubernetes, gitHost }: World): readon
       'media/jellyfin never syncs',
       kubernetes.faults.frozenExternalSecrets,
     ),
-    jellyfinSwitch(
-      'kubernetes-stuck',
-      'The rollout of media/jellyfin hangs',
-      kubernetes.faults.stuckRollouts,
-    ),
+    jellyfinSwitch('kubernetes-stuck', 'The media/jellyfin rollout hangs', kubernetes.faults.stuckRollouts),
     ...gitHostSwitches(gitHost),
   ];
 }
@@ -75,9 +71,9 @@ function gitHostSwitches({ faults }: World['gitHost']): readonly PageSwitch[] {
   const minute = 60_000;
   return [
     createSwitch('git-down', 'Git', 'Unreachable', booleanFault(faults, 'down')),
-    createSwitch('git-slow', 'Git', 'Slow answers (1 s)', slowFault(faults)),
+    createSwitch('git-slow', 'Git', 'Slow responses (1 s)', slowFault(faults)),
     createSwitch('git-archived', 'Git', 'The repository is archived', booleanFault(faults, 'archived')),
-    createSwitch('git-denied', 'Git', 'The token may not commit', {
+    createSwitch('git-denied', 'Git', 'The token can’t commit', {
       get: () => faults.lacks.has('contents'),
       set(on) {
         if (on) faults.lacks.add('contents');
@@ -91,16 +87,16 @@ function gitHostSwitches({ faults }: World['gitHost']): readonly PageSwitch[] {
           faults.limitedUntil = on ? Date.now() + minute : 0;
         },
       }),
-      hint: 'for a minute',
+      hint: 'for one minute',
     },
     {
-      ...createSwitch('git-lost', 'Git', 'The answer gets lost', {
+      ...createSwitch('git-lost', 'Git', 'Drop the response', {
         get: () => faults.loseAnswer > 0,
         set(on) {
           faults.loseAnswer = on ? 1 : 0;
         },
       }),
-      hint: 'the next write only',
+      hint: 'next write only',
     },
   ];
 }

@@ -77,6 +77,7 @@ async function deleteRef(
   [branch = '']: readonly string[],
 ): Promise<Reply> {
   const now = headOf(state, branch);
+  if (now !== undefined && state.faults.restrictsBranches) return invalid('Cannot delete this branch');
   if (now === undefined || !state.git.moveBranch(branch, undefined, now)) {
     return invalid('Reference does not exist');
   }

@@ -40,7 +40,7 @@ function act<T extends z.ZodType>(
     try {
       return { ok: true, seen: (await run(context, read.data)) ?? null };
     } catch (error) {
-      return { ok: false, problem: error instanceof Error ? error.message : 'it did not work' };
+      return { ok: false, problem: error instanceof Error ? error.message : 'the action failed' };
     }
   };
 }
@@ -85,7 +85,7 @@ const pageActions: Readonly<Record<string, PageAction>> = {
 export async function perform(context: PageContext, name: string, body: string): Promise<ActionResult> {
   const known = Object.hasOwn(pageActions, name) ? pageActions[name] : undefined;
   return known === undefined
-    ? { ok: false, problem: `there is no act ${name}` }
+    ? { ok: false, problem: `unknown action: ${name}` }
     : known(context, parse(body));
 }
 

@@ -25,7 +25,7 @@ export function externalSecretRows(objects: readonly KubeObject[]): readonly Pan
       id: nameOf(object),
       label: nameOf(object),
       // The page highlights this when a sync changes it.
-      ...(refreshTime == null ? {} : { detail: `read ${refreshTime.slice(11, 19)} UTC` }),
+      ...(refreshTime == null ? {} : { detail: `synced at ${refreshTime.slice(11, 19)} UTC` }),
       badge: { text, tone },
     };
   });
@@ -57,7 +57,7 @@ function rolloutBadge(object: KubeObject): { readonly text: string; readonly ton
   const { wanted, updated, available, old } = countPods(object);
   return updated >= wanted && available >= wanted && old <= 0
     ? { text: `${wanted} ready`, tone: 'good' }
-    : { text: `rolling: ${Math.min(updated, wanted)} of ${wanted} new`, tone: 'busy' };
+    : { text: `rolling out: ${Math.min(updated, wanted)} of ${wanted} updated`, tone: 'busy' };
 }
 
 /** Counts a workload's pods. A DaemonSet uses different status fields than Deployments and StatefulSets do. */

@@ -23,8 +23,10 @@ interface PageOptions {
   readonly user?: string;
   /** A short description of each user's permissions, by user ID. */
   readonly roles?: Readonly<Record<string, string>>;
-  /** Example commands, offered in an empty channel and as completions. */
+  /** Example commands, offered as completions. The welcome text shows the first three. */
   readonly examples?: readonly string[];
+  /** Secrets that are broken on purpose. Messages about them are labelled as staged. */
+  readonly staged?: readonly string[];
 }
 
 export interface PageServer {
@@ -64,7 +66,7 @@ export async function startPage(options: PageOptions): Promise<PageServer> {
 }
 
 /** Returns the data that doesn't change while the page is open. */
-function describeWorld({ slack, user, roles = {}, examples = [] }: PageOptions): unknown {
+function describeWorld({ slack, user, roles = {}, examples = [], staged = [] }: PageOptions): unknown {
   const { team, app, users, channels } = slack.seed;
   return {
     team: team.name,
@@ -73,6 +75,7 @@ function describeWorld({ slack, user, roles = {}, examples = [] }: PageOptions):
     commands: app.commands,
     shortcuts: app.shortcuts ?? [],
     examples,
+    staged,
     people: users.map(({ id, name, realName, kind }) => ({
       id,
       name,
@@ -95,11 +98,13 @@ const tokenHeader = 'x-playground-token';
 function rejectionReason(received: Received, token: string): string | undefined {
   const { host = '', origin } = received.headers;
   if (!/^(127\.0\.0\.1|localhost)(:\d+)?$/.test(host))
-    return 'this page answers to 127.0.0.1 and localhost only';
+    return 'this page is only served on 127.0.0.1 and localhost';
   if (origin !== undefined && origin !== `http://${host}`) return 'this request came from another site';
   if (received.method === 'GET') return undefined;
-  if (!tokenMatches(received.headers[tokenHeader] ?? '', token)) return 'the token of the page is missing';
-  if (!received.headers['content-type']?.startsWith('application/json')) return 'only JSON is taken';
+  if (!tokenMatches(received.headers[tokenHeader] ?? '', token))
+    return 'the page token is missing or invalid';
+  if (!received.headers['content-type']?.startsWith('application/json'))
+    return 'the content type must be application/json';
   return undefined;
 }
 

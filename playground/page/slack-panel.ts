@@ -12,11 +12,11 @@ export function slackPanel(slack: SlackStandIn): PagePanel {
       {
         id: 'sockets',
         label: 'Socket Mode',
-        detail: `${slack.connections} ${slack.connections === 1 ? 'connection' : 'connections'} of the bot`,
+        detail: `${slack.connections} bot ${slack.connections === 1 ? 'connection' : 'connections'}`,
         badge:
           slack.connections > 0
             ? { text: 'connected', tone: 'good' }
-            : { text: 'nobody listens', tone: 'bad' },
+            : { text: 'not connected', tone: 'bad' },
         actions: [
           { id: 'drop', label: 'Drop', run: () => slack.dropSockets() },
           { id: 'refresh', label: 'Refresh', run: () => slack.disconnect('refresh_requested') },
@@ -34,7 +34,7 @@ export function slackSwitches(slack: SlackStandIn): readonly PageSwitch[] {
       id: 'slack-slow',
       group,
       label: 'Slow',
-      hint: 'each answer of the Web API takes 2 s',
+      hint: 'every Web API call takes 2 s',
       get: () => faults.slow > 0,
       set: (on) => {
         faults.slow = on ? 2000 : 0;
@@ -44,7 +44,7 @@ export function slackSwitches(slack: SlackStandIn): readonly PageSwitch[] {
       id: 'slack-down',
       group,
       label: 'Down',
-      hint: 'connections are cut',
+      hint: 'open connections are dropped',
       get: () => faults.down,
       set: (on) => {
         faults.down = on;
@@ -55,7 +55,7 @@ export function slackSwitches(slack: SlackStandIn): readonly PageSwitch[] {
       id: 'slack-duplicate',
       group,
       label: 'Deliver twice',
-      hint: 'each command and press arrives two times',
+      hint: 'every command and button click is delivered twice',
       get: () => faults.duplicate !== false,
       set: (on) => {
         faults.duplicate = on ? 'other' : false;
@@ -65,7 +65,7 @@ export function slackSwitches(slack: SlackStandIn): readonly PageSwitch[] {
       id: 'slack-limited',
       group,
       label: 'Rate limited',
-      hint: 'the next 1,000 calls are answered 429',
+      hint: 'the next 1,000 calls return HTTP 429',
       get: () => faults.rateLimited > 0,
       set: (on) => {
         faults.rateLimited = on ? 1000 : 0;
@@ -74,8 +74,8 @@ export function slackSwitches(slack: SlackStandIn): readonly PageSwitch[] {
     {
       id: 'slack-lose',
       group,
-      label: 'Lose answers',
-      hint: 'the next 3 posts are done, and the answer is lost',
+      label: 'Drop responses',
+      hint: 'the next 3 messages are posted, but the bot gets no response',
       get: () => faults.loseAnswer > 0,
       set: (on) => {
         faults.loseAnswer = on ? 3 : 0;

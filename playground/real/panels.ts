@@ -41,8 +41,8 @@ function staleWarning(who: string, answers: boolean): readonly PanelRow[] {
     : [
         {
           id: 'silence',
-          label: 'As it was last seen',
-          badge: { text: `${who} does not answer`, tone: 'bad' },
+          label: 'Last known state',
+          badge: { text: `${who} isn’t responding`, tone: 'bad' },
         },
       ];
 }

@@ -18,20 +18,25 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
   const { git } = servers;
   return [
     toggle(
-      { id: 'vault-denied', group: 'Vault', label: 'Chatelaine is refused', hint: 'its policy is emptied' },
+      { id: 'vault-denied', group: 'Vault', label: 'Deny Chatelaine', hint: 'empties its Vault policy' },
       emptyPolicy(ask, 'chatelaine'),
     ),
     toggle(
       {
         id: 'kubernetes-store',
         group: 'Vault',
-        label: 'External Secrets is refused',
-        hint: 'its policy is emptied',
+        label: 'Deny External Secrets',
+        hint: 'empties its Vault policy',
       },
       emptyPolicy(ask, 'external-secrets'),
     ),
     toggle(
-      { id: 'vault-cas', group: 'Vault', label: 'Writes need no version', hint: 'cas_required is off' },
+      {
+        id: 'vault-cas',
+        group: 'Vault',
+        label: 'Don’t require check-and-set',
+        hint: 'turns off cas_required',
+      },
       async (on) => void (await ask('POST', 'kv/config', { cas_required: !on })),
     ),
     toggle(
@@ -39,7 +44,7 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
         id: 'kubernetes-policy',
         group: 'Kubernetes',
         label: 'Admission policy not enforced',
-        hint: 'its binding is removed',
+        hint: 'removes the policy binding',
       },
       remove(
         servers,
@@ -50,8 +55,8 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
       {
         id: 'kubernetes-rights',
         group: 'Kubernetes',
-        label: 'Chatelaine has no rights',
-        hint: 'its ClusterRoleBinding is removed',
+        label: 'Chatelaine has no permissions',
+        hint: 'removes its ClusterRoleBinding',
       },
       remove(servers, '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/chatelaine'),
     ),
@@ -60,7 +65,7 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
         id: 'kubernetes-stuck',
         group: 'Kubernetes',
         label: 'Rollouts hang',
-        hint: 'no new pod becomes ready',
+        hint: 'new pods never become ready',
       },
       async (on) => (on ? kubelet.stop() : kubelet.start()),
     ),
@@ -72,8 +77,8 @@ export function switchesOf({ servers, ask, kubelet, repository }: SwitchTargets)
       {
         id: 'git-denied',
         group: 'Git',
-        label: 'Chatelaine may only read',
-        hint: 'its account has no right to write',
+        label: 'Chatelaine is read-only',
+        hint: 'removes write access from its account',
       },
       async (on) =>
         void (await git.admin.need('PUT', `repos/${repository}/collaborators/${git.bot.name}`, {

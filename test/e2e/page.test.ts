@@ -166,7 +166,7 @@ it('shows a card that is edited in place, presses its button, and tells a screen
   const card = page.locator('article', { hasText: 'Live as v8' });
   await card.waitFor();
   expect(await page.locator('article').count()).toBe(1);
-  expect(await card.locator('a').getAttribute('href')).toBe('https://a.example/');
+  expect(await card.locator('a').getAttribute('data-url')).toBe('https://a.example/');
   await expect.poll(() => page.locator('#announcer').textContent()).toBe('Chatelaine: ✅ Live as v8');
   await card.getByRole('button', { name: 'More' }).click();
   await page.locator('article.ephemeral', { hasText: 'more of it' }).waitFor();
@@ -199,7 +199,7 @@ it('folds what is said in a thread below its message, also when it is drawn anew
     .locator('article', { hasText: 'vault-1 is sealed' })
     .locator('xpath=following-sibling::details');
   const readThread = async (): Promise<void> => {
-    await thread.locator('summary', { hasText: '2 replies the last at' }).waitFor();
+    await thread.locator('summary', { hasText: '2 replies last reply at' }).waitFor();
     expect(await thread.getByText('was given 1 of 3 shares').isVisible()).toBe(false);
     await thread.locator('summary').click();
     expect(await thread.locator('article').allTextContents()).toEqual([
@@ -314,7 +314,7 @@ it('fits a narrow window, and a dark one', async (context) => {
   await page.locator('article', { hasText: 'Live as v8' }).last().waitFor();
   expect(await page.locator('body').evaluate((body) => body.scrollWidth - body.clientWidth)).toBe(0);
   await page.getByRole('button', { name: 'Behind the scenes' }).click();
-  await page.getByText('Break something').waitFor();
+  await page.getByText('Simulate a failure').waitFor();
   expect(complaints).toEqual([]);
   await page.setViewportSize({ width: 1280, height: 800 });
 });
@@ -322,9 +322,9 @@ it('fits a narrow window, and a dark one', async (context) => {
 it('switches faults, and shows what is behind the scenes as it changes', async (context) => {
   const { page } = use(context);
   const behind = page.getByRole('complementary', { name: 'Behind the scenes' });
-  await behind.getByText('1 connection of the bot').waitFor();
+  await behind.getByText('1 bot connection').waitFor();
   await behind.getByText('Deliver twice').click();
   await expect.poll(() => slack.faults.duplicate).toBe('other');
   await behind.getByRole('button', { name: 'Drop Socket Mode' }).click();
-  await behind.getByText('nobody listens').waitFor();
+  await behind.getByText('not connected').waitFor();
 });

@@ -93,7 +93,7 @@ it('brings a new secret from the command to live, by the approval of a second pe
   await seeCard(page, /New secret media\/jellyseerr: waits for approval/);
   const inVault = page.getByRole('region', { name: 'Secrets in Vault' }).getByText('kv/media/jellyseerr');
   expect(await inVault.count()).toBe(0);
-  await page.getByRole('region', { name: 'Pull requests' }).getByText('waits').waitFor();
+  await page.getByRole('region', { name: 'Pull requests' }).getByText('waiting').waitFor();
   await takePicture(page, 'playground');
 
   // The link of the card leads to the host's page, here beside the conversation.
@@ -166,4 +166,31 @@ it('tells somebody without the right whom to ask', async (context) => {
   await page.getByRole('radio', { name: 'Sam' }).click();
   await say(page, '/secret rotate media/jellyfin api-key');
   await page.locator('article.ephemeral', { hasText: '🔴' }).last().waitFor();
+});
+
+it('starts with three commands to try, and labels messages about the staged failure', async (context) => {
+  const { page } = use(context);
+  await page.getByRole('radio', { name: 'Ada' }).click();
+  await page.getByRole('heading', { name: 'Welcome to the playground, Ada' }).waitFor();
+  expect(await page.locator('.welcome button').count()).toBe(3);
+  await say(page, '/secret status home/mealie');
+  await page.getByText('Staged example: home/mealie').first().waitFor(patience);
+  expect(await page.locator('article', { hasText: 'jellyseerr' }).locator('.staged').count()).toBe(0);
+});
+
+it('never links outside the machine, even to a pull request that is not listed yet', async (context) => {
+  const { page } = use(context);
+  await page.locator('article a[data-url$="/pull/1"]').first().waitFor({ state: 'attached' });
+  const hosts = await page.evaluate('[...document.links].map((link) => link.hostname)');
+  expect(new Set(hosts as string[])).toEqual(new Set(['127.0.0.1']));
+
+  // Empty the page's list of pull requests, as if the message had arrived first.
+  await page.evaluate(`import('./pulls.js').then(({ drawPulls }) => {
+    drawPulls({ pulls: [], accounts: [] });
+    document.querySelector('article a[data-url$="/pull/1"]').click();
+  })`);
+  expect(page.context().pages()).toHaveLength(1);
+  // Another pull request makes the server send the list again.
+  await say(page, '/secret new media/jellystat token --category application --reason "statistics"');
+  await pull(page).getByRole('heading', { name: /#1$/ }).waitFor(patience);
 });

@@ -54,7 +54,7 @@ describe('on the Git host', () => {
     expect(shown.said).toMatch(/README\.md \+1 -1\n[^]*- The cluster, as Flux runs it\.\n +\+ A change\./);
     expect(await act('merge')).toEqual({
       good: false,
-      said: expect.stringContaining('The Git host says: Required status check'),
+      said: expect.stringContaining('Git host error: Required status check'),
     });
     forge.as('ada').setStatus(forge.pulls()[0]?.head ?? '', 'build', 'success');
     expect((await act('merge as sam')).good).toBe(true);

@@ -21,7 +21,7 @@ export function drawBehind({ panels, switches }) {
   }));
   const section = byId('switches');
   if (section.childElementCount === 0 && switches.length > 0) {
-    section.append(h('h3', { class: 'faults' }, 'Break something'), h('div', { class: 'groups' }));
+    section.append(h('h3', { class: 'faults' }, 'Simulate a failure'), h('div', { class: 'groups' }));
   }
   const container = section.querySelector('.groups');
   if (container) patch(container, groups, (group) => group, drawGroup);

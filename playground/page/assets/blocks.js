@@ -2,6 +2,7 @@
 
 import { confirmed } from './confirm.js';
 import { h } from './dom.js';
+import { linkTo } from './links.js';
 import { mrkdwn, plain } from './mrkdwn.js';
 import { selectOf } from './select.js';
 
@@ -39,7 +40,7 @@ function drawBlock(block, act, place) {
         ...block.elements.map((each) => drawElement(each, block, act, place)),
       );
     default:
-      return h('div', { class: 'block context' }, `(a block of the kind ${block.type})`);
+      return h('div', { class: 'block context' }, `(unsupported block type: ${block.type})`);
   }
 }
 
@@ -64,17 +65,8 @@ function drawElement(element, block, act, place) {
 
 /** Draws a URL button as a link, so that a pull request can open in the side panel. */
 function drawLink(element, block, act) {
-  const link = h(
-    'a',
-    {
-      class: `slack-button ${element.style ?? ''}`,
-      href: element.url,
-      target: '_blank',
-      rel: 'noopener noreferrer',
-      'data-action': element.action_id,
-    },
-    element.text.text,
-  );
+  const attributes = { class: `slack-button ${element.style ?? ''}`, 'data-action': element.action_id };
+  const link = linkTo(element.url, attributes, element.text.text);
   // Slack also sends the click to the app, but doesn't show the user the result.
   link.addEventListener('click', () => void act(element, block).catch(() => undefined));
   return link;
@@ -101,7 +93,7 @@ function drawButton(element, block, act) {
       button.classList.remove('failed');
     } catch {
       button.classList.add('failed');
-      button.title = 'The app did not answer.';
+      button.title = 'The app didn’t respond.';
     } finally {
       button.classList.remove('busy');
       button.disabled = false;

@@ -15,7 +15,7 @@ state.world = await readWorld();
 let stop = () => undefined;
 
 /** The app's Home tab, beside its messages. */
-const homeTab = { id: 'home', name: 'Home', direct: true, purpose: 'What Chatelaine has for you' };
+const homeTab = { id: 'home', name: 'Home', direct: true, purpose: 'Items that need your attention' };
 
 function redraw() {
   drawSidebar({ chooseChannel, choosePerson });

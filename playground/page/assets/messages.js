@@ -28,13 +28,13 @@ export function drawConversation() {
     ...entries.map((entry) => ({ at: Number(entry.ts), put: () => putEntry(entry) })),
     ...mine.map((line) => ({ at: line.at, put: () => append(drawTyped(line)) })),
   ].sort((a, b) => a.at - b.at);
-  log.replaceChildren(...(rows.length === 0 ? [emptyChannel()] : []));
+  log.replaceChildren(drawWelcome());
   for (const { put } of rows) put();
   log.scrollTop = log.scrollHeight;
 }
 
 function drawHome(view) {
-  if (view === null) return ['The app has not shown anything here yet.'];
+  if (view === null) return ['Nothing here yet.'];
   return drawBlocks(view.definition.blocks, pressIn({ viewId: view.id }), { viewId: view.id });
 }
 
@@ -82,7 +82,7 @@ function countReplies(thread) {
   const count = replies.length === 1 ? '1 reply' : `${replies.length} replies`;
   thread
     .querySelector('summary')
-    .replaceChildren(count, h('span', { class: 'hint' }, ` the last at ${last}`));
+    .replaceChildren(count, h('span', { class: 'hint' }, ` last reply at ${last}`));
 }
 
 function removeEntry(ts) {
@@ -95,7 +95,6 @@ function removeEntry(ts) {
 }
 
 function append(node) {
-  log.querySelector('.empty')?.remove();
   log.append(node);
 }
 
@@ -114,7 +113,7 @@ function drawTyped(line) {
     { class: 'typed' },
     h('span', { class: 'prompt', 'aria-hidden': 'true' }, '›'),
     h('code', {}, line.text),
-    h('span', { class: 'hint' }, 'sent to the app, not shown to the channel'),
+    h('span', { class: 'hint' }, 'sent to the app, not visible in the channel'),
   );
 }
 
@@ -139,6 +138,7 @@ function fillEntry(node, entry) {
     h(
       'div',
       { class: 'body' },
+      stagedLabel(entry),
       entry.ephemeral && h('div', { class: 'only-you' }, eye(), 'Only visible to you'),
       h(
         'div',
@@ -214,12 +214,24 @@ function eye() {
   return svg;
 }
 
-function emptyChannel() {
-  const { examples } = state.world;
+/** Labels the app's messages about a secret that the playground breaks on purpose. */
+function stagedLabel(entry) {
+  const content = entry.fromApp ? JSON.stringify([entry.text, entry.blocks]) : '';
+  const name = state.world.staged.find((each) => content.includes(each));
+  return (
+    name && h('div', { class: 'staged' }, `Staged example: ${name} is broken on purpose in this playground.`)
+  );
+}
+
+/** The introduction at the top of each channel. It stays there when messages arrive. */
+function drawWelcome() {
+  const examples = state.world.examples.slice(0, 3);
   return h(
     'div',
-    { class: 'empty' },
-    h('p', {}, `Nothing was said here yet, ${personName(state.user)}. Try one of these:`),
+    { class: 'welcome' },
+    h('h2', {}, `Welcome to the playground, ${personName(state.user)}`),
+    h('p', {}, 'This is the real bot in a simulated Slack workspace. Everything runs on this machine.'),
+    examples.length > 0 && h('p', {}, 'Try one of these commands:'),
     h(
       'div',
       { class: 'examples' },

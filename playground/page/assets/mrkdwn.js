@@ -1,6 +1,7 @@
 /** Renders Slack's mrkdwn markup. */
 
 import { h } from './dom.js';
+import { linkTo } from './links.js';
 import { channelName, state, userName } from './state.js';
 
 /** Slack's markup as elements: code first, then mentions and links, then bold, italic and struck text. */
@@ -81,7 +82,7 @@ function link(target, label) {
   const text = unescape(label ?? target);
   const url = URL.canParse(unescape(target)) ? new URL(unescape(target)) : undefined;
   if (url === undefined || !['http:', 'https:', 'mailto:'].includes(url.protocol)) return text;
-  return h('a', { href: url.href, target: '_blank', rel: 'noopener noreferrer' }, text);
+  return linkTo(url.href, {}, text);
 }
 
 const dateForms = {

@@ -11,6 +11,8 @@ let accounts = [];
 let opened;
 /** The Git host account that performs actions. It stays selected when another pull request is opened. */
 let login = '';
+/** The link that was just clicked. A message can link to a pull request before the list includes it. */
+let awaitedUrl;
 
 export function startPulls() {
   byId('pull').addEventListener('keydown', (event) => {
@@ -18,9 +20,12 @@ export function startPulls() {
   });
   // A link to the host opens its page here, because the repository doesn't exist anywhere else.
   document.addEventListener('click', (event) => {
-    const link = event.target.closest?.('a[href]');
-    const pull = link && pulls.find(({ url }) => url === link.href);
-    if (!pull || event.ctrlKey || event.metaKey || event.shiftKey) return;
+    const link = event.target.closest?.('a[data-url]');
+    if (!link) return;
+    const pull = pulls.find(({ url }) => url === link.dataset.url);
+    awaitedUrl = pull ? undefined : link.dataset.url;
+    const opensNewTab = link.target === '_blank' && (event.ctrlKey || event.metaKey || event.shiftKey);
+    if (!pull || opensNewTab) return;
     event.preventDefault();
     open(pull.number);
   });
@@ -33,10 +38,12 @@ export function drawPulls(shown) {
   byId('pulls').hidden = false;
   replace(byId('pull-list'), pulls.map(listed), () =>
     pulls.length === 0
-      ? [h('li', { class: 'none' }, 'None yet: /secret new opens one.')]
+      ? [h('li', { class: 'none' }, 'No pull requests yet. Run /secret new to open one.')]
       : pulls.map(drawListed),
   );
-  if (opened !== undefined) drawOpened();
+  const awaited = pulls.find(({ url }) => url === awaitedUrl);
+  if (awaited) open(awaited.number);
+  else if (opened !== undefined) drawOpened();
 }
 
 /** Redraws a container if its data has changed. Keeps the focus, or moves it to the title if it is lost. */
@@ -61,7 +68,7 @@ function badgeOf({ state, statuses }) {
   if (ended[state]) return ended[state];
   // Use the bot's statuses to tell whether it is approved, because a review could come from the requester.
   const approved = statuses.length > 0 && statuses.every((each) => each.state === 'success');
-  return approved ? ['approved', 'good'] : ['waits', 'warn'];
+  return approved ? ['approved', 'good'] : ['waiting', 'warn'];
 }
 
 function drawBadge(pull) {
@@ -91,6 +98,7 @@ function drawListed(pull) {
 
 function open(number) {
   opened = number;
+  awaitedUrl = undefined;
   byId('pull').replaceChildren(...frame());
   document.body.classList.add('pull-open');
   showBehind(true);
@@ -157,16 +165,16 @@ function drawFacts(pull) {
 const signs = { success: ['✓', 'good'], failure: ['✗', 'bad'], error: ['✗', 'bad'] };
 const verdicts = {
   APPROVED: ['✓', 'good', 'approved this'],
-  CHANGES_REQUESTED: ['✗', 'bad', 'wants changes'],
+  CHANGES_REQUESTED: ['✗', 'bad', 'requested changes'],
   COMMENTED: ['·', 'quiet', 'commented'],
-  DISMISSED: ['·', 'quiet', 'approved this; taken back'],
+  DISMISSED: ['·', 'quiet', 'approval dismissed'],
 };
 
 function drawChecks({ statuses, reviews }) {
   const rows = [
     ...statuses.map((each) => {
       const [sign, tone] = signs[each.state] ?? ['…', 'busy'];
-      const words = each.description || 'has not been set yet';
+      const words = each.description || 'no status reported yet';
       return drawCheck(sign, tone, each.context, `${words}${each.required ? ' · required' : ''}`);
     }),
     ...reviews.map(({ by, verdict, old }) => {
@@ -189,7 +197,8 @@ function drawCheck(sign, tone, name, words) {
 }
 
 function drawActs({ state }) {
-  if (state === 'merged' || state === 'closed') return [h('p', { class: 'facts' }, `It is ${state}.`)];
+  if (state === 'merged' || state === 'closed')
+    return [h('p', { class: 'facts' }, `This pull request is ${state}.`)];
   const button = (act, label, look) =>
     h(
       'button',
@@ -242,7 +251,7 @@ async function run(act) {
   try {
     await perform('pull', { act, number, login });
   } catch (error) {
-    if (number === opened) tell(`The Git host says: ${error.message}`);
+    if (number === opened) tell(`Git host error: ${error.message}`);
   }
 }
 
@@ -259,7 +268,7 @@ function drawFile({ path, added, removed, lines }) {
     ),
     h(
       'div',
-      { class: 'diff', tabindex: '0', role: 'group', 'aria-label': `Changes of ${path}` },
+      { class: 'diff', tabindex: '0', role: 'group', 'aria-label': `Changes to ${path}` },
       ...lines.map(({ kind, text }) => h('div', { class: kind }, drawSign(kind), text)),
     ),
   );
@@ -274,7 +283,7 @@ function drawSign(kind) {
 function drawComment({ by, body }) {
   return h(
     'section',
-    { class: 'card said', 'aria-label': `Comment of ${by}` },
+    { class: 'card said', 'aria-label': `Comment by ${by}` },
     h('strong', {}, by),
     ...markdown(body),
   );

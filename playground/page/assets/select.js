@@ -203,9 +203,9 @@ async function lookUp(element, block, place, typed) {
     };
     const found = await perform('suggest', fields);
     if (found.kind === 'too_short') return { options: [], note: 'Type to search' };
-    if (found.kind !== 'options') return { options: [], note: 'The app did not answer in time' };
+    if (found.kind !== 'options') return { options: [], note: 'The app didn’t respond in time' };
     return { options: found.options.map(option), note: 'No results' };
   } catch {
-    return { options: [], note: 'This can not be searched any more' };
+    return { options: [], note: 'Search is no longer available for this field' };
   }
 }

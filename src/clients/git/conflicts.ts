@@ -34,6 +34,15 @@ export function branchMoved(host: HostClient, { branch }: Change): ChatelaineErr
   );
 }
 
+/** The host refused to delete the branch, and it still exists. */
+export function deletionBlocked(host: HostClient, branch: BranchName): ChatelaineError {
+  return gitHostError(host.describe({ path: '', doing: `deleting the branch ${branch}` }), {
+    code: 'forge-denied',
+    wrong: `the Git host refused to delete the branch ${branch}`,
+    next: `Check the repository’s rulesets and branch protection: the bot must be allowed to delete \`${ownBranchPrefix}**\`.`,
+  });
+}
+
 /** The host refused to create or update the branch, although nobody else has changed it. */
 export function branchBlocked(host: HostClient, { branch }: Change): ChatelaineError {
   return gitHostError(host.describe({ path: '', doing: `committing to ${branch}` }), {

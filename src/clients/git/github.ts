@@ -7,7 +7,13 @@ import type { BranchName } from '../../core/git-names.ts';
 import { CommitId } from '../../core/names.ts';
 import type { Change, Committed } from '../../ports/git-host.ts';
 import type { GitPermission } from '../../ports/git-permissions.ts';
-import { branchBlocked, branchHasOtherCommits, branchMoved, nothingToCommit } from './conflicts.ts';
+import {
+  branchBlocked,
+  branchHasOtherCommits,
+  branchMoved,
+  deletionBlocked,
+  nothingToCommit,
+} from './conflicts.ts';
 import type { Dialect } from './dialect.ts';
 import { createApprovalCheck } from './github-approvals.ts';
 import { waitForBranch } from './new-branch.ts';
@@ -76,11 +82,14 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     async deleteBranch(branch, call) {
       const path = `/git/refs/heads/${encodePath(branch)}`;
       const doing = `deleting the branch ${branch}`;
-      // 422 means that someone else has already deleted the branch.
-      await host.send(
+      const { status } = await host.send(
         { method: 'DELETE', path, doing, permission: writeContents, allowedStatuses: [404, 422] },
         call,
       );
+      // GitHub returns 422 both when the branch is already gone and when a ruleset forbids deleting it.
+      if (status === 422 && (await readHead(host, branch, call)) !== undefined) {
+        throw deletionBlocked(host, branch);
+      }
     },
     branchQuery: (branch) => headQuery(host, branch),
     anyAuthorQuery: (branch) => headQuery(host, branch),

@@ -175,6 +175,17 @@ describe('a new branch', () => {
       next: expect.stringContaining('rulesets'),
     });
   });
+
+  test('is not reported as deleted if a ruleset forbids deleting it', async () => {
+    const { gitHost, change } = await prepare('undeletable');
+    await gitHost.commit(change, call);
+    standIn.faults.restrictsBranches = true;
+    onTestFinished(() => void (standIn.faults.restrictsBranches = false));
+    await expect(gitHost.deleteBranch(change.branch, call)).rejects.toMatchObject({
+      code: 'forge-denied',
+      next: expect.stringContaining('rulesets'),
+    });
+  });
 });
 
 describe('a GitHub app', () => {

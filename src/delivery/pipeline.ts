@@ -2,6 +2,7 @@
 
 import { settleAll } from '../core/promises.ts';
 import type { OperationStep, StepContext } from '../engine/operation.ts';
+import type { VaultWrite } from '../ports/secret-sync.ts';
 import { isVerifiedEverywhere } from './inventory.ts';
 import { prepareDelivery } from './prepare-step.ts';
 import { restartConsumers } from './restart-step.ts';
@@ -14,6 +15,8 @@ type Work<State> = (context: StepContext<State>) => Promise<void>;
 export interface DeliveryHooks<State> {
   /** The steps that put the new value into Vault. There are none if the sync itself fetches a new value. */
   readonly write?: readonly OperationStep<State>[];
+  /** The KV path and keys that those steps write. */
+  readonly written?: (state: Readonly<State>) => VaultWrite;
   /** Runs at the same time as the sync, so that it doesn't delay the new value. */
   readonly duringSync?: Work<State>;
   readonly beforeRestart?: Work<State>;
@@ -28,14 +31,16 @@ export interface DeliveryHooks<State> {
 export function deliverySteps<State extends DeliveryState>(
   hooks: DeliveryHooks<State> = {},
 ): readonly OperationStep<State>[] {
-  const { write = [], duringSync, beforeRestart, onVerified } = hooks;
+  const { write = [], written, duringSync, beforeRestart, onVerified } = hooks;
 
   // Reloader, Flux and database operators react as soon as a Secret changes, so their state is recorded first.
   const prepare: Work<State> = prepareDelivery;
 
   // External Secrets copies the value into each Kubernetes Secret.
-  const sync: Work<State> = (context) =>
-    duringSync === undefined ? syncReaders(context) : settleAll([duringSync(context), syncReaders(context)]);
+  const sync: Work<State> = (context) => {
+    const syncAll = (): Promise<void> => syncReaders(context, written?.(context.state));
+    return duringSync === undefined ? syncAll() : settleAll([duringSync(context), syncAll()]);
+  };
 
   // Once their Secrets and databases have the value, workloads restart and become ready.
   const restart: Work<State> = async (context) => {

@@ -8,7 +8,7 @@ import { formatObjectName } from '../core/names.ts';
 import { settleAll } from '../core/promises.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import type { StepContext } from '../engine/operation.ts';
-import type { SyncOutcome } from '../ports/secret-sync.ts';
+import type { SyncOutcome, VaultWrite } from '../ports/secret-sync.ts';
 import { notLiveReason } from '../ports/secret-sync.ts';
 import type { DeliveryState } from './state.ts';
 import { isUnfinished, ReaderProgress } from './state.ts';
@@ -32,7 +32,7 @@ const maxConcurrentSyncs = 16;
  * Forces a sync of every unfinished ExternalSecret, and waits until the result is verified. Safe to repeat: the sync
  * annotation is set to the operation ID, so a sync that was already requested is only watched.
  */
-export async function syncReaders(context: StepContext<SyncedState>): Promise<void> {
+export async function syncReaders(context: StepContext<SyncedState>, write?: VaultWrite): Promise<void> {
   const limit = pLimit(maxConcurrentSyncs);
   const call = context.within(context.state.syncMs);
   const readers = [...context.state.readers];
@@ -43,7 +43,7 @@ export async function syncReaders(context: StepContext<SyncedState>): Promise<vo
   await settleAll(
     readers.map(async (reader, index) => {
       if (!isUnfinished(reader)) return;
-      await syncOne(context, reader, { call, limit, update: (next) => update(index, next) });
+      await syncOne(context, reader, { call, limit, write, update: (next) => update(index, next) });
     }),
   );
 }
@@ -51,13 +51,14 @@ export async function syncReaders(context: StepContext<SyncedState>): Promise<vo
 interface SyncOptions {
   readonly call: Call;
   readonly limit: ReturnType<typeof pLimit>;
+  readonly write: VaultWrite | undefined;
   readonly update: (reader: ReaderProgress) => void;
 }
 
 async function syncOne(
   context: StepContext<SyncedState>,
   reader: ReaderProgress,
-  { call, limit, update }: SyncOptions,
+  { call, limit, write, update }: SyncOptions,
 ): Promise<void> {
   const { namespace, name, regenerates, why: doubt } = reader;
   const base = { namespace, name, ...(regenerates && { regenerates }) };
@@ -73,7 +74,8 @@ async function syncOne(
       retryWhileUnavailable(
         context.clock,
         call,
-        () => context.secretSync.forceSync({ namespace, name, regenerates: confirmed }, context.id, call),
+        () =>
+          context.secretSync.forceSync({ namespace, name, regenerates: confirmed, write }, context.id, call),
         retryOnConflict,
       ),
     );

@@ -272,6 +272,8 @@ export interface Store extends StoreName {
 export interface SyncTarget extends ObjectName {
   /** The generated values that the user agreed to replace. */
   readonly regenerates?: readonly string[] | undefined;
+  /** The write that the sync delivers. Without it, any pinned version makes the sync unverifiable. */
+  readonly write?: VaultWrite | undefined;
 }
 
 export interface SyncTicket {
@@ -282,6 +284,7 @@ export interface SyncTicket {
   readonly expected: string;
   /** The `syncedResourceVersion` in the response to the PATCH. Any other value is newer. */
   readonly before: string;
+  readonly write?: VaultWrite | undefined;
 }
 
 export type SyncOutcome =

@@ -240,7 +240,7 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return this.guarded;
   }
 
-  async forceSync({ regenerates, ...name }: SyncTarget, mark: string): Promise<SyncTicket> {
+  async forceSync({ regenerates, write: _write, ...name }: SyncTarget, mark: string): Promise<SyncTicket> {
     this.#failing('forceSync');
     this.regenerated.push(...(regenerates ?? []));
     this.marks.push(formatObjectName(name));

@@ -59,9 +59,12 @@ function allowsNamespace({ spec }: KubeObject, namespace: KubeObject | undefined
 }
 
 export function vaultOf(object: KubeObject): VaultStore {
-  const server = textAt(object, 'spec', 'provider', 'vault', 'server') ?? '';
-  const path = textAt(object, 'spec', 'provider', 'vault', 'path');
-  const version = textAt(object, 'spec', 'provider', 'vault', 'version');
+  const openBao = valueAt(object, 'spec', 'provider', 'openBao');
+  const provider = openBao ?? valueAt(object, 'spec', 'provider', 'vault');
+  const server = textAt(provider, 'server') ?? '';
+  const path = textAt(provider, 'path');
+  const version = textAt(provider, 'version');
+  if (openBao !== undefined) return { server, path: path ?? 'kv', version, isOpenBao: true };
   return path === undefined ? { server, version } : { server, path, version };
 }
 

@@ -4,6 +4,7 @@ import { RE2JS } from 're2js';
 import type { VaultForSync } from '../../vault/for-sync.ts';
 import { isObject, valueAt } from '../api/kube-object.ts';
 import type { Find, RemoteRef } from './spec.ts';
+import { toGoJson } from './template-functions.ts';
 import { buildMetadataPath, buildPath } from './vault-paths.ts';
 
 export type Values = ReadonlyMap<string, string>;
@@ -22,13 +23,21 @@ export class VaultReader {
 
   /** One property, or the whole secret as JSON if no property is named. */
   value(ref: RemoteRef): string {
-    if (ref.metadataPolicy === 'Fetch') return this.#metadata(ref);
+    if (ref.metadataPolicy === 'Fetch' && !this.#store.isOpenBao) return this.#metadata(ref);
     const data = this.#read(ref.key, ref.version);
     const { property } = ref;
-    if (property === undefined || property === '') return JSON.stringify(data);
-    const found = property in data ? data[property] : valueAt(data, ...property.split('.'));
+    if (property === undefined || property === '') return toGoJson(data);
+    const found = property in data ? data[property] : this.#select(data, property);
     if (found === undefined) throw new ProviderError(`cannot find secret data for key: "${property}"`);
     return asText(found);
+  }
+
+  /** Supports the dots and the trailing `*` of a GJSON path. The `openBao` provider takes only plain names. */
+  #select(data: Readonly<Record<string, unknown>>, property: string): unknown {
+    if (this.#store.isOpenBao) return undefined;
+    if (!property.endsWith('*')) return valueAt(data, ...property.split('.'));
+    const names = Object.keys(data).filter((name) => name.startsWith(property.slice(0, -1)));
+    return data[names.toSorted()[0] ?? property];
   }
 
   /** Reads a generator's path. For a dynamic role, this creates a new database user. */
@@ -53,6 +62,8 @@ export class VaultReader {
     const prefix = path === undefined ? '' : `${path}/`;
     const pattern = name?.regexp === undefined ? undefined : RE2JS.compile(name.regexp);
     const wanted = Object.entries(tags ?? {});
+    if (this.#store.isOpenBao && wanted.length > 0)
+      throw new ProviderError('error getting all secrets: the openBao provider does not search by tags');
     const found = this.#names(prefix).filter((each) =>
       pattern === undefined
         ? wanted.every(([key, value]) => this.#tags(each)[key] === value)
@@ -63,7 +74,7 @@ export class VaultReader {
 
   #whole(key: string): readonly (readonly [string, string])[] {
     try {
-      return [[key, JSON.stringify(this.#read(key))]];
+      return [[key, toGoJson(this.#read(key))]];
     } catch (error) {
       if (error instanceof ProviderError && error.absent) return [];
       throw error;
@@ -75,6 +86,8 @@ export class VaultReader {
     this.#checkAccess('LIST', path);
     const names = this.#vault.list(path);
     if (names.length === 0) throw new ProviderError('error getting all secrets: Secret does not exist', true);
+    // The `openBao` provider lists one folder, and reads each name from the root of the mount.
+    if (this.#store.isOpenBao) return names.filter((each) => !each.endsWith('/'));
     return names.flatMap((each) =>
       each.endsWith('/') ? this.#names(`${prefix}${each}`) : [`${prefix}${each}`],
     );
@@ -82,7 +95,7 @@ export class VaultReader {
 
   #metadata({ key, property }: RemoteRef): string {
     const tags = this.#tags(key);
-    if (property === undefined || property === '') return JSON.stringify(tags);
+    if (property === undefined || property === '') return toGoJson(tags);
     const found = tags[property];
     if (found === undefined) throw new ProviderError(`cannot find secret data for key: "${property}"`);
     return found;
@@ -99,12 +112,17 @@ export class VaultReader {
   }
 
   #read(key: string, version?: string): Readonly<Record<string, unknown>> {
-    const { path: mount, version: kvVersion } = this.#store;
-    const path = kvVersion === 'v1' && mount !== undefined ? `${mount}/${key}` : buildPath(mount, key);
+    const path = this.#dataPath(key);
     this.#checkAccess('GET', path);
-    const found = this.#vault.read(path, version === undefined ? undefined : Number(version));
+    const found = this.#vault.read(path, Number(version ?? 0) || undefined);
     if (found === undefined || found.deleted === true) throw new ProviderError('Secret does not exist', true);
     return found.data;
+  }
+
+  #dataPath(key: string): string {
+    const { path: mount, version, isOpenBao } = this.#store;
+    if (version === 'v1' && mount !== undefined) return `${mount}/${key}`;
+    return isOpenBao ? `${mount}/data/${key}` : buildPath(mount, key);
   }
 
   #checkAccess(method: string, path: string): void {
@@ -120,9 +138,9 @@ export class VaultReader {
   }
 }
 
-function asText(value: unknown): string {
+export function asText(value: unknown): string {
   if (value === null) return '';
-  return typeof value === 'string' ? value : JSON.stringify(value);
+  return typeof value === 'string' ? value : toGoJson(value);
 }
 
 /** Reading from the provider failed. The message is what External Secrets puts into its Event. */
@@ -153,4 +171,6 @@ export interface VaultStore {
   readonly server: string;
   readonly path?: string;
   readonly version?: string | undefined;
+  /** Set for the `openBao` provider, which uses each key as written. */
+  readonly isOpenBao?: true;
 }

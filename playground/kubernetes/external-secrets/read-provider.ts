@@ -1,9 +1,9 @@
 /** Collects the values that an ExternalSecret's `data` and `dataFrom` refer to. */
 
-import { replaceAllAsGo } from '../../../src/core/go-regexp.ts';
 import type { StoreRef } from './find-store.ts';
 import type { Values } from './provider.ts';
 import { ProviderError, VaultReader } from './provider.ts';
+import { rewriteValues } from './rewrite.ts';
 import type { ExternalSecretSpec } from './spec.ts';
 
 export type ReaderOf = (ref: StoreRef) => VaultReader;
@@ -66,20 +66,11 @@ function readFromStore({ extract, find, rewrite = [] }: From, reader: VaultReade
     find === undefined ? (extract === undefined ? new Map() : reader.values(extract)) : reader.find(find);
   const strategy = (find ?? extract)?.conversionStrategy ?? 'Default';
   const decoding = (find ?? extract)?.decodingStrategy ?? 'None';
-  const renamed = [...(found as Values)].map(([key, value]) => {
-    const name = rewrite.length === 0 ? convertKey(strategy, key) : rewriteKey(rewrite, key);
+  const renamed = [...rewriteValues(rewrite, found as Values)].map(([key, value]) => {
+    const name = rewrite.length === 0 ? convertKey(strategy, key) : key;
     return [name, decodeOf(key, decoding, value)] as const;
   });
   return new Map(renamed);
-}
-
-function rewriteKey(rewrite: NonNullable<From['rewrite']>, key: string): string {
-  return rewrite.reduce((name, { regexp }) => {
-    if (regexp === undefined) return name;
-    const renamed = replaceAllAsGo(name, regexp.source, regexp.target);
-    if (renamed === undefined) throw new ProviderError('regexp failed with failed to compile');
-    return renamed;
-  }, key);
 }
 
 /** Replaces characters that aren't allowed in a Secret's keys. */

@@ -31,7 +31,17 @@ export type Find = z.infer<typeof Find>;
 
 const Rewrite = z.looseObject({
   regexp: z.looseObject({ source: z.string(), target: z.string() }).optional(),
+  transform: z.looseObject({ template: z.string() }).optional(),
+  merge: z
+    .looseObject({
+      strategy: z.enum(['Extract', 'JSON']).optional(),
+      conflictPolicy: z.enum(['Error', 'Ignore']).optional(),
+      priority: z.array(z.string()).optional(),
+      into: z.string().optional(),
+    })
+    .optional(),
 });
+export type Rewrite = z.infer<typeof Rewrite>;
 
 const SourceRef = z.looseObject({
   storeRef: StoreRef.optional(),
@@ -49,6 +59,9 @@ const Template = z.looseObject({
   mergePolicy: z.enum(['Replace', 'Merge']).default('Replace'),
   metadata: TemplateMetadata.optional(),
   data: z.record(z.string(), z.string()).optional(),
+  templateFrom: z
+    .array(z.looseObject({ literal: z.string().optional(), target: z.string().optional() }))
+    .optional(),
 });
 
 export const ExternalSecretSpec = z.looseObject({

@@ -1,11 +1,14 @@
 /** Writes the target Secret of an ExternalSecret. */
 
+import { parseDocument } from 'yaml';
+import { z } from 'zod';
 import { type KubeObject, type Manifest, sameJson, textAt } from '../api/kube-object.ts';
 import type { ObjectApi } from '../api/object-api.ts';
 import { typeOfKind } from '../api/resource-types.ts';
 import { type EventRecorder, operatorCaller } from './events.ts';
 import { dataHash, objectHash } from './hashes.ts';
 import { ProviderError, type Values } from './provider.ts';
+import { renderTemplate } from './render-template.ts';
 import type { ExternalSecretSpec } from './spec.ts';
 
 /** The result of a reconcile, as shown by its Ready condition. */
@@ -204,9 +207,11 @@ function renderData(
 ): Readonly<Record<string, string>> {
   const data: Record<string, string> = target.creationPolicy === 'Merge' ? { ...existing } : {};
   const templates = Object.entries(target.template?.data ?? {});
-  if (templates.length === 0 || target.template?.mergePolicy === 'Merge') {
+  const literals = renderLiterals(target, values);
+  if (templates.length + literals.length === 0 || target.template?.mergePolicy === 'Merge') {
     for (const [key, value] of values) data[key] = base64(value);
   }
+  for (const [key, value] of literals) data[key] = base64(value);
   for (const [key, template] of templates) data[key] = base64(renderTemplate(key, template, values));
   return data;
 }
@@ -215,30 +220,18 @@ function base64(value: string): string {
   return Buffer.from(value, 'utf8').toString('base64');
 }
 
-/** Matches a single if/else. Its branches can contain field references, but no nested conditions. */
-const choice =
-  /\{\{-?\s*if eq \.([A-Za-z_]\w*) "([^"]*)"\s*-?\}\}(.*?)\{\{-?\s*else\s*-?\}\}(.*?)\{\{-?\s*end\s*-?\}\}/gs;
-
-/**
- * Renders only `{{ .KEY }}`, `{{ index . "KEY" }}` and `{{ if eq .KEY "text" }}…{{ else }}…{{ end }}`, and ignores functions that
- * don't change the text.
- */
-function renderTemplate(at: string, template: string, values: Values): string {
-  const chosen = template.replace(choice, (...[, key = '', wanted, yes = '', no = '']: string[]) =>
-    values.get(key) === wanted ? yes : no,
-  );
-  return chosen.replace(
-    /\{\{-?\s*(?:index\s+\.\s+"([^"]+)"|\.([A-Za-z_]\w*))\s*(\|[^}]*)?-?\}\}/g,
-    (_match, indexed: string | undefined, dotted: string | undefined, pipe: string | undefined) => {
-      const key = indexed ?? dotted ?? '';
-      const value = values.get(key);
-      if (value !== undefined) return pipe?.includes('b64enc') === true ? base64(value) : value;
-      if (indexed !== undefined) return '';
-      throw new ProviderError(
-        `could not apply template: could not execute template: could not execute template: unable to execute template at key ${at}: unable to execute template at key ${at}: template: ${at}:1:3: executing "${at}" at <.${key}>: map has no entry for key "${key}"`,
-      );
-    },
-  );
+/** Renders the `templateFrom` literals, each of which yields a YAML map. Templates in other objects are ignored. */
+function renderLiterals(
+  { template }: ExternalSecretSpec['target'],
+  values: Values,
+): readonly [string, string][] {
+  return (template?.templateFrom ?? []).flatMap(({ literal, target = 'Data' }) => {
+    if (literal === undefined || target !== 'Data') return [];
+    const document = parseDocument(renderTemplate('literal', literal, values), { schema: 'failsafe' });
+    const map = z.record(z.string(), z.string()).safeParse(document.errors.length === 0 && document.toJS());
+    if (!map.success) throw new ProviderError("could not unmarshal template to 'map[string][]byte'");
+    return Object.entries(map.data);
+  });
 }
 
 /** Whether a Secret is still as External Secrets left it. */

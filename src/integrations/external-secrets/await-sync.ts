@@ -10,6 +10,7 @@ import type { SyncContext } from './context.ts';
 import { newestWarning } from './events.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { parseSecret } from './external-secret.ts';
+import { unprovableFor } from './pins.ts';
 import type { FailedSync, Observation } from './sync-outcome.ts';
 import { evaluateStatus, explainSync, newerFailure, timedOutSync } from './sync-outcome.ts';
 
@@ -64,7 +65,9 @@ class SyncWatch {
     this.#latest = secret;
     // External Secrets no longer syncs an object that is being deleted; it only removes its finalizer.
     if (secret.deleting) return { state: 'gone' };
-    const unprovable = this.#context.index.view(secret)?.secret.unprovable ?? [];
+    const { index } = this.#context;
+    const reader = index.view(secret)?.secret;
+    const unprovable = reader === undefined ? [] : unprovableFor(reader, this.#ticket.write, index.mount);
     return evaluateStatus(secret, this.#ticket, unprovable);
   }
 

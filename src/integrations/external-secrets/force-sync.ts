@@ -20,7 +20,7 @@ import { syncedResourceVersion } from './synced-version.ts';
  */
 export async function forceSync(
   { api, index, guard }: SyncContext,
-  { regenerates = [], ...name }: SyncTarget,
+  { regenerates = [], write, ...name }: SyncTarget,
   mark: string,
   call: Call,
 ): Promise<SyncTicket> {
@@ -46,6 +46,7 @@ export async function forceSync(
     mark,
     expected: syncedResourceVersion(metadata),
     before: status?.syncedResourceVersion ?? '',
+    write,
   };
 }
 

@@ -62,6 +62,10 @@ export class SecretIndex {
     this.#identity = identity;
   }
 
+  get mount(): string {
+    return this.#identity.mount;
+  }
+
   put(summary: SecretSummary): void {
     const key = formatObjectName(summary.name);
     this.#unlink(key);

@@ -13,6 +13,7 @@ import { findMayMatch, searchesOf } from './find.ts';
 import type { LayoutLookup, VaultLayout } from './key-paths.ts';
 import { rawPath } from './key-paths.ts';
 import { parsePath, parseProperty } from './names.ts';
+import { keysOverlap } from './pins.ts';
 import type { StoreSummary } from './stores.ts';
 import { findUpdateBlocker, unprovableReasons, unsyncableReason } from './sync-rules.ts';
 
@@ -137,9 +138,7 @@ export function mayReferTo(
 export function mayTakeKeys(reference: Reference, keys: readonly string[] | undefined): boolean {
   const property = reference.how === 'find' ? undefined : parseProperty(reference.property ?? '');
   if (property === undefined || keys === undefined) return true;
-  return keys.some(
-    (key) => key === property || key.startsWith(`${property}.`) || property.startsWith(`${key}.`),
-  );
+  return keys.some((key) => keysOverlap(key, property));
 }
 
 /** Lists a path that a `find` matches among the reads, unless its folder is listed. The mount's root never is. */

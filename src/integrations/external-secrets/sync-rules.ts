@@ -3,6 +3,7 @@
 import { parseDuration } from '../../core/time.ts';
 import type { SecretRead, UpdateBlocker } from '../../ports/secret-sync.ts';
 import type { SecretSummary } from './external-secret.ts';
+import { describePin } from './pins.ts';
 
 /**
  * Why a sync can't be forced; undefined if it can. Follows shouldRefresh in External Secrets, and was tested against
@@ -47,8 +48,8 @@ export function unprovableReasons(
 ): readonly string[] {
   const reasons: string[] = [];
   if (summary.immutable) reasons.push('its target Secret is immutable');
-  for (const { path, version } of reads) {
-    if (version !== undefined) reasons.push(`it pins ${mount}/${path} to version ${version}`);
+  for (const read of reads) {
+    if (read.version !== undefined) reasons.push(describePin(read, mount));
   }
   if (summary.creationPolicy === 'None') reasons.push('its creationPolicy is None: it makes no Secret');
   const noNewValue = noNewValueReason(summary);

@@ -1,7 +1,7 @@
 /** Decides whether the output of a Go template changes when some of its inputs do. */
 
-import type { Operand, Pipeline, TemplateBlock, TemplateNode } from './go-template.ts';
-import { parseTemplate } from './go-template.ts';
+import type { Operand, Pipeline, TemplateBlock, TemplateNode } from '../../core/go-template.ts';
+import { parseTemplate } from '../../core/go-template.ts';
 import type { Change, TracedValue } from './traced-value.ts';
 import { combine, derivedFrom, fieldOf, unchanged } from './traced-value.ts';
 

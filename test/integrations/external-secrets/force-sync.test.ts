@@ -204,6 +204,19 @@ describe('a sync', () => {
     expect(outcome).toEqual({ state: 'unprovable', why: expect.stringMatching(why) as string });
   });
 
+  test.each([
+    ['another path', 'media/other', 'api-key', 'live'],
+    ['another key', 'media/jellyfin', 'other', 'live'],
+    ['the written key', 'media/jellyfin', 'api-key', 'unprovable'],
+  ])('with a pin on %s ends as expected', async (_title, path, key, state) => {
+    const remoteRef = { key: 'media/jellyfin', property: 'api-key', version: '1' };
+    const { adapter } = await startCluster({
+      objects: [manifest('media/jellyfin', { data: [{ secretKey: 'k', remoteRef }] })],
+    });
+    const ticket = await marked(adapter.secretSync, { ...jellyfin, write: { path, keys: [key] } });
+    expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({ state });
+  });
+
   test('survives a broken watch by polling the API server', async () => {
     const { adapter, standIn } = await startCluster({ objects: [manifest('media/jellyfin')] });
     const ticket = await marked(adapter.secretSync);

@@ -99,7 +99,7 @@ export async function assemble(
   const keys = noSigningKey ?? readSigningKeys(loaded, signer);
   const vault = openVault(options);
   const git = openGit(options);
-  const kubernetes = await openKubernetes(options);
+  const kubernetes = await openKubernetes(options, vault.replication);
   vault.start();
   const { cluster, secretSync, workloads, databases, snapshots, deployer, certificates, clock } = kubernetes;
   const permissions = permissionsFrom(loaded.grants, { secretSync, deployer });

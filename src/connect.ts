@@ -73,7 +73,10 @@ function readCa(file: string): string {
 }
 
 /** Starts filling the caches. Throws config-invalid. */
-export function openKubernetes({ loaded, clock, log, version }: StartOptions): Promise<KubernetesAdapter> {
+export function openKubernetes(
+  { loaded, clock, log, version }: StartOptions,
+  replication?: VaultAdapter['replication'],
+): Promise<KubernetesAdapter> {
   const { configuration } = loaded;
   const { namespace } = configuration.vault;
   const { git } = configuration;
@@ -87,6 +90,7 @@ export function openKubernetes({ loaded, clock, log, version }: StartOptions): P
       mount: configuration.vault.mount,
       namespace,
     },
+    replication,
     repository: git && {
       name: git.repository,
       branch: git.base,

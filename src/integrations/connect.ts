@@ -22,6 +22,7 @@ import type { DoctorCheck } from '../ports/doctor.ts';
 import type { Leases } from '../ports/leases.ts';
 import type { SecretSync } from '../ports/secret-sync.ts';
 import type { Snapshots } from '../ports/snapshots.ts';
+import type { Replication } from '../ports/vault.ts';
 import type { Workloads } from '../ports/workloads.ts';
 import type { GuardOptions } from './admission/policy-guard.ts';
 import { PolicyGuard } from './admission/policy-guard.ts';
@@ -56,6 +57,8 @@ export interface KubernetesOptions {
   readonly replica?: string;
   /** Identifies the stores that point at the bot's Vault. */
   readonly vault: VaultIdentity;
+  /** Without it, a sync doesn't wait for OpenBao's standbys. */
+  readonly replication?: Replication | undefined;
   /** Objects that Flux applies from this repository count as reviewed. Without it, no object does. */
   readonly repository?: ReviewedRepository | undefined;
   readonly log: Log;
@@ -139,6 +142,7 @@ export async function connectKubernetes(options: KubernetesOptions): Promise<Kub
   const secretSync = createSecretSync({
     ...context,
     index: cache.secrets,
+    replication: options.replication,
     requireSecrets: () => cache.requireSecrets(),
     requireLogins: () => cache.requireLogins(),
   });

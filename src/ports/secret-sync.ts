@@ -284,6 +284,8 @@ export interface SyncTicket {
   readonly expected: string;
   /** The `syncedResourceVersion` in the response to the PATCH. Any other value is newer. */
   readonly before: string;
+  /** The reason why the sync may read an older value, if it may. */
+  readonly doubt?: string | undefined;
   readonly write?: VaultWrite | undefined;
 }
 

@@ -248,6 +248,12 @@ export interface Replica {
   readonly why?: string;
 }
 
+/** Tells whether the standby nodes have caught up with the active one. */
+export interface Replication extends Pick<Vault, 'replicas'> {
+  /** The last Raft log entry that the node has applied. Undefined if it doesn't respond, or doesn't use Raft. */
+  appliedIndex(replica: Replica, call: Call): Promise<number | undefined>;
+}
+
 export type RaftView =
   | {
       readonly state: 'known';

@@ -9,9 +9,10 @@ import type { VaultMount } from '../../core/names.ts';
 import { trimEndSlashes, trimSlashes } from '../../core/text.ts';
 import type { VaultProduct } from '../../core/vault-cli.ts';
 import type { DoctorCheck } from '../../ports/doctor.ts';
-import type { Vault } from '../../ports/vault.ts';
+import type { Replication, Vault } from '../../ports/vault.ts';
 import { Transport } from '../http.ts';
 import { getAccessEnd, getAccessTerms, getAccessTicket, listAccessLogins } from './access.ts';
+import { fetchAppliedIndex } from './applied-index.ts';
 import type { VaultAuth } from './auth.ts';
 import type { RequestAsBot } from './bot-client.ts';
 import { createBotClient } from './bot-client.ts';
@@ -47,6 +48,7 @@ export interface VaultOptions {
 
 export interface VaultAdapter {
   readonly vault: Vault;
+  readonly replication: Replication;
   /** Whether the server is OpenBao or HashiCorp Vault. Undefined until it has responded. Makes no request. */
   readonly product: () => VaultProduct | undefined;
   /** Creates the doctor checks. */
@@ -107,6 +109,10 @@ export function connectVault(options: VaultOptions): VaultAdapter {
   };
   return {
     vault,
+    replication: {
+      replicas: (call) => vault.replicas(call),
+      appliedIndex: (replica, { signal }) => fetchAppliedIndex(replica.address, connection, signal),
+    },
     product: () => detector.product,
     inspector: (reads) =>
       createVaultDoctorCheck({

@@ -14,7 +14,7 @@ export interface ReplicaAddress {
 }
 
 /** The timeout for each node. */
-const replicaTimeoutMs = 2_000;
+export const replicaTimeoutMs = 2_000;
 
 /**
  * Fetches the state of all Vault nodes in parallel, without a token. A node that doesn't respond is `unreachable`,

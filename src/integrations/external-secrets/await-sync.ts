@@ -68,7 +68,7 @@ class SyncWatch {
     const { index } = this.#context;
     const reader = index.view(secret)?.secret;
     const unprovable = reader === undefined ? [] : unprovableFor(reader, this.#ticket.write, index.mount);
-    return evaluateStatus(secret, this.#ticket, unprovable);
+    return evaluateStatus(secret, this.#ticket, unprovable.concat(this.#ticket.doubt ?? []));
   }
 
   /** Polls occasionally, and sooner after a failure, because the watch doesn't report a repeated failure. */

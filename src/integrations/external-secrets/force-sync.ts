@@ -8,6 +8,7 @@ import type { ObjectName } from '../../core/names.ts';
 import { formatObjectName } from '../../core/names.ts';
 import type { GeneratedValue, SyncTarget, SyncTicket } from '../../ports/secret-sync.ts';
 import { describeGenerated } from '../../ports/secret-sync.ts';
+import { awaitStandbys } from './await-standbys.ts';
 import type { SyncContext } from './context.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { parseSecret } from './external-secret.ts';
@@ -19,11 +20,12 @@ import { syncedResourceVersion } from './synced-version.ts';
  * the check.
  */
 export async function forceSync(
-  { api, index, guard }: SyncContext,
+  context: SyncContext,
   { regenerates = [], write, ...name }: SyncTarget,
   mark: string,
   call: Call,
 ): Promise<SyncTicket> {
+  const { api, index, guard } = context;
   const doing = `asking External Secrets to sync ${formatObjectName(name)}`;
   await guard.require('ExternalSecret', doing, call);
   const lostBySync = (secret: SecretSummary): readonly GeneratedValue[] =>
@@ -36,6 +38,7 @@ export async function forceSync(
     const lost = lostBySync(secret);
     if (lost.length > 0) throw syncWouldRegenerate(doing, lost);
   };
+  const doubt = await awaitStandbys(context, index.summary(name), mark, call);
   const cached = index.summary(name);
   const known = cached !== undefined && lostBySync(cached).length === 0 ? cached : undefined;
   const change = { where: whereOf(name), what: 'sync', mark, doing, check } as const;
@@ -46,6 +49,7 @@ export async function forceSync(
     mark,
     expected: syncedResourceVersion(metadata),
     before: status?.syncedResourceVersion ?? '',
+    doubt,
     write,
   };
 }

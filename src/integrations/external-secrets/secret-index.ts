@@ -25,6 +25,7 @@ import type { Generator, StoreSummary, VaultIdentity } from './stores.ts';
 import { layoutInOwnVault, mayBeOwnVault, pointsAtMount } from './stores.ts';
 
 interface KnownGenerator extends Pick<Generator, 'name' | 'isAsApplied'> {
+  readonly server: string;
   /** The credentials that the generator reads, if they come from the bot's own Vault. */
   readonly login: EngineLogin | undefined;
 }
@@ -103,7 +104,12 @@ export class SecretIndex {
     const key = generatorKey(generator.namespace, generator.name);
     const isOurs = layoutInOwnVault(generator, this.#identity) !== undefined;
     const { name, isAsApplied } = generator;
-    this.#generators.set(key, { name, isAsApplied, login: isOurs ? parseLogin(generator.path) : undefined });
+    this.#generators.set(key, {
+      name,
+      isAsApplied,
+      server: generator.vault.server,
+      login: isOurs ? parseLogin(generator.path) : undefined,
+    });
     this.#storeChanged(key);
   }
 
@@ -182,6 +188,15 @@ export class SecretIndex {
       if (fields !== undefined) return describeUnknownFields(`its ${store.kind}`, fields);
     }
     return undefined;
+  }
+
+  /** The URLs through which an ExternalSecret reads the bot's Vault. */
+  serversOf(summary: SecretSummary): readonly string[] {
+    const stores = [...storesOf(summary)].filter((key) => this.#layouts.get(key) !== undefined);
+    return [
+      ...stores.flatMap((key) => this.#stores.get(key)?.vault?.server ?? []),
+      ...this.#generatorsOf(summary).flatMap((each) => (each?.login === undefined ? [] : each.server)),
+    ];
   }
 
   /** Whether a generator reads database credentials from the bot's Vault. */

@@ -33,7 +33,7 @@ export function checkStandbyReads(
       replicas.length > 1 ? replicas.find(({ address }) => sameHost(address, server)) : undefined;
     if (pinned !== undefined) return [checkPinned(client, pinned)];
     const answering = replicas.filter(standbyServesReads);
-    if (replicas.length < 2 || answering.length === 0 || /active/.test(hostOf(server))) return [];
+    if (replicas.length < 2 || answering.length === 0 || isActiveService(server)) return [];
     return [
       findings.warning(
         `${what} may be answered by a standby, which may be behind`,
@@ -42,6 +42,11 @@ export function checkStandbyReads(
       ),
     ];
   });
+}
+
+/** The Vault and OpenBao charts name the Service of the active node `…-active`. */
+export function isActiveService(server: string): boolean {
+  return /\bactive\b/.test(hostOf(server));
 }
 
 function sameHost(one: string, other: string): boolean {
@@ -62,7 +67,7 @@ function checkPinned({ what }: VaultClient, { name, state, address }: Replica): 
 }
 
 /** HashiCorp Vault serves reads from standbys only in its Enterprise edition, which isn't detected. */
-function standbyServesReads({ product, version = '' }: Replica): boolean {
+export function standbyServesReads({ product, version = '' }: Replica): boolean {
   if (product === 'hashicorp') return false;
   const [major = 0, minor = 0] = version.split('.').map(Number);
   return major > 2 || (major === 2 && minor >= 5);

@@ -1,0 +1,59 @@
+/** Holds back a sync until the OpenBao standbys that may serve it have the latest write. */
+
+import type { Call } from '../../core/call.ts';
+import { waitUntil } from '../../core/poll.ts';
+import type { Replication } from '../../ports/vault.ts';
+import type { SyncContext } from './context.ts';
+import type { SecretSummary } from './external-secret.ts';
+import { isActiveService, standbyServesReads } from './standby-reads.ts';
+
+/** A healthy standby is a few milliseconds behind. */
+const catchUp = { intervalMs: 200, timeoutMs: 5_000 };
+
+/** `unconfirmed` names the nodes that may still serve an older value. */
+type Standbys = { readonly unconfirmed: readonly string[] } | 'no-standby-reads';
+
+/** All syncs of one delivery use the same call, and start after its write, so they share one check. */
+const checks = new WeakMap<Call, Promise<Standbys>>();
+
+/** Returns why the sync may read an older value, or undefined if it can't. Throws only the call's abort reason. */
+export async function awaitStandbys(
+  context: SyncContext,
+  secret: SecretSummary | undefined,
+  mark: string,
+  call: Call,
+): Promise<string | undefined> {
+  const { replication, index } = context;
+  if (replication === undefined || secret === undefined) return undefined;
+  if (index.serversOf(secret).every((server) => isActiveService(server))) return undefined;
+  const check = checks.get(call) ?? checkStandbys(context, replication, call);
+  checks.set(call, check);
+  const standbys = await check;
+  if (standbys === 'no-standby-reads') return undefined;
+  const fix = 'To avoid this, point its store at the active Service, such as `openbao-active`';
+  // If the annotation is already set, the sync started before this check.
+  if (secret.mark === mark) return `it may have read the old value from an OpenBao standby. ${fix}`;
+  if (standbys.unconfirmed.length === 0) return undefined;
+  return `it may have read the old value from an OpenBao standby, because Chatelaine couldn’t confirm that the write had reached ${standbys.unconfirmed.join(', ')}. ${fix}`;
+}
+
+async function checkStandbys(
+  { clock }: SyncContext,
+  replication: Replication,
+  call: Call,
+): Promise<Standbys> {
+  const replicas = await replication.replicas(call);
+  // A node that the bot can't reach may still serve External Secrets. A sealed node serves nothing.
+  let behind = replicas.filter(({ state }) => state === 'standby' || state === 'unreachable');
+  if (behind.length === 0 || !replicas.some((each) => standbyServesReads(each))) return 'no-standby-reads';
+  const active = replicas.find(({ state }) => state === 'active');
+  const target = active && (await replication.appliedIndex(active, call));
+  if (target !== undefined) {
+    await waitUntil({ clock, call }, catchUp, async () => {
+      const indexes = await Promise.all(behind.map((each) => replication.appliedIndex(each, call)));
+      behind = behind.filter((_, position) => (indexes[position] ?? 0) < target);
+      return behind.length === 0;
+    });
+  }
+  return { unconfirmed: behind.map(({ name }) => name) };
+}

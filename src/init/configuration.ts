@@ -185,6 +185,7 @@ function gitopsSection(facts: Facts) {
       store.name === defaultStore.name && store.kind === defaultStore.kind
         ? undefined
         : { kind: store.kind, name: store.name },
+    key: facts.store?.isOpenBao && 'path',
     issuer: issuer && { name: issuer },
   });
 }

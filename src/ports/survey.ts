@@ -38,6 +38,8 @@ export interface VaultStore {
   /** Absent if the ExternalSecrets' keys start with the mount instead. */
   readonly mount?: string;
   readonly version: 'v1' | 'v2';
+  /** Set for the `openBao` provider, whose remote keys must not start with the mount. */
+  readonly isOpenBao?: true;
   /** The Kubernetes auth settings. Absent if the store uses another auth method. */
   readonly login?: { readonly mountPath: string; readonly role: string };
   /** Whether the store configures its own CA for Vault's certificate. */

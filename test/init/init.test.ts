@@ -434,3 +434,20 @@ test('two stores: the person says which', async () => {
     gitops: { store: { kind: 'ClusterSecretStore', name: 'other' } },
   });
 });
+
+test('detects a store of the openBao provider', async () => {
+  const laptop = await open();
+  const auth = { kubernetes: { path: 'home', role: 'external-secrets' } };
+  world.kubernetes.put({
+    apiVersion: 'external-secrets.io/v1',
+    kind: 'ClusterSecretStore',
+    metadata: { name: 'bao' },
+    spec: { provider: { openBao: { server: 'https://bao.example.org', auth } } },
+  });
+  await laptop.init({ ...replies(), 'secret store': 'bao' });
+  world.kubernetes.remove('ClusterSecretStore', undefined, 'bao');
+  expect(configurationIn((await laptop.files()).get(`${folder}/app/helmrelease.yaml`))).toMatchObject({
+    vault: { address: 'https://bao.example.org', auth: { kubernetes: { mount: 'home' } } },
+    gitops: { store: { name: 'bao' }, key: 'path' },
+  });
+});

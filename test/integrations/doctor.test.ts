@@ -273,6 +273,17 @@ describe('the inspection of External Secrets reports', () => {
     ).toContain(wanted);
   });
 
+  test('an openBao store with the role of the bot', async () => {
+    const openBao = {
+      server: 'http://vault.security.svc:8200',
+      auth: { kubernetes: { role: 'chatelaine' } },
+    };
+    const store = { ...storeWith({}), spec: { provider: { openBao } } };
+    expect(await problemsAfter('External Secrets', ({ standIn }) => void standIn.put(store))).toContain(
+      'ClusterSecretStore vault logs in with the bot’s own role',
+    );
+  });
+
   test('a second store that uses another Vault', async () => {
     const wrong = await problemsAfter(
       'External Secrets',

@@ -54,6 +54,8 @@ export class VaultReader {
   values(ref: RemoteRef): Values {
     const value: unknown = JSON.parse(this.value(ref));
     if (!isObject(value)) throw new ProviderError('json: cannot unmarshal into Go value of type map');
+    if (ref.metadataPolicy === 'Fetch' && Object.keys(value).length === 0)
+      throw new ProviderError('unexpected end of JSON input');
     return new Map(Object.entries(value).map(([key, each]) => [key, asText(each)]));
   }
 

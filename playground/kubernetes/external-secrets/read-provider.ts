@@ -70,7 +70,8 @@ function readFromStore({ extract, find, rewrite = [] }: From, reader: VaultReade
     const name = rewrite.length === 0 ? convertKey(strategy, key) : key;
     return [name, decodeOf(key, decoding, value)] as const;
   });
-  return new Map(renamed);
+  // External Secrets drops a key whose name is empty.
+  return new Map(renamed.filter(([name]) => name !== ''));
 }
 
 /** Replaces characters that aren't allowed in a Secret's keys. */

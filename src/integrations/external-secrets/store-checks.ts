@@ -8,6 +8,7 @@ import type { Finding } from '../../ports/doctor.ts';
 import { findingsFor, listSome } from '../../ports/doctor.ts';
 import type { Replica } from '../../ports/vault.ts';
 import { checkStandbyReads, vaultClientOf } from './standby-reads.ts';
+import { readStoreLogin } from './store-login.ts';
 import type { StoreSummary, VaultIdentity } from './stores.ts';
 import { layoutInOwnVault, pointsAtMount, readStore, storeResource } from './stores.ts';
 
@@ -19,16 +20,6 @@ export interface InspectedStore extends StoreSummary {
 
 const List = z.object({ items: z.array(z.unknown()) });
 
-const Auth = z.object({
-  spec: z.object({
-    provider: z.object({
-      vault: z.object({
-        auth: z.object({ kubernetes: z.object({ mountPath: z.string(), role: z.string() }) }),
-      }),
-    }),
-  }),
-});
-
 /** Reads the stores from the API server, so that they are known even if the caches never fill. */
 export async function readStores(api: KubernetesApi, call: Call): Promise<readonly InspectedStore[]> {
   const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
@@ -36,7 +27,7 @@ export async function readStores(api: KubernetesApi, call: Call): Promise<readon
     kinds.map(async (kind) => {
       const answer = await api.get({ kind }, `listing each ${kind}`, call, { limit: '500' });
       return (List.safeParse(answer).data?.items ?? []).map((object) => {
-        const auth = Auth.safeParse(object).data?.spec.provider.vault.auth.kubernetes;
+        const auth = readStoreLogin(object)?.login;
         return { ...readStore(kind, object), auth };
       });
     }),

@@ -1,6 +1,5 @@
 /** Describes the Vault stores of a cluster for `init`. */
 
-import { z } from 'zod';
 import { listIfInstalled } from '../../clients/kubernetes/list.ts';
 import type { Send } from '../../clients/kubernetes/request.ts';
 import type { Call } from '../../core/call.ts';
@@ -9,26 +8,8 @@ import type { VaultStore } from '../../ports/survey.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { normaliseKey } from './key-paths.ts';
 import { parsePath } from './names.ts';
+import { readStoreLogin } from './store-login.ts';
 import { readStore } from './stores.ts';
-
-/** The fields of a store that only `init` needs: how External Secrets logs in to Vault, and which CA it trusts. */
-const Login = z.object({
-  spec: z.object({
-    provider: z.object({
-      vault: z.object({
-        caBundle: z.string().optional(),
-        caProvider: z.unknown().optional(),
-        auth: z
-          .object({
-            kubernetes: z
-              .object({ mountPath: z.string().default('kubernetes'), role: z.string() })
-              .optional(),
-          })
-          .optional(),
-      }),
-    }),
-  }),
-});
 
 export async function listStores(send: Send, call: Call): Promise<readonly VaultStore[]> {
   const kinds = ['ClusterSecretStore', 'SecretStore'] as const;
@@ -40,8 +21,8 @@ export async function listStores(send: Send, call: Call): Promise<readonly Vault
 
 function readVaultStore(kind: VaultStore['kind'], object: unknown): VaultStore | undefined {
   const { vault, ready, name, namespace } = readStore(kind, object);
-  const provider = Login.safeParse(object).data?.spec.provider.vault;
-  if (vault === undefined || provider === undefined || !URL.canParse(vault.server)) return undefined;
+  const login = readStoreLogin(object);
+  if (vault === undefined || login === undefined || !URL.canParse(vault.server)) return undefined;
   return {
     kind,
     namespace,
@@ -51,8 +32,8 @@ function readVaultStore(kind: VaultStore['kind'], object: unknown): VaultStore |
     vaultNamespace: vault.namespace,
     mount: vault.path,
     version: vault.version,
-    login: provider.auth?.kubernetes,
-    hasOwnAuthority: provider.caBundle !== undefined || provider.caProvider !== undefined,
+    ...(vault.isOpenBao && { isOpenBao: true }),
+    ...login,
     paths: [],
   };
 }
@@ -67,7 +48,11 @@ export function withPaths(store: VaultStore, secrets: readonly SecretSummary[]):
         reference.store.name === store.name &&
         (store.namespace === undefined || store.namespace === name.namespace);
       if (!isHere || reference.how === 'find') return [];
-      const raw = normaliseKey({ path: mount, version: store.version }, reference.key, mount);
+      const raw = normaliseKey(
+        { path: mount, version: store.version, isOpenBao: store.isOpenBao },
+        reference.key,
+        mount,
+      );
       return raw === undefined ? [] : [parsePath(raw) ?? []].flat();
     }),
   );

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { VaultPath } from '../../../src/core/names.ts';
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
 import { readStore } from '../../../src/integrations/external-secrets/stores.ts';
+import { call, manifest, name, startCluster, vaultStore } from '../cluster.ts';
 import { data, identity, secretSummary } from '../manifests.ts';
 
 const paths = ['app', 'media/app', 'kv/app', 'kv/data/app'].map((each) => VaultPath.parse(each));
@@ -38,4 +39,23 @@ test('an openBao store at an unknown URL protects the path that it may read', ()
   const path = VaultPath.parse('kv/app');
   expect(index.readersOf(path)).toEqual([]);
   expect(index.possibleReadersOf(path, 'other-stores')).toEqual([{ namespace: 'media', name: 'app' }]);
+});
+
+test('the mock operator reads the keys of an openBao store as written', async () => {
+  const store = {
+    ...vaultStore,
+    metadata: { name: 'bao' },
+    spec: { provider: { openBao: { server: identity.addresses[0] } } },
+  };
+  const secretStoreRef = { kind: 'ClusterSecretStore', name: 'bao' };
+  const { adapter, standIn, vault } = await startCluster({
+    objects: [store, manifest('media/app', { secretStoreRef, ...data('media/jellyfin#api-key') })],
+  });
+  vault.write('media/jellyfin', { 'api-key': 'two' });
+  vault.write('kv/media/jellyfin', { 'api-key': 'in a folder named kv' });
+  standIn.put(manifest('media/other', { secretStoreRef, ...data('kv/media/jellyfin#api-key') }));
+  const ticket = await adapter.secretSync.forceSync(name('media/app'), 'op-1', call());
+  expect(await adapter.secretSync.awaitSync(ticket, call())).toEqual({ state: 'live' });
+  expect(standIn.secretValue('media', 'app', 'k0')).toBe('two');
+  await expect.poll(() => standIn.secretValue('media', 'other', 'k0')).toBe('in a folder named kv');
 });

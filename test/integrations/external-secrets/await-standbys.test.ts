@@ -1,12 +1,17 @@
 import { expect, test } from 'vitest';
 import { awaitStandbys } from '../../../src/integrations/external-secrets/await-standbys.ts';
 import { SecretIndex } from '../../../src/integrations/external-secrets/secret-index.ts';
+import type { Replication } from '../../../src/ports/vault.ts';
 import { call, manifest, name, startCluster } from '../cluster.ts';
 import { data, identity, secretSummary, store } from '../manifests.ts';
 
 /** Two nodes. The active one is at index 10, and the standby reports `indexes` in turn. */
-function replication(indexes: (number | undefined)[], standby: object = {}, release: object = {}) {
-  const node = { address: '', product: 'openbao', version: '2.5.0', ...release };
+function replication(
+  indexes: (number | undefined)[],
+  standby: object = {},
+  release: object = {},
+): Replication {
+  const node = { address: '', product: 'openbao', version: '2.5.0', ...release } as const;
   return {
     replicas: async () => [
       { ...node, name: 'bao-0', state: 'active' },
@@ -16,7 +21,7 @@ function replication(indexes: (number | undefined)[], standby: object = {}, rele
   };
 }
 
-function check(nodes: object, { server = 'http://vault.security.svc:8200', mark = 'earlier' } = {}) {
+function check(nodes: Replication, { server = 'http://vault.security.svc:8200', mark = 'earlier' } = {}) {
   const index = new SecretIndex({ ...identity, addresses: [server] });
   index.putStore(store('vault', { path: 'kv', server }));
   const secret = secretSummary('app/app', {
@@ -25,6 +30,7 @@ function check(nodes: object, { server = 'http://vault.security.svc:8200', mark 
   });
   let now = 0;
   const clock = {
+    now: () => new Date(now),
     monotonic: () => now,
     async sleep(ms: number) {
       now += ms;
@@ -33,7 +39,7 @@ function check(nodes: object, { server = 'http://vault.security.svc:8200', mark 
   return awaitStandbys({ index, clock, replication: nodes }, secret, 'op-1', call());
 }
 
-test.each<[string, object, object?]>([
+test.each<[string, Replication, object?]>([
   ['the standby catches up', replication([8, 9, 10])],
   ['the other node is sealed', replication([], { state: 'sealed' })],
   ['OpenBao is older than 2.5', replication([], {}, { version: '2.4.4' })],
@@ -43,7 +49,7 @@ test.each<[string, object, object?]>([
   expect(await check(nodes, options)).toBeUndefined();
 });
 
-test.each<[string, object, object?]>([
+test.each<[string, Replication, object?]>([
   ['the standby stays behind', replication(Array.from({ length: 100 }, () => 9))],
   ['a node is unreachable', replication([], { state: 'unreachable' })],
   [

@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { PropertyName, VaultPath } from '../../../src/core/names.ts';
 import type { SecretSync, SyncTicket } from '../../../src/ports/secret-sync.ts';
 import { call, codeOf, fault, manifest, name, startCluster, until } from '../cluster.ts';
 
@@ -213,7 +214,11 @@ describe('a sync', () => {
     const { adapter } = await startCluster({
       objects: [manifest('media/jellyfin', { data: [{ secretKey: 'k', remoteRef }] })],
     });
-    const ticket = await marked(adapter.secretSync, { ...jellyfin, write: { path, keys: [key] } });
+    const ticket = await adapter.secretSync.forceSync(
+      { ...jellyfin, write: { path: VaultPath.parse(path), keys: [PropertyName.parse(key)] } },
+      'op-1',
+      call(),
+    );
     expect(await adapter.secretSync.awaitSync(ticket, call())).toMatchObject({ state });
   });
 

@@ -16,6 +16,8 @@ const stores = '/apis/external-secrets.io/v1/clustersecretstores';
 // This store has a fixed token, because a Kubernetes login for each sync would take most of the time.
 const cluster = useCluster(async ({ adminApi, vault }) => {
   const asRoot = vaultCall(vault.address, vault.rootToken);
+  // A long run reads more often than the default quota of setup.sh allows.
+  await asRoot('POST', 'sys/quotas/rate-limit/kv-data', { path: 'kv/data/*', rate: 1e7, interval: '1h' });
   const { body } = await asRoot('POST', 'auth/token/create', { policies: ['external-secrets'] });
   await adminApi.need('POST', '/api/v1/namespaces/default/secrets', {
     metadata: { name: 'vault-token' },

@@ -17,24 +17,26 @@ export function adviceLines(state: DeliveryState, target: string, isFrozen = fal
       ? []
       : [
           [
-            `If ${skippedUser.server} has it already, restart the apps: `,
+            `If ${skippedUser.server} already has the new password, restart the workloads: `,
             { command: `/secret sync ${target} --restart` },
           ],
         ]),
     ...(canSync(state)
       ? [
           [
-            isFrozen ? 'After the thaw, ' : 'Once the cause is fixed, ',
+            isFrozen ? 'After the freeze is lifted, run ' : 'Once the cause is fixed, run ',
             { command: `/secret sync ${target}` },
-            ' finishes it, restarts included.',
+            ' to finish, including any restarts.',
           ],
         ]
       : []),
     ...(isFrozen && state.readers.some(isUnfinished)
-      ? ['External Secrets reads it by itself at its next refresh: a freeze doesn’t stop that.']
+      ? ['A freeze doesn’t stop External Secrets, which will sync the new value at its next refresh.']
       : []),
-    ...(notReady ? ['Look at its pods and their events: they may still run with the old value.'] : []),
-    ...(restarted.some(isLeftOutdated) ? ['It takes the new value when it is restarted.'] : []),
+    ...(notReady
+      ? ['Check the workload’s pods and their events. They may still be running with the old value.']
+      : []),
+    ...(restarted.some(isLeftOutdated) ? ['Restart the workload to give it the new value.'] : []),
     ...reconciled.filter(isLeftOutdated).flatMap(manualUpdateLines).slice(0, 1),
   ];
 }
@@ -46,11 +48,11 @@ function manualUpdateLines(consumer: ConsumerProgress): readonly Text[] {
   const { command, watchLabel } = reconciler.manualUpdate;
   return [
     [
-      'To have it now: ',
+      'To update it now, run ',
       { code: command(consumer) },
-      '. For the next time, add ',
+      '. To automate this, add ',
       { code: watchLabel },
-      ` to spec.target.template.metadata.labels of the ExternalSecret: then ${reconciler.deployer} upgrades it at once.`,
+      ` to spec.target.template.metadata.labels in the ExternalSecret. ${reconciler.deployer} will then upgrade it as soon as the Secret changes.`,
     ],
   ];
 }

@@ -54,7 +54,7 @@ export async function awaitDatabases(
     databaseUsers.map(async (each, index) => {
       if (!isUnfinished(each)) return;
       if (!updated.has(each.reader)) {
-        update(index, { ...each, state: 'skipped', why: `${each.reader} has not taken the new version` });
+        update(index, { ...each, state: 'skipped', why: `${each.reader} has not synced the new version` });
         return;
       }
       update(index, { ...each, state: 'working' });
@@ -89,7 +89,10 @@ async function awaitPassword(
 }
 
 function possiblyAlreadySet({ operator }: DatabaseUserProgress): Pick<DatabaseUserProgress, 'state' | 'why'> {
-  return { state: 'unprovable', why: `${operator} saw no new password, so it may have been set before` };
+  return {
+    state: 'unprovable',
+    why: `${operator} didn’t detect a new password, so it may have set this one earlier`,
+  };
 }
 
 /** Whether pods that start now can log in to their databases, as far as the bot can tell. */

@@ -33,8 +33,8 @@ export function assertNotLockedOut(
   if (named !== undefined) {
     const { username, server, operator, kind, user } = named;
     throw refuse(
-      `\`${username.join(', ')}\` is the name of ${server}’s user ${user}, not a password`,
-      `Another name is a change in Git: ${operator}’s ${kind} ${formatObjectName(named)} has it, too.`,
+      `\`${username.join(', ')}\` is the name of ${server} user ${user}, not a password`,
+      `To rename the user, change it in Git. The name also appears in the ${operator} ${kind} ${formatObjectName(named)}.`,
     );
   }
   const blockedUser = users.find(({ updateBlocker }) => updateBlocker !== undefined);
@@ -43,14 +43,14 @@ export function assertNotLockedOut(
     throw refuse(
       `${server} would keep the old ${password.join(', ')}: ${updateBlocker.why}`,
       updateBlocker.isAdoptable
-        ? say`Have that proposed: ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. It would ${updateBlocker.fix}. Then rotate it again.`
+        ? say`To open a pull request that would ${updateBlocker.fix}, run ${suggest(`/secret adopt ${target} ${password.join(' ')}`)}. Then rotate it again.`
         : `In Git, ${updateBlocker.fix}. Then rotate it again.`,
     );
   }
   const [superuser] = atStart.ofSuperuser;
   if (superuser !== undefined) {
     throw refuse(
-      `\`${superuser}\` is the password of PostgreSQL’s superuser, which nothing sets there, so apps couldn’t start`,
+      `\`${superuser}\` is the PostgreSQL superuser password, and nothing would update it in the database, so apps couldn’t start`,
       say`Change it in PostgreSQL first, then enter it: ${suggest(`/secret set ${target} ${superuser}`)}.`,
     );
   }
@@ -59,8 +59,8 @@ export function assertNotLockedOut(
   const initialOnly = atStart.takenOnce.find((name) => existing.includes(name));
   if (initialOnly !== undefined) {
     throw refuse(
-      `the server of the database took \`${initialOnly}\` when it was new, and takes no other one from its Secret`,
-      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. Root’s of mariadb-operator 26.6 or newer is only entered: that changes it.`,
+      `the database server only reads \`${initialOnly}\` from its Secret when it is first initialized`,
+      say`Change it in the database first, then enter it: ${suggest(`/secret set ${target} ${initialOnly}`)}. For the root password with mariadb-operator 26.6 or later, just enter it, and the operator applies it.`,
     );
   }
 }
@@ -75,9 +75,9 @@ export function assertNoQuotes(target: string, { atStart }: DatabaseUsage, value
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: `setting ${target}`,
-    wrong: `${quoted} has a ' in it, and the app’s init container can’t set such a password in PostgreSQL`,
+    wrong: `${quoted} contains a single quote ('), so the app’s init container can’t set it in PostgreSQL`,
     state: 'Nothing was written.',
-    next: say`Enter another one, or have one generated: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
+    next: say`Enter a different password, or generate one: ${suggest(`/secret rotate ${target} ${quoted}`)}.`,
   });
 }
 
@@ -110,7 +110,7 @@ export function assertNothingFailing(
       doing: `rotating ${target}`,
       wrong: `${failingUser.server} would keep the old password: ${failingUser.problem}`,
       state: 'Nothing changed.',
-      next: `Repair that first: the status of ${failingUser.kind} ${formatObjectName(failingUser)} says what is wrong.`,
+      next: `Fix that first. For details, check the status of ${failingUser.kind} ${formatObjectName(failingUser)}.`,
     });
   }
   const failing = readers.find(({ ready }) => ready.status === 'False');
@@ -119,9 +119,9 @@ export function assertNothingFailing(
   throw new ChatelaineError({
     code: 'not-rotatable',
     doing: `rotating ${target}`,
-    wrong: `External Secrets can’t sync ${name}, so its apps would not get the password that the database then wants`,
+    wrong: `External Secrets can’t sync ${name}, so its workloads would not get the new database password`,
     state: 'Nothing changed.',
-    next: say`Repair that first: ${suggest(`/secret status ${name}`)}`,
+    next: say`Fix the sync first. For details, run ${suggest(`/secret status ${name}`)}`,
   });
 }
 
@@ -146,16 +146,16 @@ export function assertAllGetNewPassword(
     code: 'not-rotatable',
     doing: `${doing} ${target}`,
     // The workload may be the database itself, so its message doesn't say which side rejects the login.
-    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database then refuses'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
+    wrong: `${name} would keep the old password, ${consumer === outdatedItem ? 'so logins would fail' : 'which the database would reject'}: ${outdatedItem.why ?? 'it can’t be updated'}`,
     state: 'Nothing changed.',
     next: adviceFor(target, consumer === outdatedItem ? consumer.kind : undefined),
   });
 }
 
 function adviceFor(target: string, kind: WorkloadKind | undefined): Wording {
-  if (kind === undefined) return 'Change that first, then ask again.';
+  if (kind === undefined) return 'Fix that first, then try again.';
   const reconciler = reconcilerOf(kind);
   return reconciler?.manualUpdate !== undefined
-    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels of its ExternalSecret: then ${reconciler.deployer} upgrades it at once.`
-    : say`Ask somebody who may restart it. Or ask again with \`--no-restart\`, restart it yourself, and at once the others: ${suggest(`/secret sync ${target} --restart`)}.`;
+    ? `In Git, add \`${reconciler.manualUpdate.watchLabel}\` to spec.target.template.metadata.labels in its ExternalSecret. ${reconciler.deployer} will then upgrade it as soon as the Secret changes.`
+    : say`Ask someone who has permission to restart it. Or run the command again with \`--no-restart\`, restart it yourself, and immediately restart the other workloads: ${suggest(`/secret sync ${target} --restart`)}.`;
 }

@@ -60,7 +60,7 @@ export async function previewDelivery(
   ]);
   const reasonToSkip = (reader: SyncedSecret): string | undefined => {
     if (!maySync(reader.namespace))
-      return describeSkippedSync(reader, `you have no right in ${reader.namespace}`);
+      return describeSkippedSync(reader, `you don’t have permission in ${reader.namespace}`);
     const blocker = updateBlockerOf?.(reader);
     if (blocker !== undefined) return `${blocker.why}; to change that, ${blocker.fix} in Git`;
     return syncProblem(reader, policyStatusOf('ExternalSecret'));
@@ -123,7 +123,7 @@ function syncProblem(reader: SyncedSecret, policyStatus: PolicyStatus): string |
 function describeSkippedSync({ unsyncable, refreshInterval }: SyncedSecret, why: string): string {
   const refresh =
     unsyncable === undefined
-      ? `; External Secrets takes it by itself within ${shortDuration(refreshInterval)}`
+      ? `; External Secrets will sync it within ${shortDuration(refreshInterval)}`
       : '';
-  return `not asked to sync: ${why}${refresh}`;
+  return `sync not requested: ${why}${refresh}`;
 }

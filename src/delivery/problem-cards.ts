@@ -77,7 +77,7 @@ function findStepProblem(
   const unverifiedUser = databaseUsers.find(({ state }) => state === 'unprovable');
   if (unverifiedUser !== undefined) {
     return {
-      title: `Whether ${unverifiedUser.server} has the new ${value} can’t be told`,
+      title: `Can’t tell whether ${unverifiedUser.server} has the new ${value}`,
       why: `${capitalise(unverifiedUser.why ?? '')}.`,
     };
   }
@@ -85,7 +85,7 @@ function findStepProblem(
   if (unverifiedReaders.length === 0) return undefined;
   const names = nameOrCount(unverifiedReaders.map(formatObjectName), 'ExternalSecret');
   return {
-    title: `${names} can’t prove the new ${value}`,
+    title: `Couldn’t verify the new ${value} in ${names}`,
     why: describeReasons(unverifiedReaders, formatObjectName, 'ExternalSecret'),
   };
 }
@@ -98,14 +98,14 @@ function databaseProblem(
   const { server, user, operator, why = `${operator} no longer has this user` } = unset;
   if (unset.state === 'skipped') {
     return {
-      title: `Whether ${server} has the new ${value} can’t be told`,
-      why: `${capitalise(why)}. So nothing was restarted.`,
+      title: `Can’t tell whether ${server} has the new ${value}`,
+      why: `${capitalise(why)}. Nothing was restarted.`,
     };
   }
   const isReloaded = consumers.some(({ by }) => by === 'reloader');
   return {
     title: `${server} still has the old ${value}`,
-    why: `${capitalise(why)}. Running pods can log in as ${user}; one that starts now can’t, until ${server} has the new one.${isReloaded ? ' That includes what Reloader has restarted.' : ''}`,
+    why: `${capitalise(why)}. Running pods can log in as ${user}, but new pods can’t until ${server} has the new password.${isReloaded ? ' This includes pods that Reloader has restarted.' : ''}`,
   };
 }
 

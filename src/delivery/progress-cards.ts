@@ -38,9 +38,9 @@ function readerText(reader: ReaderProgress, version: string): string {
     case 'live':
       return `${name} Ready with ${version}${reader.regenerates === undefined ? '' : ' and new generated values'}`;
     case 'unprovable':
-      return `${name} Ready, but ${version} can't be proven${why}`;
+      return `${name} Ready, but ${version} can’t be verified${why}`;
     case 'late':
-      return `${name} has not answered in time${why}`;
+      return `${name} timed out${why}`;
     default:
       return `${name}${why}`;
   }
@@ -68,15 +68,15 @@ export function databaseSteps(users: readonly DatabaseUserProgress[]): readonly 
 function databaseText({ state, user, server, operator, why = '' }: DatabaseUserProgress): string {
   switch (state) {
     case 'waiting':
-      return `${operator} sets it for ${server}’s user ${user}`;
+      return `${operator} sets the password for ${server} user ${user}`;
     case 'working':
-      return `waiting until ${operator} has set it for ${server}’s user ${user}`;
+      return `waiting for ${operator} to set the password for ${server} user ${user}`;
     case 'set':
-      return `${operator} set it for ${server}’s user ${user}`;
+      return `${operator} set the password for ${server} user ${user}`;
     case 'gone':
       return `${operator} no longer has a user ${user}`;
     default:
-      return `${server}’s user ${user}: ${why}`;
+      return `${server} user ${user}: ${why}`;
   }
 }
 
@@ -105,7 +105,7 @@ function reconcileText({ why = '', ...consumer }: ConsumerProgress): string | un
   const name = formatWorkload(consumer);
   switch (consumer.state) {
     case 'waiting':
-      return `have ${deployer} reconcile ${name}`;
+      return `ask ${deployer} to reconcile ${name}`;
     case 'working':
       return `${name} waiting for ${deployer}`;
     case 'ready':
@@ -120,7 +120,7 @@ function consumerText({ why = '', ...consumer }: ConsumerProgress): string {
   const byReloader = consumer.by === 'reloader';
   switch (consumer.state) {
     case 'waiting':
-      return byReloader ? `${name}, which Reloader restarts` : `restart ${name}`;
+      return byReloader ? `wait for Reloader to restart ${name}` : `restart ${name}`;
     case 'working':
       return `${name} restarting${byReloader ? ' by Reloader' : ''}`;
     case 'ready':

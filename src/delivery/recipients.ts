@@ -91,7 +91,7 @@ function pinBlocker(effect: SecretEffect | undefined): UpdateBlocker | undefined
   if (effect?.state !== 'pinned') return undefined;
   return {
     why: `it pins version ${[...new Set(effect.versions)].join(', ')}`,
-    fix: 'take out remoteRef.version',
+    fix: 'remove remoteRef.version',
   };
 }
 

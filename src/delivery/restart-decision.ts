@@ -98,11 +98,11 @@ function reasonNotToRestart(
   workload: Workload,
   { mode, isOtherLogin, allowed, policyStatusOf }: ConsumerRules,
 ): string | undefined {
-  if (mode === 'none') return `${skippedLabel(workload)}, as asked`;
+  if (mode === 'none') return `${skippedLabel(workload)}, as requested`;
   if (mode === 'needed' && isOtherLogin !== true && !needsRestart(workload)) return describeUse(workload);
   if (!allowed(workload.namespace))
-    return `${skippedLabel(workload)}: you have no right in ${workload.namespace}`;
-  if (!isGuarded(workload.kind)) return 'reads the new value at its next run';
+    return `${skippedLabel(workload)}: you don’t have permission in ${workload.namespace}`;
+  if (!isGuarded(workload.kind)) return 'reads the new value on its next run';
   const problem = policyProblem(policyStatusOf(workload.kind));
   return problem === undefined ? undefined : `${skippedLabel(workload)}: ${problem}`;
 }
@@ -118,8 +118,8 @@ function needsRestart({ kind, uses, references }: Workload): boolean {
 
 function describeUse({ uses }: Workload): string {
   return uses.includes('volume')
-    ? 'mounts it as a file, which changes by itself within minutes: no restart'
-    : 'reads it when a pod starts';
+    ? 'needs no restart: its mounted file is updated automatically within minutes'
+    : 'reads the value when a pod starts';
 }
 
 /**
@@ -146,7 +146,7 @@ export function skipIfForbidden(
   return {
     ...consumer,
     state: 'skipped',
-    why: `${skippedLabel(consumer)}: you have no right in ${namespace}`,
+    why: `${skippedLabel(consumer)}: you don’t have permission in ${namespace}`,
   };
 }
 
@@ -170,10 +170,10 @@ export function skipIfSecretIsStale(
   if (consumer.readers.every((reader) => updated.has(reader))) return consumer;
   // This workload needs no restart to pick up a new value, but its Secret was not updated.
   if (consumer.by === 'nobody' && consumer.outdated !== true) {
-    return { ...consumer, why: 'goes on with the previous value: its Secret has not taken the new version' };
+    return { ...consumer, why: 'keeps the previous value: its Secret has not synced the new version' };
   }
   if (!isUnfinished(consumer)) return consumer;
-  const why = `${skippedLabel(consumer)}: its Secret has not taken the new version`;
+  const why = `${skippedLabel(consumer)}: its Secret has not synced the new version`;
   return { ...consumer, state: 'skipped', why };
 }
 

@@ -114,6 +114,6 @@ function describeRollout(outcome: RolloutOutcome): Pick<ConsumerProgress, 'state
             : `${outcome.ready} of ${outcome.wanted} replicas ready; ${outcome.message}`,
       };
     case 'gone':
-      return { state: 'gone', why: 'it was deleted meanwhile' };
+      return { state: 'gone', why: 'it was deleted during the operation' };
   }
 }

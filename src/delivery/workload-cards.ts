@@ -2,7 +2,7 @@
 
 import type { Field } from '../core/card.ts';
 import { formatObjectName } from '../core/names.ts';
-import { nameOrCount, plural } from '../core/text.ts';
+import { nameOrCount } from '../core/text.ts';
 import { isReconciled, reconcilerOf } from '../ports/workloads.ts';
 import type { Verdict } from '../verdict/verdict.ts';
 import type { ConsumerProgress, DeliveryState, ReaderProgress } from './state.ts';
@@ -20,7 +20,7 @@ export function describeDelivered(
   return `${verifiedWorkloads > 0 ? live : synced}${describeRestarts(state)}`;
 }
 
-/** Returns a sentence with a leading space, such as ` media/jellyfin was restarted.` */
+/** Returns a sentence with a leading space, such as ` Restarted media/jellyfin.` */
 export function describeRestarts({
   readers,
   consumers,
@@ -32,9 +32,7 @@ export function describeRestarts({
   if (restarted.length === 0) return byDeployer;
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
   const isSame = names === nameOrCount(readers.map(formatObjectName), 'ExternalSecret');
-  return isSame && !names.includes(' ')
-    ? ` It was restarted.${byDeployer}`
-    : ` ${names} ${plural(restarted.length, 'was', 'were')} restarted.${byDeployer}`;
+  return ` Restarted ${isSame && !names.includes(' ') ? 'the workload' : names}.${byDeployer}`;
 }
 
 type Consumers = readonly ConsumerProgress[];
@@ -74,8 +72,9 @@ export function affectedFields(
   return [
     {
       label: 'Read by',
-      value: readers.length === 0 ? 'nobody in this cluster' : readers.map(formatObjectName).join(', '),
+      value:
+        readers.length === 0 ? 'no ExternalSecret in this cluster' : readers.map(formatObjectName).join(', '),
     },
-    { label: 'Used by', value: used.length === 0 ? 'no workload that could be seen' : used.join(', ') },
+    { label: 'Used by', value: used.length === 0 ? 'no workloads found' : used.join(', ') },
   ];
 }

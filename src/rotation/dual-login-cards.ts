@@ -24,13 +24,13 @@ export function dualLoginCard(fullState: DualLoginState, status: OperationStatus
     noun: 'login',
     details: [
       ...reasonLines(state),
-      `Vault’s roles: ${credentialsPath(role)}, before that ${credentialsPath(old.role)}`,
+      `Vault roles: ${credentialsPath(role)} (new), ${credentialsPath(old.role)} (previous)`,
     ],
     isUnchanged: !isSwitching && state.rotation.state === 'waiting',
     failure: isSwitching ? undefined : status.fault && notSwitched(state, status.fault),
     incomplete: {
-      explain: (reason) => `Nobody is locked out: ${old.user} and ${user} can both log in. ${reason}`,
-      stoppedTitle: `Not every app of ${target} has its new login`,
+      explain: (reason) => `No app is locked out: ${old.user} and ${user} can both log in. ${reason}`,
+      stoppedTitle: `Some apps that use ${target} may not have the new login`,
       actions: undoActions(state),
     },
     complete: (verdict) => switched(state, verdict),
@@ -47,28 +47,28 @@ function workingWording({
   const restarted = consumers.filter(({ by }) => by !== 'nobody').map(formatObjectName);
   const switchClause =
     restarted.length === 0
-      ? `apps go over to ${user}`
+      ? `apps switch to ${user}`
       : `${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')} and ${plural(restarted.length, 'logs', 'log')} in as ${user}`;
   return {
     title: isUndo
-      ? `Going back to the previous database login of ${target}`
-      : `Rotating the database password of ${target}`,
+      ? `Switching ${target} back to its previous database login`
+      : `Rotating the database password for ${target}`,
     lines: [
-      `${isUndo ? 'Next' : `Vault sets a new one for ${user}, then`} ${switchClause}. ${old.user} can log in all the while.`,
+      `${isUndo ? 'Next,' : `Vault sets a new password for ${user}, then`} ${switchClause}. ${old.user} can still log in during the switch.`,
     ],
   };
 }
 
 function notSwitched({ target, old, rotation, isUndo }: DualLoginState, error: StopReason): Conclusion {
   const title = isUndo
-    ? `${target} still has its newest database login`
-    : `The database password of ${target} was not rotated`;
+    ? `${target} was not switched back to its previous database login`
+    : `The database password for ${target} was not rotated`;
   // At most the idle user's password has changed, and no app uses that password.
   if (rotation.state !== 'intended') return { state: 'failure', title, lines: errorLines(error) };
   return {
     state: 'failure',
     title,
-    lines: [`${sentence(error.wrong)} Apps go on as ${old.user}, whose password works.`],
+    lines: [`${sentence(error.wrong)} Apps keep logging in as ${old.user}, whose password still works.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target} --overlap` }],
   };
 }
@@ -80,16 +80,16 @@ function undoActions({ target, isUndo }: DualLoginState): readonly Action[] {
 function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<Conclusion, 'state'> {
   const { target, user, old, isUndo } = state;
   const revoke: Action = {
-    label: 'End the old password',
+    label: 'Revoke old password',
     command: `secret rotate ${target} ${old.role.name}`,
   };
   return {
     title: isUndo
-      ? `${target} has its previous database login again`
-      : `The database password of ${target} is rotated`,
+      ? `Switched ${target} back to its previous database login`
+      : `Rotated the database password for ${target}`,
     lines: [
-      `${verifiedWorkloads > 0 ? 'Apps log in as' : 'The Secret holds the login of'} ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
-      `The password of ${old.user} still works. End it if somebody else may know it.`,
+      `${verifiedWorkloads > 0 ? 'Apps log in as' : 'The Secret has the credentials for'} ${user} ${isUndo ? 'again' : 'now'}.${describeRestarts(state)}`,
+      `The password for ${old.user} still works. Revoke it if it may have leaked.`,
     ],
     actions: [revoke, ...undoActions(state)],
   };
@@ -98,10 +98,10 @@ function switched(state: DualLoginState, { verifiedWorkloads }: Verdict): Omit<C
 function switchStep({ turn, user }: DualLoginState): Step {
   switch (turn) {
     case 'waiting':
-      return { state: 'waiting', text: `have the Secret take ${user}` };
+      return { state: 'waiting', text: `switch the Secret to ${user}` };
     case 'intended':
-      return { state: 'working', text: `having the Secret take ${user}` };
+      return { state: 'working', text: `switching the Secret to ${user}` };
     case 'done':
-      return { state: 'done', text: `the Secret takes ${user} from now on` };
+      return { state: 'done', text: `set the active login to ${user}` };
   }
 }

@@ -95,8 +95,8 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
   const skipped = readers.find(({ state }) => state === 'skipped');
   if (skipped === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(skipped)} would stay with ${oldUser}: ${skipped.why ?? 'it can’t be synced'}`,
-    next: 'Change that first, then ask again.',
+    wrong: `${formatObjectName(skipped)} would keep using ${oldUser}: ${skipped.why ?? 'it can’t be synced'}`,
+    next: 'Fix that first, then try again.',
   });
 }
 
@@ -107,8 +107,8 @@ function assertAllSwitch(target: string, { readers }: DeliveryState, oldUser: st
 function assertIdlePasswordWorks(target: string, { idle, isIdlePasswordUncertain }: ActiveLogin): void {
   if (!isIdlePasswordUncertain) return;
   throw dualLoginError(target, {
-    wrong: `Vault was setting a new password for ${idle.role.name}, and never said that it has`,
-    next: say`Have it set another one: ${suggest(`/secret rotate ${target} --overlap`)}.`,
+    wrong: `Vault never confirmed that it set a new password for ${idle.role.name}`,
+    next: say`Rotate the password again: ${suggest(`/secret rotate ${target} --overlap`)}.`,
   });
 }
 
@@ -123,8 +123,8 @@ function assertUsernameSwitches(
 ): void {
   if (text === undefined || (text.includes(user) && text !== other.text)) return;
   throw dualLoginError(target, {
-    wrong: `its Secret would have the password of ${user}, but not the name`,
-    next: 'Have the template choose the username, too: docs/databases.md has one to paste.',
+    wrong: `its Secret would get the password for ${user}, but not the username`,
+    next: 'Update the template to select the username too. See docs/databases.md for an example.',
   });
 }
 

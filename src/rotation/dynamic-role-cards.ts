@@ -20,8 +20,8 @@ import { DynamicRoleState } from './dynamic-role.ts';
  */
 export function describeExpiry(longestMs: number | undefined): string {
   const latest =
-    longestMs === undefined ? '' : `, at the latest ${describeDuration(longestMs)} after it was made`;
-  return `ends with the token in Vault that External Secrets got it by${latest}`;
+    longestMs === undefined ? '' : `, at most ${describeDuration(longestMs)} after it was created`;
+  return `expires with the Vault token that External Secrets used to request it${latest}`;
 }
 
 export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationStatus): Card {
@@ -34,12 +34,13 @@ export function dynamicRoleCard(fullState: DynamicRoleState, status: OperationSt
     details: detailsOf(state),
     failure: readers.some(isUpToDate) ? undefined : noNewUser(state, status.fault),
     incomplete: {
-      explain: (reason) => `${reason} The old one ${expiry}, and locks out who still has it.`,
-      stoppedTitle: `Not every app has the new user of ${target}`,
+      explain: (reason) =>
+        `${reason} The old user ${expiry}. Any app that still uses it will then be locked out.`,
+      stoppedTitle: `Some apps that use ${target} may not have the new user`,
     },
     complete: (verdict) => ({
-      title: `${target} has a new user`,
-      lines: [`${describeDelivered(state, verdict)} The old one ${expiry}.`],
+      title: `Rotated the user for ${target}`,
+      lines: [`${describeDelivered(state, verdict)} The old user ${expiry}.`],
     }),
   }));
 }
@@ -51,8 +52,8 @@ function workingWording({ target, consumers }: DynamicRoleState): DeliveryWordin
       ? ''
       : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}`;
   return {
-    title: `Rotating the user of ${target}`,
-    lines: [`Vault makes another one${then}. The old one works until then.`],
+    title: `Rotating the user for ${target}`,
+    lines: [`Vault creates a new user${then}. The old user keeps working in the meantime.`],
   };
 }
 
@@ -64,7 +65,7 @@ function detailsOf(state: DynamicRoleState): readonly Text[] {
     // team's role in an ExternalSecret in their own namespace. That sync fails, so they aren't shown the command.
     ...(readers.some(isUpToDate) ? roles : []).map(
       (role): Text => [
-        'After a leak, an administrator can end all users of this role now: the new one, too, and those of other apps. Then rotate each of them again: ',
+        'After a leak, a Vault admin can immediately revoke every user of this role, including the new user and those of other apps. Each affected secret must then be rotated again. To revoke them: ',
         { code: `bao lease revoke -sync -prefix ${newUserPath(role)}` },
       ],
     ),
@@ -79,8 +80,8 @@ function noNewUser(
   const why = readers.flatMap(({ why: reason }) => (reason === undefined ? [] : [sentence(reason)]));
   return {
     state: 'failure',
-    title: `${target} got no new user`,
-    lines: [...(fault === undefined ? why : errorLines(fault)), `The old one ${expiry}.`],
+    title: `Couldn’t get a new user for ${target}`,
+    lines: [...(fault === undefined ? why : errorLines(fault)), `The old user ${expiry}.`],
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
 }

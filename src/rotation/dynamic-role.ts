@@ -42,16 +42,16 @@ async function planDynamicRoleRotation(
   if (target.updateBlocker !== undefined) {
     throw new ChatelaineError({
       code: 'not-rotatable',
-      doing: `rotating the user of ${name}`,
-      wrong: `External Secrets never reads another one: ${target.updateBlocker.why}`,
+      doing: `rotating the user for ${name}`,
+      wrong: `External Secrets would never request a new user: ${target.updateBlocker.why}`,
       state: 'Nothing changed.',
-      next: `Change that in Git first: ${target.updateBlocker.fix}.`,
+      next: `Fix that in Git first: ${target.updateBlocker.fix}.`,
     });
   }
   const lifetimes = await Promise.all(dynamicRoles.map((role) => readMaxLifetimeMs(context, role)));
   const delivery = await planDelivery(context, recipientsOfCredentials(context, [target]), {
     mode,
-    doing: `rotating the user of ${name}`,
+    doing: `rotating the user for ${name}`,
     regenerate,
     newCredentialsFor: name,
   });

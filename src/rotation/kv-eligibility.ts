@@ -48,15 +48,15 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   const shared = findByLocation('shared');
   if (shared !== undefined) {
     throw notRotatable(target, shared, {
-      reason: 'It must also be changed somewhere else, or the app is locked out.',
+      reason: 'It must also be changed in another system, or the app will be locked out.',
       next: say`Change it in the database or API first, then enter the new value: ${suggest(`/secret set ${target} ${shared}`)}.`,
     });
   }
   const external = findByLocation('external');
   if (external !== undefined) {
     throw notRotatable(target, external, {
-      reason: 'Somebody gave it to us: a value of our own making would not be accepted there.',
-      next: say`Ask whoever issues it for a new one, then enter it: ${suggest(`/secret set ${target} ${external}`)}.`,
+      reason: 'It was issued by a third party, which would not accept a generated value.',
+      next: say`Get a new value from the issuer, then enter it: ${suggest(`/secret set ${target} ${external}`)}.`,
     });
   }
   const unclassified = properties.filter((name) => existing.includes(name) && !locations.has(name));
@@ -64,9 +64,9 @@ export function assertRotatable({ target, properties, existing, locations }: Rot
   throw new ChatelaineError({
     code: 'location-unknown',
     doing: `rotating ${target}`,
-    wrong: `whether only Vault has ${unclassified.join(', ')} isn’t confirmed yet`,
+    wrong: `${unclassified.join(', ')} has not been confirmed as Vault-only yet`,
     state: 'Nothing changed.',
-    next: 'Confirm it once; the answer is remembered with the secret.',
+    next: 'You only need to confirm this once. The answer is saved with the secret.',
     candidates: unclassified,
   });
 }
@@ -79,9 +79,9 @@ function notRotatable(
   return new ChatelaineError({
     code: 'not-rotatable',
     doing: `rotating ${target}`,
-    wrong: `\`${property}\` can’t be rotated from here`,
+    wrong: `\`${property}\` can’t be rotated automatically`,
     state: `${reason} Nothing changed.`,
-    next: say`${next} If no database or API checks it: ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then rotate it again.`,
+    next: say`${next} If no database or API checks this value, run ${suggest(`/secret policy ${target} ${property} --location vault-only`)}, then rotate it again.`,
   });
 }
 
@@ -159,8 +159,8 @@ export function assertNotInKeyPair(
       code: 'not-rotatable',
       doing: `rotating ${target}`,
       wrong: `\`${property}\` is half of a key pair (${pair.kind}: ${pair.properties.join(' and ')})`,
-      state: 'A new value for one half would not fit the other. Nothing changed.',
-      next: 'Make a new pair under another name, switch both sides to it, then remove this one.',
+      state: 'Replacing only one half would break the pair. Nothing changed.',
+      next: 'Create a new pair under a different name, switch both sides to it, then remove the old pair.',
     });
   }
 }

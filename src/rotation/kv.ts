@@ -162,7 +162,7 @@ async function finishInBatch(context: StepContext<KvRotationState>, isLeak: bool
   const unverified = unverifiedResult(context.state, 'value');
   if (unverified !== undefined) return unverified;
   if (write.state !== 'written' || write.version === undefined)
-    return { state: 'unproven', why: 'the new value may be somebody else’s' };
+    return { state: 'unproven', why: 'someone else may have written the new value' };
   const rotated = properties.map(({ name }) => name);
   const why = isLeak
     ? await deleteLeakedVersions(context, { path, rotated, written: write.version, verified: readers })

@@ -18,12 +18,12 @@ export function staticRoleCard(fullState: StaticRoleState, status: OperationStat
     writeSteps: [rotationStep(state)],
     newValue: 'the new password',
     noun: 'password',
-    details: [...reasonLines(state), `Vault’s role: ${role.mount}/${role.name}`],
+    details: [...reasonLines(state), `Vault role: ${role.mount}/${role.name}`],
     isUnchanged: rotation.state === 'waiting',
     failure: rotation.state === 'done' ? undefined : status.fault && notRotated(state, status.fault),
     incomplete: {
-      explain: (reason) => `The database takes only the new password. ${reason}`,
-      stoppedTitle: `The new database password of ${target} is not delivered everywhere`,
+      explain: (reason) => `The database accepts only the new password. ${reason}`,
+      stoppedTitle: `Couldn’t finish delivering the new database password for ${target}`,
       isPasswordSetByVault: true,
     },
     complete: (verdict) => rotatedConclusion(state, verdict),
@@ -38,8 +38,8 @@ function workingWording({ target, user, consumers }: StaticRoleState): DeliveryW
       ? ''
       : `, then ${nameOrCount(restarted, 'workload')} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between`;
   return {
-    title: `Rotating the database password of ${target}`,
-    lines: [`Vault sets it for ${user}${then}.`],
+    title: `Rotating the database password for ${target}`,
+    lines: [`Vault sets a new password for ${user}${then}.`],
   };
 }
 
@@ -47,7 +47,7 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, error: St
   if (rotation.state === 'waiting') {
     return {
       state: 'failure',
-      title: `The database password of ${target} was not rotated`,
+      title: `The database password for ${target} was not rotated`,
       lines: errorLines(error),
     };
   }
@@ -56,14 +56,14 @@ function notRotated({ target, role, path, rotation }: StaticRoleState, error: St
   if (path !== undefined) {
     return {
       state: 'warning',
-      title: `The old database password of ${target} may still work`,
+      title: `The old database password for ${target} may still work`,
       lines: errorLines(error),
-      actions: [{ label: 'End it again', command: `secret rotate ${target} ${role.name}` }],
+      actions: [{ label: 'Revoke again', command: `secret rotate ${target} ${role.name}` }],
     };
   }
   return {
     state: 'warning',
-    title: `The database password of ${target} may have changed`,
+    title: `The database password for ${target} may have changed`,
     lines: errorLines(error),
     actions: [{ label: 'Rotate again', command: `secret rotate ${target}` }],
   };
@@ -73,13 +73,13 @@ function rotatedConclusion(state: StaticRoleState, verdict: Verdict): Omit<Concl
   const { target, user, readers } = state;
   if (readers.length === 0) {
     return {
-      title: `The old database password of ${target} has ended`,
-      lines: [`Vault set a new one for ${user}, which no app uses now. Nothing had to restart.`],
+      title: `Revoked the old database password for ${target}`,
+      lines: [`Vault set a new password for ${user}, which no app currently uses. No restart was needed.`],
     };
   }
   return {
-    title: `The database password of ${target} is rotated`,
-    lines: [`Vault set it for ${user}. ${describeDelivered(state, verdict)}`],
+    title: `Rotated the database password for ${target}`,
+    lines: [`Vault set a new password for ${user}. ${describeDelivered(state, verdict)}`],
   };
 }
 
@@ -88,7 +88,7 @@ export function rotationStep({ rotation, user }: Pick<StaticRoleState, 'rotation
     case 'waiting':
       return { state: 'waiting', text: `Vault sets a new password for ${user}` };
     case 'intended':
-      return { state: 'working', text: `waiting until Vault has set a new password for ${user}` };
+      return { state: 'working', text: `waiting for Vault to set a new password for ${user}` };
     case 'done':
       return { state: 'done', text: `Vault set a new password for ${user}`, tookMs: rotation.tookMs };
   }

@@ -168,12 +168,12 @@ function rotationTimedOut({ target, user, role, path }: StaticRoleState): Chatel
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `rotating the database password of ${target}`,
-    wrong: `Vault was asked for ${describeDuration(rotationTimeoutMs)}, and has set no new one`,
-    state: 'The old one works until Vault, which goes on trying, has set the new one.',
+    wrong: `Vault did not set a new password within ${describeDuration(rotationTimeoutMs)}`,
+    state: 'Vault keeps retrying, and the old password works until it succeeds.',
     next:
       path === undefined
-        ? say`Look whether the database is up, then rotate it again, or the apps of ${user} will be locked out: ${suggest(`/secret rotate ${target}`)}`
-        : say`Look whether the database is up, then end it again: ${suggest(`/secret rotate ${target} ${role.name}`)}`,
+        ? say`Check that the database is up, then rotate again. Otherwise, apps that log in as ${user} will be locked out: ${suggest(`/secret rotate ${target}`)}`
+        : say`Check that the database is up, then revoke the password again: ${suggest(`/secret rotate ${target} ${role.name}`)}`,
   });
 }
 
@@ -217,9 +217,9 @@ function chooseRole(request: RotationRequest): StaticRole {
   throw new ChatelaineError({
     code: 'ambiguous-secret',
     doing: `rotating ${name}`,
-    wrong: `it has ${names.length} ${plural(names.length, 'password', 'passwords')} that Vault sets in a database (${names.join(', ')})${paths.length === 0 ? '' : ', and others'}`,
+    wrong: `it has ${names.length} Vault-managed database ${plural(names.length, 'password', 'passwords')} (${names.join(', ')})${paths.length === 0 ? '' : ' as well as other values'}`,
     state: 'Nothing changed.',
-    next: say`Say which: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
+    next: say`Specify which one to rotate: ${suggest(`/secret rotate ${name} ${commands[0]}`)}.`,
     candidates: commands.map((each) => `${name} ${each}`),
   });
 }

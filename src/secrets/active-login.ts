@@ -69,18 +69,18 @@ export async function requireActiveLogin(
   const { dualLogin } = target;
   if (dualLogin === undefined) {
     throw dualLoginError(name, {
-      wrong: 'it has no second database user that apps could go over to',
+      wrong: 'it has no second database user for apps to switch to',
       next:
         target.staticRoles?.length === 1
-          ? say`Have that proposed: ${suggest(`/secret adopt ${name} password --overlap`)}.`
-          : 'That takes two static roles of Vault, and an ExternalSecret that reads both: docs/databases.md has what to paste.',
+          ? say`To open a pull request that adds one, run ${suggest(`/secret adopt ${name} password --overlap`)}.`
+          : 'This requires two Vault static roles and an ExternalSecret that reads both. See docs/databases.md for an example.',
     });
   }
   const [one, other] = dualLogin.logins;
   if (one === undefined || other === undefined) {
     throw dualLoginError(name, {
       wrong: `it reads two database passwords, but its template doesn’t choose between them by \`${activeLogin}\` alone`,
-      next: 'Write the template as docs/databases.md has it.',
+      next: 'Update the template to match the example in docs/databases.md.',
     });
   }
   assertAllReadersAgree(context, name, dualLogin);
@@ -89,7 +89,7 @@ export async function requireActiveLogin(
   const where = `${context.vault.mount}/${dualLogin.path}`;
   throw dualLoginError(name, {
     wrong: `\`${activeLogin}\` in the metadata of ${where} is neither ${one.key} nor ${other.key}`,
-    next: `Somebody with the right in Vault says which user the app has: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
+    next: `Ask someone with write access in Vault to record which user the app has: \`bao kv metadata patch -custom-metadata=${activeLogin}=${one.key} ${where}\`.`,
   });
 }
 
@@ -114,8 +114,8 @@ function assertAllReadersAgree(
     .find((each) => dualLoginSignature(each.dualLogin) !== dualLoginSignature(dualLogin));
   if (other === undefined) return;
   throw dualLoginError(target, {
-    wrong: `${formatObjectName(other)} uses the same users or the same \`${activeLogin}\` in another way, and could lose its login`,
-    next: `Have it read them as ${target} does, or give it users and a path of its own.`,
+    wrong: `${formatObjectName(other)} uses the same users or the same \`${activeLogin}\` differently, and could be locked out`,
+    next: `Configure it the same way as ${target}, or give it its own users and path.`,
   });
 }
 
@@ -137,8 +137,8 @@ export function assertIdle(target: string, login: ActiveLogin): void {
   if (isActiveLoginVerified(login)) return;
   const { active, idle } = login;
   throw dualLoginError(target, {
-    wrong: `some app may still log in with ${idle.role.name}, whose password would change`,
-    next: say`Have every app take ${active.role.name} first: ${suggest(`/secret sync ${target} --restart`)}. Then ask again.`,
+    wrong: `an app may still be logging in with ${idle.role.name}, whose password would change`,
+    next: say`First switch every app to ${active.role.name} with ${suggest(`/secret sync ${target} --restart`)}. Then try again.`,
   });
 }
 
@@ -156,8 +156,8 @@ export async function assertStillIdle(
   const record = readLoginRecord(custom);
   if (custom[activeLogin] === inUse && record?.key === inUse && record?.isProven === true) return;
   throw dualLoginError(target, {
-    wrong: `some app may have gone over to ${user} since this was asked`,
-    next: say`See what they have now: ${suggest(`/secret status ${target}`)}.`,
+    wrong: `an app may have switched to ${user} since this was requested`,
+    next: say`Check which login the apps are using: ${suggest(`/secret status ${target}`)}.`,
   });
 }
 
@@ -184,8 +184,8 @@ export async function findDualLoginOfIdleRole(
   const login = await requireActiveLogin(context, { name, target });
   if (credentialsPath(login.active.role) === credentialsPath(role)) {
     throw dualLoginError(name, {
-      wrong: `apps log in with ${role.name} right now`,
-      next: say`Have them go over to a new password first: ${suggest(`/secret rotate ${name} --overlap`)}. Then this one can end.`,
+      wrong: `apps are currently logging in with ${role.name}`,
+      next: say`First switch them to a new password with ${suggest(`/secret rotate ${name} --overlap`)}. Then you can revoke this one.`,
     });
   }
   assertIdle(name, login);
@@ -198,7 +198,7 @@ export function dualLoginError(
 ): ChatelaineError {
   return new ChatelaineError({
     code: 'not-rotatable',
-    doing: `changing the database login of ${target}`,
+    doing: `changing the database login for ${target}`,
     wrong,
     state: 'Nothing changed.',
     next,

@@ -42,7 +42,7 @@ function generateUuid(random: Random): string {
 
 export function drawBytes(random: Random, size: number): Buffer {
   const bytes = Buffer.from(random(size));
-  if (bytes.length !== size) throw new Error('the source of randomness gave another number of bytes');
+  if (bytes.length !== size) throw new Error('the random source returned the wrong number of bytes');
   return bytes;
 }
 
@@ -70,7 +70,7 @@ export function drawCharacters(characters: string, length: number, random: Rando
   const limit = 256 - (256 % characters.length);
   let text = '';
   for (let round = 0; text.length < length; round += 1) {
-    if (round === maxRounds) throw new Error('the source of randomness gives no bytes that can be used');
+    if (round === maxRounds) throw new Error('the random source returned no usable bytes');
     for (const byte of random(length)) {
       if (byte < limit && text.length < length) text += characters.charAt(byte % characters.length);
     }
@@ -119,7 +119,7 @@ export function createRecipe(options: { kind?: ValueKind; length?: number; alpha
     doing: 'choosing what to generate',
     wrong: problem,
     state: 'Nothing changed.',
-    next: `Leave out the length for the usual ${defaultLengths[kind]} characters.`,
+    next: `Omit the length to use the default of ${defaultLengths[kind]} characters.`,
     argument: 'length',
   });
 }
@@ -128,9 +128,9 @@ function unusableOption(
   recipe: Recipe,
   options: { length?: number; alphabet?: Alphabet },
 ): string | undefined {
-  if (recipe.kind === 'uuid' && options.length !== undefined) return 'a uuid has no length to choose';
+  if (recipe.kind === 'uuid' && options.length !== undefined) return 'a uuid has a fixed length';
   if (recipe.kind !== 'password' && options.alphabet !== undefined)
-    return `an alphabet is for passwords, not for ${recipe.kind}`;
+    return `an alphabet only applies to passwords, not to ${recipe.kind}`;
   return undefined;
 }
 
@@ -140,14 +140,13 @@ const minBits = 64;
 /** Returns the reason why a recipe is unusable: decoders would reject its values, or they could be guessed. */
 export function recipeProblem(recipe: Recipe): string | undefined {
   if (recipe.kind === 'base64' && recipe.length % 4 !== 0)
-    return 'base64 comes in fours: the length must be a multiple of 4';
+    return 'for base64, the length must be a multiple of 4';
   if (recipe.kind === 'base64url' && recipe.length % 4 === 1)
-    return `no bytes have ${recipe.length} characters in base64url: choose one more or less`;
-  if (recipe.kind === 'hex' && recipe.length % 2 !== 0)
-    return 'hex comes in pairs: the length must be a multiple of 2';
+    return `a base64url value can’t be ${recipe.length} characters long; add or remove one character`;
+  if (recipe.kind === 'hex' && recipe.length % 2 !== 0) return 'for hex, the length must be a multiple of 2';
   const bits = entropyBits(recipe);
   if (bits >= minBits) return undefined;
-  return `${recipe.length} characters of ${recipe.kind} are ${bits} bits, which can be guessed; ${minBits} is the least`;
+  return `${recipe.length} characters of ${recipe.kind} give only ${bits} bits of entropy; the minimum is ${minBits}`;
 }
 
 /** Rounded down. */

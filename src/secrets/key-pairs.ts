@@ -286,12 +286,16 @@ export function createKeyPairRecipe(options: {
   if (!/^[\x21-\x7e]{1,100}$/.test(comment)) {
     throw badArgument(
       'comment',
-      'the comment of an SSH key is one word of up to 100 characters',
+      'an SSH key comment must be a single word of up to 100 characters',
       'Use letters, digits, @ and -.',
     );
   }
   if (!/^[A-Za-z0-9._@-]{1,64}$/.test(user)) {
-    throw badArgument('user', 'the user may hold letters, digits and . _ @ -', 'Choose another user.');
+    throw badArgument(
+      'user',
+      'the username can only contain letters, digits and . _ @ -',
+      'Choose a different username.',
+    );
   }
   return { kind, comment, user };
 }

@@ -6,11 +6,11 @@ import { type Location, locations, locationWords } from './locations.ts';
 export function locationQuestion(target: string, unknown: readonly string[], rotate: string): Card {
   return {
     state: 'info',
-    title: `Before ${target} is rotated: who has ${unknown.join(', ')}?`,
+    title: `Before rotating ${target}: where else is ${unknown.join(', ')} stored?`,
     lines: [
-      'An app’s own API key is usually the first: the app takes the new one from its Secret. A database’s password is the second: changed in Vault alone, it would lock the app out.',
+      'An app’s own API key is usually the first option, because the app reads the new value from its Secret. A database password is the second, because changing it only in Vault would lock the app out.',
       'If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.',
-      'Nothing changed yet. The answer is remembered with the secret.',
+      'Nothing changed yet. Your answer is saved with the secret.',
     ],
     actions: locations.map((location) =>
       location === 'vault-only'
@@ -44,7 +44,7 @@ export function encryptionKeyQuestion({
     title: `Does ${target} encrypt stored data with ${names.join(', ')}?`,
     lines: [
       `${isMarked ? 'It is marked as an encryption key' : 'Its name or the workload’s image suggests that it does'}. Rotating an encryption key, salt or backup passphrase makes existing data unreadable, even if only the app has the value.`,
-      'Nothing changed. The answer is remembered with the secret.',
+      'Nothing changed. Your answer is saved with the secret.',
     ],
     actions: [
       {

@@ -29,9 +29,9 @@ export type StoredLocation = Location | 'unreadable';
 
 /** As shown in messages. */
 export const locationWords: Readonly<Record<StoredLocation, string>> = {
-  'vault-only': 'only apps, from their Secrets',
-  shared: 'it must also be changed somewhere else',
-  external: 'a vendor gave it to us',
+  'vault-only': 'only in Vault and its Secrets',
+  shared: 'also stored in another system',
+  external: 'issued by a vendor',
   'encryption-key': 'an app keeps it or encrypts stored data with it',
   unreadable: 'the stored location is not recognised',
 };

@@ -129,7 +129,7 @@ function pathChanged(target: string, shown: VaultPath, path: VaultPath): Chatela
     doing: `setting ${target}`,
     wrong: `${target} now reads ${path}, but the value was entered for ${shown}`,
     state: 'Nothing was written.',
-    next: say`Check who changed the ExternalSecret, then ask again: ${suggest(`/secret set ${target}`)}`,
+    next: say`Check who changed the ExternalSecret, then try again: ${suggest(`/secret set ${target}`)}`,
   });
 }
 
@@ -169,12 +169,12 @@ function locationWarnings(
     ...(shared.length === 0
       ? []
       : [
-          `A database or an API has ${shared.join(', ')}, too. Change it there first, or the app is locked out.`,
+          `${shared.join(', ')} is also stored in a database or an API. Change it there first, or the app will be locked out.`,
         ]),
     ...(unknown.length === 0
       ? []
       : [
-          `Where else ${unknown.join(', ')} lives isn’t known: if a database or an API uses it too, change it there first. ${commandExample(`/secret policy ${target}`)} remembers it.`,
+          `Chatelaine doesn’t know where else ${unknown.join(', ')} is stored. If a database or an API also uses it, change it there first. To save the answer, use ${commandExample(`/secret policy ${target}`)}.`,
         ]),
   ];
 }

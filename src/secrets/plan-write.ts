@@ -187,8 +187,8 @@ function assertNotManagedElsewhere({
     wrong: `${isPushed ? 'a PushSecret' : quote(manager.slice(0, 60))} writes ${where} (managed-by in its metadata)`,
     state: 'It would overwrite a new value. Nothing changed.',
     next: isPushed
-      ? `Change the value in the Secret that this PushSecret copies. If there is none any more, remove managed-by from the metadata.`
-      : 'Change the value there. If nothing writes it any more, remove managed-by from the metadata.',
+      ? `Change the value in the Secret that the PushSecret copies. If the PushSecret no longer exists, remove managed-by from the metadata.`
+      : 'Change the value at its source. If nothing writes this path any more, remove managed-by from the metadata.',
   });
 }
 
@@ -204,10 +204,10 @@ function assertSomeReaderUpdates(
     wrong: reasons
       .map(
         ({ reader, updateBlocker }) =>
-          `${formatObjectName(reader)} would not take a new value: ${updateBlocker?.why}`,
+          `${formatObjectName(reader)} would not sync a new value: ${updateBlocker?.why}`,
       )
       .join('; '),
     state: 'Nothing changed.',
-    next: `Change that in Git first: ${reasons.map(({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`).join('; ')}.`,
+    next: `Fix that in Git first: ${reasons.map(({ reader, updateBlocker }) => `in ${formatObjectName(reader)} ${updateBlocker?.fix}`).join('; ')}.`,
   });
 }

@@ -54,11 +54,11 @@ export function assertWithinLimits(check: {
   const limit = Math.max(1, Math.min(settings.rotationsPerDay, Math.floor(metadata.maxVersions / 2)));
   if (recent.length < limit) return;
   const proven = readVerifiedVersion(metadata.custom);
-  const good = proven === undefined ? '' : ` The last proven version is v${proven}.`;
+  const good = proven === undefined ? '' : ` The last verified version is v${proven}.`;
   throw limitError(
     check,
     `it was ${check.words.done} ${recent.length} times in 24 hours`,
-    `The limit is ${limit}, so that the last good version isn't dropped: Vault keeps ${describeMaxVersions(metadata)}.${good} Find out why it is ${check.words.done} so often.`,
+    `The limit is ${limit}, which protects the last working version, because Vault keeps ${describeMaxVersions(metadata)}.${good} Find out why it is ${check.words.done} so often.`,
   );
 }
 
@@ -77,5 +77,5 @@ function limitError(
 }
 
 function pauseRule({ pauseSeconds }: Settings): string {
-  return `Two rotations of one path are at least ${pauseSeconds} s apart; look at the first with ${commandExample('/secret status')}.`;
+  return `Wait at least ${pauseSeconds} s between rotations of the same path. To check the previous rotation, use ${commandExample('/secret status')}.`;
 }

@@ -111,7 +111,7 @@ function unknownProperties(
 ): MissingChoice {
   return {
     wrong: `${where} has no ${unknown.join(', ')}`,
-    next: say`${suggestProperties(unknown, all)}To add a new one: ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
+    next: say`${suggestProperties(unknown, all)}To add a new key: ${suggest(`/secret new ${secret.name} ${unknown.join(' ')}${words.newFlags}`)}`,
   };
 }
 
@@ -121,18 +121,18 @@ function noneNamed(
 ): MissingChoice {
   if (all.length === 0) {
     return {
-      wrong: `${where} has no property, and no ExternalSecret asks for one by name`,
-      next: say`To add the first one: ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
+      wrong: `${where} has no keys, and no ExternalSecret refers to a key by name`,
+      next: say`To add the first key: ${commandExample(`/secret new ${secret.name} NAME${words.newFlags}`)}`,
     };
   }
   const commands = all.slice(0, 5).map((name) => suggest(`/secret ${words.verb} ${secret.name} ${name}`));
   const missing =
     expected.length === 0
       ? ''
-      : ` Vault has no ${expected.join(', ')} yet: naming it writes its first value.`;
+      : ` Vault has no ${expected.join(', ')} yet. Specify it to write its first value.`;
   return {
-    wrong: `it has ${all.length} values, and you didn’t say which`,
-    next: say`Say it: ${joinMessages(commands, ' or ')}.${missing}`,
+    wrong: `it has ${all.length} keys, and you didn’t specify one`,
+    next: say`Choose a key: ${joinMessages(commands, ' or ')}.${missing}`,
   };
 }
 

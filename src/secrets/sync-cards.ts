@@ -21,7 +21,7 @@ export function syncCard(fullState: SyncState, status: OperationStatus): Card {
   const canSee = visibilityFor(fullState, status);
   return deliveryCard(fullState, status, (state) => ({
     working: { title: `Syncing ${state.target}` },
-    newValue: 'what Vault holds now',
+    newValue: 'the current value',
     noun: 'value',
     failure: status.fault && stopped(state, status.fault),
     incomplete: { explain: (reason) => reason },
@@ -50,7 +50,7 @@ function stopped(state: SyncState, fault: StopReason): Conclusion {
 }
 
 function describeSynced({ readers }: SyncState): string {
-  return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} what Vault holds now.`;
+  return `${nameOrCount(readers.map(formatObjectName), 'ExternalSecret')} ${plural(readers.length, 'has', 'have')} the current value from Vault.`;
 }
 
 function noExternalSecret({ target }: SyncState): DeliveryWording['unverified'] {
@@ -78,8 +78,8 @@ function unknownWorkloads(state: SyncState, canSee: Visibility): DeliveryWording
     holders,
     conclusion: {
       state: 'info',
-      title: `${target} is synced; ${names} may need a restart`,
-      lines: [`${describeSynced(state)} Whether ${names} restarted since it was written can’t be told.`],
+      title: `Synced ${target}, but ${names} may need a restart`,
+      lines: [`${describeSynced(state)} Can’t tell whether ${names} restarted after the value was written.`],
       actions: state.mayRestart
         ? [{ label: 'Restart', command: `secret sync ${target} --restart`, style: 'primary' }]
         : [],

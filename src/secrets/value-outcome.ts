@@ -32,14 +32,14 @@ export function outcomeOfCard(card: Card | undefined, answered: AnsweredRequest)
 }
 
 export function writtenOutcome(title: string, { request }: AnsweredRequest): ValueOutcome {
-  const lines = [followUpLine(request), 'You can close this page. It keeps nothing of the value.'];
+  const lines = [followUpLine(request), 'You can close this page. It doesn’t store the value.'];
   return { state: 'written', title, lines };
 }
 
 function unknownOutcome({ subject, target, request }: AnsweredRequest): ValueOutcome {
   return {
     state: 'unknown',
-    title: `Whether ${subject} was written is not known yet`,
+    title: `Can’t tell yet whether ${subject} was written`,
     lines: [
       followUpLine(request),
       `If no result appears, run ${commandExample(`/secret status ${target}`)}.`,
@@ -49,7 +49,7 @@ function unknownOutcome({ subject, target, request }: AnsweredRequest): ValueOut
 
 function followUpLine({ replyTo }: ValueRequest): string {
   return replyTo['surface'] === 'slack'
-    ? 'The card in Slack tells the rest.'
+    ? 'Follow the progress in Slack.'
     : `Delivery continues in the background. Run ${commandExample('/secret status')} to check its progress.`;
 }
 

@@ -61,7 +61,7 @@ export function valueSources(
     doing: 'choosing what to generate',
     wrong: `\`${duplicate}\` is named twice`,
     state: 'Nothing changed.',
-    next: 'Name each property once. A key pair makes two, each with its own ending.',
+    next: 'Specify each key only once. A key pair creates two keys, each with its own suffix.',
     argument: 'properties',
   });
 }
@@ -102,7 +102,7 @@ function tooMany(count: number): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'choosing what to generate',
-    wrong: `that makes ${count} properties, and one request may have ${maxProperties}`,
+    wrong: `that would create ${count} keys, and the limit per request is ${maxProperties}`,
     state: 'Nothing changed.',
     next: 'Split them into two requests.',
     argument: 'properties',
@@ -127,9 +127,9 @@ export interface PublicKey {
 
 /** Lists only the kinds with a short public key. The others span many lines, and no one copies those from a card. */
 const publicKeyUsages: Partial<Record<KeyPairKind, string>> = {
-  ssh: 'goes to the other side: a deploy key of the repository, or authorized_keys of the server',
-  age: 'goes to .sops.yaml, or wherever something is encrypted for this key',
-  wireguard: 'goes to the configuration of the other peer, as PublicKey',
+  ssh: 'must be added to the repository as a deploy key, or to authorized_keys on the server',
+  age: 'must be added to .sops.yaml, or wherever you encrypt data for this key',
+  wireguard: 'must be added to the other peer’s configuration as PublicKey',
 };
 
 /**
@@ -154,7 +154,7 @@ export async function createValues(
       for (const [name, text] of pair.publicTexts) publicKeys.push({ name, text: text.trim(), usage });
     } else {
       const value = source.by === 'recipe' ? generate(source.recipe, random) : entered.get(source.name);
-      if (value === undefined) throw new Error(`nobody entered a value for ${source.name}`);
+      if (value === undefined) throw new Error(`no value was entered for ${source.name}`);
       values.set(source.name, value);
       secretParts.set(source.name, value);
     }
@@ -172,20 +172,20 @@ export function generatedSources(sources: readonly ValueSource[]): readonly Valu
 
 export interface ProposedProperty {
   readonly property: PropertyName;
-  /** `password, 32 characters, alphanumeric (190 bits)`, `entered by a person`. */
+  /** `password, 32 characters, alphanumeric (190 bits)`, `entered manually`. */
   readonly made?: string;
 }
 
 export function describeValueSources(sources: readonly ValueSource[]): readonly ProposedProperty[] {
   return sources.flatMap((each): readonly ProposedProperty[] => {
-    if (each.by === 'person') return [{ property: each.name, made: 'entered by a person' }];
+    if (each.by === 'person') return [{ property: each.name, made: 'entered manually' }];
     if (each.by === 'recipe') return [{ property: each.name, made: describeRecipe(each.recipe) }];
     const { kind } = each.recipe;
     const [secret, other] = keyPairNames(kind, each.name);
     return kind === 'htpasswd'
       ? [
           { property: secret, made: describeRecipe(createRecipe({})) },
-          { property: other, made: `its line of an htpasswd file, bcrypt, for ${each.recipe.user}` },
+          { property: other, made: `htpasswd entry (bcrypt) for ${each.recipe.user}` },
         ]
       : [
           { property: secret, made: `private key of a pair (${kind})` },

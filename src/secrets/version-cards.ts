@@ -1,7 +1,7 @@
 /** The card of an operation that writes a KV version. */
 
 import type { Card, Step, Text } from '../core/card.ts';
-import { sentence } from '../core/card.ts';
+import { capitalise, sentence } from '../core/card.ts';
 import { errorLines } from '../core/error-card.ts';
 import { formatObjectName } from '../core/names.ts';
 import { nameOrCount, plural } from '../core/text.ts';
@@ -61,7 +61,7 @@ export function versionCard(fullState: VersionState, status: OperationStatus, wo
     },
     unverified: unknownWriter(state, words),
     complete: (verdict) => ({
-      title: `${describeSubject(state)} ${isAre(state)} ${words.done}`,
+      title: `${capitalise(words.done)} ${describeSubject(state)}`,
       lines: [deliveredLine(state, verdict), ...unsavedMetadataLines(state), ...lines],
     }),
   }));
@@ -79,8 +79,8 @@ function detailsOf(
     ...(before === 0 ? [] : [`The previous version is v${before}.`]),
     ...(before === 0 || lastProvenVersion === undefined || lastProvenVersion === before
       ? []
-      : [`The last one that ran everywhere was v${lastProvenVersion}.`]),
-    ...(takenOver === 0 ? [] : ['Another replica finished it after the first one stopped.']),
+      : [`The last verified version was v${lastProvenVersion}.`]),
+    ...(takenOver === 0 ? [] : ['Another bot pod finished this operation after the first one stopped.']),
   ];
 }
 
@@ -89,17 +89,17 @@ function databaseLines({ databaseUsers, consumers }: DeliveryState): readonly Te
   const [first] = databaseUsers;
   if (first === undefined) return [];
   const { restarted } = partitionByAction(consumers.filter(({ by }) => by !== 'nobody'));
-  if (restarted.length === 0) return [`${first.operator} sets it in ${first.server}.`];
+  if (restarted.length === 0) return [`${first.operator} sets the password in ${first.server}.`];
   const names = nameOrCount(restarted.map(formatObjectName), 'workload');
   return [
-    `${first.operator} sets it in ${first.server}, then ${names} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between.`,
+    `${first.operator} sets the password in ${first.server}, then ${names} ${plural(restarted.length, 'restarts', 'restart')}. New logins may fail for a few seconds in between.`,
   ];
 }
 
 function writeStep(state: VersionState): Step {
   const { write, before, mount, path } = state;
   const took = write.tookMs === undefined ? {} : { tookMs: write.tookMs };
-  const [now, was] = before === 0 ? ['which is new', ''] : [`now v${before}`, `, was v${before}`];
+  const [now, was] = before === 0 ? ['a new path', ''] : [`currently v${before}`, `, was v${before}`];
   switch (write.state) {
     case 'waiting':
       return { state: 'waiting', text: `write ${mount}/${path}, ${now}` };
@@ -110,7 +110,7 @@ function writeStep(state: VersionState): Step {
     case 'unknown':
       return {
         state: 'unsure',
-        text: `Vault has ${versionName(state)}${was}: perhaps somebody else’s`,
+        text: `Vault has ${versionName(state)}${was}: someone else may have written it`,
         ...took,
       };
   }
@@ -128,9 +128,9 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
     const isFrozen = fault.code === 'frozen';
     return {
       state: 'warning',
-      title: `${subject} ${isAre(state)} ${words.done}, but ${missingDelivery(state)}`,
+      title: `${capitalise(words.done)} ${subject}, but ${missingDelivery(state)}`,
       lines: [
-        `${versionName(state)} is in Vault, then the work stopped. ${sentence(fault.wrong)}`,
+        `${versionName(state)} is in Vault, but the operation stopped before it finished. ${sentence(fault.wrong)}`,
         ...[describeLockOut(state) ?? []].flat(),
         ...unknownWriterLines(state, words),
         ...unsavedMetadataLines(state),
@@ -158,13 +158,10 @@ function stoppedCard(state: VersionState, fault: StopReason, words: VersionWords
 /** Names the part of the delivery that was incomplete when the operation stopped. */
 function missingDelivery({ readers, consumers }: VersionState): string {
   const updated = readers.filter(isUpToDate).length;
-  if (updated < readers.length) return updated === 0 ? 'not delivered' : 'not delivered everywhere';
+  if (updated < readers.length)
+    return updated === 0 ? 'the change was not delivered' : 'the change was not delivered everywhere';
   const isRestarted = consumers.every(({ by, state }) => by === 'nobody' || state === 'ready');
-  return isRestarted ? 'not confirmed' : 'not every app was restarted';
-}
-
-function isAre({ properties }: VersionState): string {
-  return plural(properties.length, 'is', 'are');
+  return isRestarted ? 'couldn’t verify the result' : 'not every app was restarted';
 }
 
 function deliveredLine(state: VersionState, verdict: Verdict): string {
@@ -181,7 +178,7 @@ function unknownWriter(state: VersionState, words: VersionWords): DeliveryWordin
     holders: [{ type: 'other', name: `${state.mount}/${state.path}`, state: 'unverifiable' }],
     conclusion: {
       state: 'warning',
-      title: `${describeSubject(state)} has a new value, perhaps somebody else’s`,
+      title: `${describeSubject(state)} has a new value, but someone else may have written it`,
       lines: [
         deliveredLine(state, verdictOf(deliveryInventory(state))),
         ...unknown,
@@ -192,7 +189,7 @@ function unknownWriter(state: VersionState, words: VersionWords): DeliveryWordin
   };
 }
 
-/** `PostgreSQL accepts it for paperless. ` */
+/** `PostgreSQL accepts the new password for paperless. ` */
 function databaseWords({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>): string {
   const [first] = databaseUsers;
   if (first === undefined) return '';
@@ -200,7 +197,7 @@ function databaseWords({ databaseUsers }: Pick<DeliveryState, 'databaseUsers'>):
     databaseUsers.map(({ user }) => user),
     'user',
   );
-  return `${first.server} accepts it for ${users}. `;
+  return `${first.server} accepts the new password for ${users}. `;
 }
 
 function unsavedMetadataLines(state: VersionState): readonly Text[] {
@@ -214,6 +211,6 @@ function unsavedMetadataLines(state: VersionState): readonly Text[] {
 function unknownWriterLines(state: VersionState, words: VersionWords): readonly Text[] {
   if (state.write.state !== 'unknown' || words.isWriterKnown === true) return [];
   return [
-    `An answer of Vault was lost, so ${versionName(state)} may be ours or somebody else’s. If nobody else wrote, all is well; otherwise ${words.retryVerb} it again.`,
+    `A response from Vault was lost, so Chatelaine can’t confirm that it wrote ${versionName(state)}. If no one else wrote to this path, no action is needed. Otherwise, ${words.retryVerb} it again.`,
   ];
 }

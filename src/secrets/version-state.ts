@@ -45,9 +45,9 @@ export const versionFields = {
   unrecorded: z.string().optional(),
 };
 
-/** `api-key of media/jellyfin`. */
+/** `api-key in media/jellyfin`. */
 export function describeSubject(state: Pick<VersionState, 'properties' | 'target'>): string {
-  return `${describeProperties(state)} of ${state.target}`;
+  return `${describeProperties(state)} in ${state.target}`;
 }
 
 /** `api-key`, `user and password`, `5 values`. */

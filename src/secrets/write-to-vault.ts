@@ -201,9 +201,9 @@ async function assertKeysAreNew(
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: `somebody else wrote ${conflicts} in the meantime`,
-    state: `${conflicts} stays as it is.`,
-    next: say`${suggest(`/secret history ${target}`)} shows who wrote it.`,
+    wrong: `someone else wrote ${conflicts} in the meantime`,
+    state: `${conflicts} was not overwritten.`,
+    next: say`To see who wrote it, run ${suggest(`/secret history ${target}`)}.`,
   });
 }
 
@@ -216,8 +216,8 @@ async function valuesLost(
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: 'the replica that had the value stopped before Vault got it',
-    state: `${newest === 0 ? 'Vault has nothing there' : `Vault still has v${newest}`}. The value wasn’t kept anywhere.`,
+    wrong: 'the bot pod that held the value stopped before writing it to Vault',
+    state: `${newest === 0 ? 'The path is still empty in Vault' : `Vault still has v${newest}`}. The value wasn’t kept anywhere.`,
     next: say`Enter it again: ${suggest(`/secret set ${target}`)}`,
   });
 }
@@ -227,8 +227,8 @@ function noAnswer({ vault }: WriteContext, options: WriteOptions): ChatelaineErr
   return new ChatelaineError({
     code: 'vault-no-answer',
     doing: `writing ${vault.mount}/${path}`,
-    wrong: `Vault answered none of ${maxRequests(options)} requests`,
-    state: 'A new version may have been written or not.',
-    next: say`Before you ask again, check the version: ${suggest(`/secret status ${target}`)}`,
+    wrong: `Vault did not respond to any of ${maxRequests(options)} requests`,
+    state: 'A new version may or may not have been written.',
+    next: say`Before you try again, check the current version: ${suggest(`/secret status ${target}`)}`,
   });
 }

@@ -64,8 +64,8 @@ test('what rotate refuses for a missing label is one button away', async () => {
     ),
   );
 
-  const rotated = await ask(world, '/secret rotate home/paperless db-password', { about: 'is rotated' });
-  expect(rotated.text).toContain('PostgreSQL accepts it for paperless');
+  const rotated = await ask(world, '/secret rotate home/paperless db-password', { about: 'Rotated ' });
+  expect(rotated.text).toContain('PostgreSQL accepts the new password for paperless');
   expect(canLogIn()).toBe(true);
 });
 
@@ -86,9 +86,9 @@ test('a user that the database doesn’t declare yet is declared in the same pul
     `${before}      - name: hass\n        login: true\n        passwordSecret:\n          name: home-assistant-secret\n`,
   );
   const rotated = await ask(world, '/secret rotate home/home-assistant recorder-key', {
-    about: 'home-assistant is rotated',
+    about: 'Rotated recorder-key in home/home-assistant',
   });
-  expect(rotated.text).toContain('PostgreSQL accepts it for hass');
+  expect(rotated.text).toContain('PostgreSQL accepts the new password for hass');
   const password = world.kubernetes.secretValue('home', 'home-assistant-secret', 'HASS_RECORDER_KEY');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'hass', password)).toBe(true);
 });
@@ -113,8 +113,8 @@ test('an app elsewhere shares its password with a Secret beside the database', a
   const password = world.kubernetes.secretValue('media', 'jellyseerr-secret', 'db-password');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'jellyseerr', password)).toBe(true);
 
-  const rotated = await ask(world, '/secret rotate media/jellyseerr', { about: 'jellyseerr is rotated' });
-  expect(rotated.text).toContain('PostgreSQL accepts it for jellyseerr');
+  const rotated = await ask(world, '/secret rotate media/jellyseerr', { about: 'Rotated ' });
+  expect(rotated.text).toContain('PostgreSQL accepts the new password for jellyseerr');
 });
 
 test('where a file can’t be edited safely, the card has what to paste', async () => {

@@ -212,18 +212,15 @@ describe('wrong arguments', () => {
     ['/secret sync media/jellyfin now', '“now” is one word too many'],
     ['/secret policy media/jellyfin api-key --location', '--location needs a value'],
     ['/vault status please', '“please” is one word too many'],
-    ['/secret rotate media/jellyfin --kind uuid --length 36', 'A uuid has no length to choose'],
+    ['/secret rotate media/jellyfin --kind uuid --length 36', 'A uuid has a fixed length'],
     [
       '/secret rotate media/jellyfin --kind hex --alphabet symbols',
-      'An alphabet is for passwords, not for hex',
+      'An alphabet only applies to passwords, not to hex',
     ],
-    [
-      '/secret rotate media/jellyfin --length 4',
-      '4 characters of password are 23 bits, which can be guessed',
-    ],
-    ['/secret rotate media/jellyfin --kind base64 --length 43', 'base64 comes in fours'],
+    ['/secret rotate media/jellyfin --length 4', '4 characters of password give only 23 bits of entropy'],
+    ['/secret rotate media/jellyfin --kind base64 --length 43', 'the length must be a multiple of 4'],
     ['/secret rotate media/jellyfin api_key', 'kv/media/jellyfin has no api_key'],
-    ['/secret rotate media/sonarr', 'It has 2 values, and you didn’t say which'],
+    ['/secret rotate media/sonarr', 'It has 2 keys, and you didn’t specify one'],
     [
       '/secret rotate home/homarr',
       'home/homarr was not rotated\n  It reads 2 paths: kv/media/jellyfin (api-key); kv/home/homarr (secret-key)',

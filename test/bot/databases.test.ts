@@ -105,10 +105,10 @@ test('is changed on both sides before the app restarts', async () => {
 
   const card = await ask(world, '/secret rotate home/paperless db-password');
   expect(card.text).toContain(
-    '✅ db-password of home/paperless is rotated\n  PostgreSQL accepts it for paperless. Live as v5 in home/paperless. It was restarted.',
+    '✅ Rotated db-password in home/paperless\n  PostgreSQL accepts the new password for paperless. Live as v5 in home/paperless. Restarted the workload.',
   );
   expect(card.text).toMatch(
-    /✓ CloudNativePG set it for PostgreSQL’s user paperless.*\n.*restarted and ready/,
+    /✓ CloudNativePG set the password for PostgreSQL user paperless.*\n.*restarted and ready/,
   );
   expect(newestPassword()).not.toBe(old);
   expect(canLogIn()).toBe(true);
@@ -207,10 +207,10 @@ test('is rotated where the app’s own init container sets it at each start, but
     expect(world.kubernetes.secretValue('home', secret, 'INIT_POSTGRES_PASS')).toBe('one'),
   );
   const card = await ask(world, `/secret rotate home/${name} password`);
-  expect(card.text).toContain('✅ password of home/gatus is rotated');
+  expect(card.text).toContain('✅ Rotated password in home/gatus');
   expect(card.text).toContain('Deployment home/gatus restarted and ready');
   expect((await ask(world, `/secret rotate home/${name} super`)).text).toContain(
-    'password of PostgreSQL’s superuser',
+    'PostgreSQL superuser password',
   );
 });
 
@@ -267,7 +267,7 @@ test('is rotated by an operator that doesn’t report it, and the card says what
   const card = await ask(world, '/secret rotate home/photoprism');
   expect(card.state).toBe('warning');
   expect(card.text).toContain(
-    '🟠 Whether MariaDB has the new password can’t be told\n  v2 is in Vault. Whether mariadb-operator has set it isn’t in its status: see whether the app can log in, and if not, whether mariadb-operator is running.',
+    '🟠 Can’t tell whether MariaDB has the new password\n  v2 is in Vault. Whether mariadb-operator has set it isn’t in its status: see whether the app can log in, and if not, whether mariadb-operator is running.',
   );
   expect(card.text).toContain('Deployment home/photoprism restarted and ready');
 });
@@ -295,7 +295,7 @@ test('of a server that only a person can restart is written once somebody takes 
     'StatefulSet home/dragonfly would keep the old password, so logins would fail',
   );
   expect(refused.text).toContain(
-    'Or ask again with --no-restart, restart it yourself, and at once the others: /secret sync home/immich --restart.',
+    'Or run the command again with --no-restart, restart it yourself, and immediately restart the other workloads: /secret sync home/immich --restart.',
   );
   expect(world.vault.read('home/immich')?.version).toBe(1);
   const written = await ask(world, '/secret rotate home/immich --no-restart');
@@ -304,7 +304,7 @@ test('of a server that only a person can restart is written once somebody takes 
   const synced = await ask(world, '/secret sync home/immich --restart');
   expect(synced.text).toContain('Deployment home/immich restarted and ready');
   // The person has restarted it by then, and nothing shows that.
-  expect(synced.text).toContain('home/immich is synced; StatefulSet home/dragonfly may need a restart');
+  expect(synced.text).toContain('Synced home/immich, but StatefulSet home/dragonfly may need a restart');
   expect(synced.text).not.toContain('[Restart]');
   expect((await ask(world, '/secret status home/immich')).text).toContain(
     'Not seen to restart since it was written: StatefulSet home/dragonfly.',
@@ -335,7 +335,7 @@ test('is entered without the quotes that an init container can’t take', async 
   const body = new FormData();
   body.set('line-0', "it's");
   const page = await fetch(link, { method: 'POST', body });
-  expect(await page.text()).toContain('Enter another one');
+  expect(await page.text()).toContain('Enter a different password');
   expect(world.vault.read('home/gatus')?.version).toBe(version);
 });
 
@@ -352,7 +352,7 @@ test('is not taken for set everywhere once somebody else’s namespace reads it,
   const uses = async (): Promise<string> => (await ask(world, '/secret uses home/gatus')).text;
   await vi.waitFor(async () => expect(await uses()).toContain('media/borrowed'), 10_000);
   expect((await ask(world, '/secret rotate home/gatus password')).text).toContain(
-    'Before home/gatus is rotated',
+    'Before rotating home/gatus',
   );
   world.kubernetes.remove('ExternalSecret', 'media', name);
 });
@@ -362,7 +362,7 @@ describe('that Vault itself sets', () => {
     const old = linkdingPassword();
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.text).toContain(
-      '✅ The database password of home/linkding is rotated\n  Vault set it for linkding_app. Live in home/linkding. It was restarted.',
+      '✅ Rotated the database password for home/linkding\n  Vault set a new password for linkding_app. Live in home/linkding. Restarted the workload.',
     );
     expect(linkdingPassword()).not.toBe(old);
     expect([linkdingLogsIn(), linkdingLogsIn(old)]).toEqual([true, false]);
@@ -381,7 +381,7 @@ describe('that Vault itself sets', () => {
     const card = await ask(world, '/secret rotate home/linkding');
     expect(card.state).toBe('warning');
     expect(card.text).toContain(
-      'Look whether the database is up, then rotate it again, or the apps of linkding_app will be locked out: /secret rotate home/linkding',
+      'Check that the database is up, then rotate again. Otherwise, apps that log in as linkding_app will be locked out: /secret rotate home/linkding',
     );
     expect(linkdingLogsIn(old)).toBe(true);
     expect(world.kubernetes.object('ExternalSecret', 'home', 'linkding')?.metadata.annotations).toEqual(
@@ -417,7 +417,7 @@ describe('that Vault itself sets', () => {
     const uses = async (): Promise<string> => (await ask(world, '/secret uses home/linkding')).text;
     await vi.waitFor(async () => expect(await uses()).toContain('CreatedOnce'), 10_000);
     expect((await ask(world, '/secret rotate home/linkding')).text).toContain(
-      'home/linkding-once would keep the old password, which the database then refuses',
+      'home/linkding-once would keep the old password, which the database would reject',
     );
     expect(linkdingPassword()).toBe(old);
     world.kubernetes.remove('ExternalSecret', 'home', 'linkding-once');
@@ -519,9 +519,7 @@ describe('of a user that Vault makes at each read', () => {
 
   test('is listed, with who uses it and what ends it', async () => {
     const { text } = await ask(world, '/secret status home/reports');
-    expect(text).toMatch(
-      /Vault made its user .* ago. It ends with the token in Vault .*, at the latest 2 h 0 min/,
-    );
+    expect(text).toMatch(/Vault made its user .* ago. It expires with the Vault token .*, at most 2 h 0 min/);
     expect((await ask(world, '/secret list home')).text).toContain('home/reports');
     const uses = await ask(world, '/secret uses home/reports');
     expect(uses.text).toContain('A rotation would restart Deployment home/reports.');
@@ -532,10 +530,10 @@ describe('of a user that Vault makes at each read', () => {
     const [old, before] = [login(), generation()];
     const card = await ask(world, '/secret rotate home/reports');
     expect(card.text).toContain(
-      '✅ home/reports has a new user\n  Live in home/reports. It was restarted. The old one ends with the token in Vault',
+      '✅ Rotated the user for home/reports\n  Live in home/reports. Restarted the workload. The old user expires with the Vault token',
     );
     expect(card.text).toContain(
-      'and those of other apps. Then rotate each of them again: bao lease revoke -sync -prefix database/creds/reports',
+      'and those of other apps. Each affected secret must then be rotated again. To revoke them: bao lease revoke -sync -prefix database/creds/reports',
     );
     expect(login()).not.toEqual(old);
     expect([logsIn(login()), logsIn(old), generation()]).toEqual([true, true, before + 1]);
@@ -553,7 +551,7 @@ describe('of a user that Vault makes at each read', () => {
     world.vault.faults.databaseDown = true;
     const card = await ask(world, '/secret rotate home/reports');
     world.vault.faults.databaseDown = false;
-    expect(card.text).toContain('🔴 home/reports got no new user');
+    expect(card.text).toContain('🔴 Couldn’t get a new user for home/reports');
     expect([login(), generation()]).toEqual([old, before]);
   });
 

@@ -115,7 +115,7 @@ describe('Kubernetes', () => {
       world,
       '/secret rotate media/clash',
       'success',
-      'Live as v2 in media/clash. It was restarted.',
+      'Live as v2 in media/clash. Restarted the workload.',
     );
     expect(world.kubernetes.faults.conflict).toBe(0);
     expect(world.vault.read('media/clash')?.version).toBe(2);
@@ -131,8 +131,8 @@ describe('Kubernetes', () => {
       'warning',
       'media/frozen still has the old api-key',
       'v2 is in Vault. media/frozen: External Secrets has not read it since.',
-      '✗ media/frozen has not answered in time: External Secrets has not read it since',
-      '– Deployment media/frozen not restarted: its Secret has not taken the new version',
+      '✗ media/frozen timed out: External Secrets has not read it since',
+      '– Deployment media/frozen not restarted: its Secret has not synced the new version',
       '/secret sync media/frozen',
       'The previous version is v1.',
     );
@@ -197,7 +197,7 @@ describe('Kubernetes', () => {
       'Deployment media/stuck is not ready after the restart',
       '✓ media/stuck Ready with v2',
       '✗ Deployment media/stuck: ',
-      'Look at its pods and their events: they may still run with the old value.',
+      'Check the workload’s pods and their events. They may still be running with the old value.',
     );
     expect(world.kubernetes.secretValue('media', 'stuck-secret', 'api-key')).toBe(
       world.vault.read('media/stuck')?.data['api-key'],
@@ -246,7 +246,7 @@ describe("what can't be proven is said, and why", () => {
     [
       'media/merged',
       'the Secret that it adds to doesn’t exist (creationPolicy: Merge)',
-      'media/merged can’t prove the new api-key',
+      'Couldn’t verify the new api-key in media/merged',
     ],
   ])('%s', async (words, why, title) => {
     const card = await expectCard(world, `/secret rotate ${words}`, 'warning', why, title);
@@ -257,7 +257,7 @@ describe("what can't be proven is said, and why", () => {
 
 test.each([
   ['media/immutable', 'its Secret is immutable', 'take out spec.target.immutable'],
-  ['media/tautulli', 'it pins version 2', 'take out remoteRef.version'],
+  ['media/tautulli', 'it pins version 2', 'remove remoteRef.version'],
   [
     'security/oauth2-proxy cookie-secret',
     'its refreshPolicy is CreatedOnce',
@@ -284,9 +284,9 @@ describe('without the admission policy', () => {
       expect(card.state).toBe('warning');
       for (const words of [
         'home/loose and media/loose still have the old api-key',
-        'v2 is in Vault. home/loose and media/loose: not asked to sync',
-        'not asked to sync: the admission policy annotations-only is not in force for ExternalSecret',
-        'External Secrets takes it by itself within 1h.',
+        'v2 is in Vault. home/loose and media/loose: sync not requested',
+        'sync not requested: the admission policy annotations-only is not in force for ExternalSecret',
+        'External Secrets will sync it within 1h.',
         'Deployment media/loose not restarted: the admission policy annotations-only is not in force',
       ]) {
         expect(card.text).toContain(words);

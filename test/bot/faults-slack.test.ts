@@ -65,7 +65,7 @@ describe('Slack', () => {
     const card = await ask(world, line, {
       as: people.requester,
       channel: channels.random,
-      about: 'api-key of media/slack',
+      about: 'api-key in media/slack',
     });
     expect(card.text).toContain('Synced v6 to media/slack.');
     expect(card.entry.channel).toBe(`D${people.requester.slice(1)}`);

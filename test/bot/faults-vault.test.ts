@@ -118,7 +118,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/calm',
       'success',
-      'Live as v2 in media/calm. It was restarted.',
+      'Live as v2 in media/calm. Restarted the workload.',
     );
   });
 
@@ -128,7 +128,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/gone',
       'success',
-      'Live as v1 in media/gone. It was restarted.',
+      'Live as v1 in media/gone. Restarted the workload.',
     );
     await vaultAsRoot('DELETE', 'kv/data/media/deleted');
     await expectCard(
@@ -148,8 +148,8 @@ describe('Vault', () => {
       world,
       '/secret rotate media/first',
       'failure',
-      'api-key of media/first was not rotated',
-      'Somebody else wrote v2 at 20',
+      'api-key in media/first was not rotated',
+      'Someone else wrote v2 at 20',
       'after this request was read at v1. Nothing changed.',
       'Check who wrote it, then ask again if it is still needed.',
     );
@@ -165,10 +165,10 @@ describe('Vault', () => {
       world,
       '/secret rotate media/lost',
       'warning',
-      '▲ Vault has v2, was v1: perhaps somebody else’s',
-      'api-key of media/lost has a new value, perhaps somebody else’s',
-      'Live as v2 in media/lost. It was restarted.',
-      'If nobody else wrote, all is well; otherwise rotate it again.',
+      '▲ Vault has v2, was v1: someone else may have written it',
+      'api-key in media/lost has a new value, but someone else may have written it',
+      'Live as v2 in media/lost. Restarted the workload.',
+      'If no one else wrote to this path, no action is needed. Otherwise, rotate it again.',
     );
     expect(world.vault.read('media/lost')?.version).toBe(2);
     expect(world.vault.custom('media/lost')['chatelaine-versions']).toMatch(/^v2=\?\|/);

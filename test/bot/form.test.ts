@@ -50,13 +50,13 @@ test('/secret rotate without words: search, choose, fix what is wrong, rotate', 
   expect(Object.keys(short.view?.errors ?? {})).toEqual(['field:length']);
 
   const before = world.vault.read('media/formed');
-  const answer = nextCard(world, { about: 'second of media/formed' });
+  const answer = nextCard(world, { about: 'second in media/formed' });
   await world.slack.submit({
     user: people.admin,
     values: { 'field:length': '24' },
   });
   const card = await answer('the form');
-  expect(card.text).toContain('✅ second of media/formed is rotated');
+  expect(card.text).toContain('✅ Rotated second in media/formed');
   expect(world.vault.read('media/formed')?.data['first']).toBe(before?.data['first']);
   expect(world.vault.read('media/formed')?.data['second']).toMatch(/^[A-Za-z0-9]{24}$/);
   expect(world.slack.modal(people.admin)).toBeUndefined();
@@ -68,7 +68,7 @@ test('a name that two secrets have opens the form with those two', async () => {
   expect(await search(opened, 'field:target', '')).toEqual(['home/plex', 'media/plex']);
   const answer = nextCard(world);
   await world.slack.submit({ user: people.admin, values: { 'field:target': 'home/plex' } });
-  expect((await answer('the form')).text).toContain('api-key of home/plex is rotated');
+  expect((await answer('the form')).text).toContain('Rotated api-key in home/plex');
 });
 
 test('what the form can not hold is refused at its field', async () => {

@@ -89,13 +89,13 @@ test('a new password works while the old one still does, until that is ended', a
   expect(old.username).toBe('wallabag_a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(card.text).toContain(
-    '✅ The database password of home/wallabag is rotated\n  Apps log in as wallabag_b now. It was restarted.\n  The password of wallabag_a still works. End it if somebody else may know it.',
+    '✅ Rotated the database password for home/wallabag\n  Apps log in as wallabag_b now. Restarted the workload.\n  The password for wallabag_a still works. Revoke it if it may have leaked.',
   );
   expect(login().username).toBe('wallabag_b');
 
   const before = restarts();
   const ended = await ask(world, '/secret rotate home/wallabag wallabag-a');
-  expect(ended.text).toContain('✅ The old database password of home/wallabag has ended');
+  expect(ended.text).toContain('✅ Revoked the old database password for home/wallabag');
   expect([logsIn(old), logsIn(login()), restarts()]).toEqual([false, true, before]);
   expect((await ask(world, '/secret status home/wallabag')).text).toContain(
     'home/wallabag: every app has the newest password',
@@ -106,7 +106,7 @@ test('undo brings back the user from before, whose password is still the same', 
   const old = login();
   await ask(world, '/secret rotate home/wallabag --overlap --reason "it leaks"');
   const card = await withoutOutage(() => ask(world, '/secret undo home/wallabag'));
-  expect(card.text).toContain('✅ home/wallabag has its previous database login again');
+  expect(card.text).toContain('✅ Switched home/wallabag back to its previous database login');
   expect(login()).toEqual(old);
 });
 
@@ -123,11 +123,11 @@ test('nothing is rotated while pods may still have the last login, and a sync fi
   stuckRollouts.add('home/wallabag');
   const stuck = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
   expect(stuck.text).toContain('🟠 Deployment home/wallabag is not ready after the restart');
-  expect(stuck.text).toContain('Nobody is locked out: wallabag_b and wallabag_a can both log in.');
+  expect(stuck.text).toContain('No app is locked out: wallabag_b and wallabag_a can both log in.');
   stuckRollouts.clear();
 
   const again = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
-  expect(again.text).toContain('Some app may still log in with wallabag-b, whose password would change');
+  expect(again.text).toContain('An app may still be logging in with wallabag-b, whose password would change');
   const synced = await withoutOutage(() => ask(world, '/secret sync home/wallabag'));
   expect(synced.text).toContain('✅ home/wallabag is up to date');
   expect((await withoutOutage(() => ask(world, '/secret rotate home/wallabag'))).state).toBe('success');
@@ -137,15 +137,20 @@ test('who switches by hand is asked for a restart first', async () => {
   const old = login();
   await setActiveLogin(world, old.username === 'wallabag_a' ? 'b' : 'a');
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'), old);
-  expect(card.text).toContain('Some app may still log in with wallabag-');
+  expect(card.text).toContain('An app may still be logging in with wallabag-');
   expect((await ask(world, '/secret sync home/wallabag')).text).toContain('may need a restart');
   await ask(world, '/secret sync home/wallabag --restart');
   expect((await withoutOutage(() => ask(world, '/secret rotate home/wallabag'))).state).toBe('success');
 });
 
 test.each([
-  ['is down', { databaseDown: true }, 'failure', '🔴 The database password of home/wallabag was not rotated'],
-  ['takes it, and Vault forgets', { forgetRotation: 1 }, 'success', 'is rotated'],
+  [
+    'is down',
+    { databaseDown: true },
+    'failure',
+    '🔴 The database password for home/wallabag was not rotated',
+  ],
+  ['takes it, and Vault forgets', { forgetRotation: 1 }, 'success', 'Rotated the database password'],
 ] as const)('apps go on where the database %s', async (_what, faults, state, title) => {
   Object.assign(world.vault.faults, faults);
   const card = await withoutOutage(() => ask(world, '/secret rotate home/wallabag'));
@@ -195,7 +200,7 @@ test('an app with one user gets the second by a pull request', async () => {
   await world.slack.until(isShown, title, 50_000);
   expect(mealie()).toBe('mealie_a');
   await ask(world, '/secret sync home/mealie --restart', { about: 'is up to date' });
-  expect((await ask(world, '/secret rotate home/mealie', { about: 'is rotated' })).state).toBe('success');
+  expect((await ask(world, '/secret rotate home/mealie', { about: 'Rotated ' })).state).toBe('success');
   expect(mealie()).toBe('mealie_b');
 });
 

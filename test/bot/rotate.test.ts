@@ -50,15 +50,15 @@ describe('a rotation', () => {
     const card = await ask(world, '/secret rotate media/jellyfin api-key', { as: people.requester });
 
     expect(card.text.split('\n').slice(0, 2)).toEqual([
-      '✅ api-key of media/jellyfin is rotated',
-      '  Live as v8 in home/homarr and media/jellyfin. media/jellyfin was restarted.',
+      '✅ Rotated api-key in media/jellyfin',
+      '  Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.',
     ]);
     const steps = card.text.split('\n').filter((line) => /^ +[✓–]/.test(line));
     expect(steps.map((line) => line.replace(/ {3}[\d.]+ m?s$/, '').trim())).toEqual([
       '✓ Vault wrote v8, was v7',
       '✓ home/homarr Ready with v8',
       '✓ media/jellyfin Ready with v8',
-      '– Deployment home/homarr mounts it as a file, which changes by itself within minutes: no restart',
+      '– Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes',
       '✓ Deployment media/jellyfin restarted and ready (1 replica)',
     ]);
     expect(card.text).toContain('Asked by @robin');
@@ -79,12 +79,12 @@ describe('a rotation', () => {
   test('its first state names who reads and who uses it, before anything was written', () => {
     const message = world.slack.history.find(({ versions }) => versions[0]?.text.includes('media/jellyfin'));
     const first = JSON.stringify(message?.versions[0]?.blocks);
-    expect(message?.versions[0]?.text).toBe('🔄 Rotating api-key of media/jellyfin');
+    expect(message?.versions[0]?.text).toBe('🔄 Rotating api-key in media/jellyfin');
     expect(first).toContain('· sync home/homarr');
     expect(first).toContain('· sync media/jellyfin');
-    expect(first).toContain('– Deployment home/homarr mounts it as a file');
+    expect(first).toContain('– Deployment home/homarr needs no restart: its mounted file');
     expect(first).toContain('· restart Deployment media/jellyfin');
-    expect(first).toContain('· write kv/media/jellyfin, now v7');
+    expect(first).toContain('· write kv/media/jellyfin, currently v7');
     expect(first).not.toContain('Vault wrote');
 
     const posted = world.transcript.findIndex(({ url }) => url.endsWith('chat.postMessage'));
@@ -133,14 +133,14 @@ describe('a rotation', () => {
     const before = generationOf('media', 'quiet') ?? 0;
     const quiet = await ask(world, '/secret rotate media/quiet --no-restart');
     expect(quiet.text).toContain('🟠 Deployment media/quiet still runs with the old api-key');
-    expect(quiet.text).toContain('v2 is in Vault. Deployment media/quiet: not restarted, as asked.');
+    expect(quiet.text).toContain('v2 is in Vault. Deployment media/quiet: not restarted, as requested.');
     expect(quiet.text).toContain('✓ home/quiet Ready with v2');
     expect(quiet.text).toContain('✓ media/quiet Ready with v2');
     expect(generationOf('media', 'quiet')).toBe(before);
 
     const mounted = generationOf('media', 'mounted') ?? 0;
     const card = await ask(world, '/secret rotate mounted --restart');
-    expect(card.text).toContain('Live as v2 in media/mounted. It was restarted.');
+    expect(card.text).toContain('Live as v2 in media/mounted. Restarted the workload.');
     expect(generationOf('media', 'mounted')).toBe(mounted + 1);
   });
 
@@ -165,7 +165,7 @@ describe('a rotation', () => {
       world,
       '/secret rotate media/reasoned first second --reason "laptop lost, <!channel> *now*"',
     );
-    expect(card.text).toContain('✅ first and second of media/reasoned are rotated');
+    expect(card.text).toContain('✅ Rotated first and second in media/reasoned');
     expect(card.text).toContain('Synced v2 to media/reasoned.');
     expect(card.text).toContain('Reason: “laptop lost, @channel ∗now∗');
     expect(JSON.stringify(world.slack.history.slice(before))).not.toContain('<!channel>');
@@ -177,14 +177,14 @@ describe('what is not rotated by one click', () => {
     [
       'media/sonarr SONARR_DB_PASSWORD',
       'sonarr',
-      'It must also be changed somewhere else, or the app is locked out',
+      'It must also be changed in another system, or the app will be locked out',
       'then enter the new value: /secret set media/sonarr SONARR_DB_PASSWORD.',
     ],
     [
       'network/cloudflared',
       'network/cloudflared',
-      'Somebody gave it to us: a value of our own making would not be accepted there.',
-      'Ask whoever issues it for a new one',
+      'It was issued by a third party, which would not accept a generated value.',
+      'Get a new value from the issuer',
     ],
   ])('%s is refused with the reason and the way that fits it', async (words, path, why, next) => {
     const before = world.vault.read(path);
@@ -199,12 +199,12 @@ describe('what is not rotated by one click', () => {
 
   test('an unknown location is asked once: a button says it, it rotates, and it is remembered', async () => {
     const question = await ask(world, '/secret rotate unsaid');
-    expect(question.text).toContain('Before media/unsaid is rotated: who has key?');
+    expect(question.text).toContain('Before rotating media/unsaid: where else is key stored?');
     expect(question.text).toContain('Nothing changed yet.');
     expect(world.vault.read('media/unsaid')?.version).toBe(1);
 
-    const card = await pressAndSee(world, question.entry, 'Only apps, from their Secrets: rotate');
-    expect(card.text).toContain('✅ key of media/unsaid is rotated');
+    const card = await pressAndSee(world, question.entry, 'Only in Vault and its Secrets: rotate');
+    expect(card.text).toContain('✅ Rotated key in media/unsaid');
     expect(card.text).toContain('Synced v2 to media/unsaid.');
     expect(world.vault.custom('media/unsaid')['chatelaine-locations']).toBe('key=vault-only');
     expect((await ask(world, '/secret rotate unsaid')).text).toContain('Synced v3 to media/unsaid.');
@@ -212,10 +212,10 @@ describe('what is not rotated by one click', () => {
 
   test('the other answers are remembered too, and refuse', async () => {
     const question = await ask(world, '/secret rotate media/database');
-    const card = await pressAndSee(world, question.entry, 'It must also be changed somewhere else');
-    expect(card.text).toContain('password of media/database: it must also be changed somewhere else');
+    const card = await pressAndSee(world, question.entry, 'Also stored in another system');
+    expect(card.text).toContain('password of media/database: also stored in another system');
     expect((await ask(world, '/secret rotate media/database')).text).toContain(
-      'It must also be changed somewhere else',
+      'It must also be changed in another system',
     );
     expect(world.vault.read('media/database')?.version).toBe(1);
   });
@@ -230,7 +230,7 @@ describe('limits', () => {
     expect(card.state).toBe('failure');
     expect(card.text).toContain('It was rotated 5 times in 24 hours.');
     expect(card.text).toContain('The limit is 5');
-    expect(card.text).toContain('The last proven version is v6.');
+    expect(card.text).toContain('The last verified version is v6.');
     expect(world.vault.read('media/often')?.version).toBe(6);
   });
 
@@ -243,7 +243,7 @@ describe('limits', () => {
       expect(card.text).toMatch(
         /media\/paused was not rotated[^]*It was rotated \d+(?:\.\d)? m?s ago as v2\./,
       );
-      expect(card.text).toContain('Two rotations of one path are at least 60 s apart');
+      expect(card.text).toContain('Wait at least 60 s between rotations');
       expect(slow.vault.read('media/paused')?.version).toBe(2);
       const [, at = ''] =
         /v2=.*\|([\dTZ:-]+)/.exec(slow.vault.custom('media/paused')['chatelaine-versions'] ?? '') ?? [];

@@ -36,7 +36,7 @@ describe.concurrent('the exit code and the words', () => {
     const { code, out, err } = await run('secret rotate media/jellyfin --reason drill');
     expect(code).toBe(0);
     expect(out).toMatch(
-      /^● Rotating api-key of media\/jellyfin\n✓ api-key of media\/jellyfin is rotated .*\n +Live as v8 in home\/homarr and media\/jellyfin\. media\/jellyfin was restarted\.\n/,
+      /^● Rotating api-key in media\/jellyfin\n✓ Rotated api-key in media\/jellyfin .*\n +Live as v8 in home\/homarr and media\/jellyfin\. Restarted media\/jellyfin\.\n/,
     );
     expect(out).toContain('✓ Vault wrote v8, was v7');
     expect(err).toBe('');
@@ -50,7 +50,7 @@ describe.concurrent('the exit code and the words', () => {
   test('1: refused, nothing done', async () => {
     const { code, err } = await run('secret rotate media/sonarr SONARR_DB_PASSWORD');
     expect(code).toBe(1);
-    expect(err).toContain('It must also be changed somewhere else');
+    expect(err).toContain('It must also be changed in another system');
     expect(err).toContain('Nothing changed.');
   });
 
@@ -64,7 +64,7 @@ describe.concurrent('the exit code and the words', () => {
     const { code, out } = await run('secret rotate home/paperless secret-key --no-restart');
     expect(code).toBe(3);
     expect(out).toContain('▲ Deployment home/paperless still runs with the old secret-key');
-    expect(out).toContain('It takes the new value when it is restarted.');
+    expect(out).toContain('Restart the workload to give it the new value.');
   });
 
   test('--output json is one document, with the log beside it', async () => {

@@ -188,11 +188,11 @@ async function killAt({ effect, moment }: (typeof points)[number]): Promise<void
     );
     const [card = '', ...more] = lastCards();
     expect(more).toEqual([]);
-    expect(card).toContain('Live as v8 in home/homarr and media/jellyfin. media/jellyfin was restarted.');
+    expect(card).toContain('Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.');
     // Exactly one new version; and where its writer died before it could say so, that is told.
     const after = world.vault.read('media/jellyfin');
     expect(after?.version).toBe(8);
-    const told = JSON.stringify(world.slack.history).includes('perhaps somebody else’s');
+    const told = JSON.stringify(world.slack.history).includes('someone else may have written it');
     expect(told).toBe(unknown);
     expect(card.startsWith(unknown ? '🟠' : '✅')).toBe(true);
     const value = String(after?.data['api-key']);

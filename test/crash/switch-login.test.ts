@@ -56,7 +56,7 @@ describe('a replica that dies while apps go over to another database user', asyn
         .flatMap((cards) => cards.at(-1) ?? [])
         .filter(({ state }) => state !== 'working');
       expect(last.map(({ title }) => plainText(title))).toEqual([
-        'The database password of home/wallabag is rotated',
+        'Rotated the database password for home/wallabag',
       ]);
       expect([...rotated]).toEqual(['wallabag-b while a']);
       const { custom } = await house.vault.metadata(path);

@@ -164,7 +164,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   const question = page.locator('article', { hasText: 'Now enter api-key' });
   await question.getByRole('button', { name: 'Enter the value' }).focus();
   await page.keyboard.press('Enter');
-  const card = page.locator('article.ephemeral', { hasText: 'Enter api-key of media/jellyseerr' });
+  const card = page.locator('article.ephemeral', { hasText: 'Enter api-key in media/jellyseerr' });
   const code = (await card.textContent())?.match(/[A-Z2-9]{3}-[A-Z2-9]{3}/)?.[0] ?? '';
   const url = await card.getByRole('link', { name: 'Open the one-time page' }).getAttribute('href');
   await page.setViewportSize({ width: 940, height: 800 });
@@ -172,12 +172,12 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   await takePicture(page, 'enter-value');
   const own = tab.page;
   await own.goto(url ?? '');
-  expect(await own.locator('h1').textContent()).toBe('Enter api-key of media/jellyseerr');
+  expect(await own.locator('h1').textContent()).toBe('Enter api-key in media/jellyseerr');
   expect(await own.locator('.check').textContent()).toBe(code);
   expect(await own.locator('dl').textContent()).toContain('kv/media/jellyseerr');
   await own.getByLabel('Value of api-key').fill(typed);
   await own.keyboard.press('Enter');
-  await own.getByRole('heading', { name: 'api-key of media/jellyseerr was written as v1' }).waitFor();
+  await own.getByRole('heading', { name: 'api-key in media/jellyseerr was written as v1' }).waitFor();
   await page
     .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr is live/ })
     .waitFor();
@@ -220,7 +220,7 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
     );
   });
   await page.goto(url);
-  expect(await page.locator('h1').textContent()).toBe('Enter api-key of media/jellyfin');
+  expect(await page.locator('h1').textContent()).toBe('Enter api-key in media/jellyfin');
   expect(await page.locator('dl').textContent()).toContain('kv/media/jellyfin');
   // In the order in which the Tab key goes: value, reveal, more ways, send.
   await page.keyboard.press('Tab');
@@ -243,12 +243,12 @@ it('takes a value by the keyboard alone, and its card is live', async (context) 
   await page.keyboard.press('Tab');
   expect(await page.locator(':focus').textContent()).toBe('Write to Vault');
   await page.keyboard.press('Enter');
-  await page.getByRole('heading', { name: /api-key of media\/jellyfin was written as v\d+/ }).waitFor();
+  await page.getByRole('heading', { name: /api-key in media\/jellyfin was written as v\d+/ }).waitFor();
   // What a screen reader is taken to.
   expect(await page.locator(':focus').getAttribute('role')).toBe('alert');
   expect(answers.join()).not.toContain(typed);
   await waitFor(
-    () => cards().some((text) => text.startsWith('✅ api-key of media/jellyfin is set')),
+    () => cards().some((text) => text.startsWith('✅ Set api-key in media/jellyfin')),
     'the card to be live',
     15_000,
   );

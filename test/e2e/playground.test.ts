@@ -45,7 +45,7 @@ async function pressKey(page: Page, button: string): Promise<void> {
 }
 
 /** The title of a rotation that was proven. */
-const live = /^✅ .* of media\/(?:jellyfin|sonarr) is rotated/;
+const live = /^✅ Rotated .* in media\/(?:jellyfin|sonarr)\b/;
 
 it('rotates a secret from a typed command to the proof', async (context) => {
   const { page, complaints } = use(context);
@@ -53,7 +53,7 @@ it('rotates a secret from a typed command to the proof', async (context) => {
   await seeCard(page, live);
   const all = page.locator('article');
   expect(await all.count()).toBe(1);
-  expect(await all.textContent()).toMatch(/Live as v\d+ in media\/sonarr\. It was restarted\./);
+  expect(await all.textContent()).toMatch(/Live as v\d+ in media\/sonarr\. Restarted the workload\./);
   expect(complaints).toEqual([]);
   await takePicture(all, 'rotate');
 });

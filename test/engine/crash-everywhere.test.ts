@@ -62,12 +62,12 @@ describe('a replica that crashes', () => {
     const [card] = ended;
     const text = JSON.stringify(card);
     expect(text).toMatch(
-      /Live as v8 in media\/jellyfin and home\/homarr\. media\/\w+ and media\/\w+ were restarted/,
+      /Live as v8 in media\/jellyfin and home\/homarr\. Restarted media\/\w+ and media\/\w+/,
     );
     // Replica a wrote it and died before it could save that, so the author is reported as unknown, never guessed.
     if (written[0]?.who === 'a' && call === 'vault patch') {
       expect(card?.state).toBe('warning');
-      expect(text).toContain('perhaps somebody else’s');
+      expect(text).toContain('someone else may have written it');
     }
     if (written[0]?.who === 'b') expect(card?.state).toBe('success');
     expect(world.rollouts.get('jellyfin')).toEqual(['request1']);

@@ -55,7 +55,7 @@ describe('the last card', () => {
     });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'slack-refused',
-      state: 'It says: api-key of media/jellyfin is rotated.',
+      state: 'It says: Rotated api-key in media/jellyfin.',
     });
     expect(phaseOf(world)).toBe('closed');
   });
@@ -86,7 +86,7 @@ describe('the last card', () => {
     replica(world, 'a');
     await until('a has shown it', () => phaseOf(world) === 'closed');
     expect(world.lastCards().map(({ title }) => plainText(title))).toEqual([
-      'api-key of media/jellyfin is rotated',
+      'Rotated api-key in media/jellyfin',
     ]);
   });
 
@@ -116,13 +116,13 @@ describe('an operation that does not succeed', () => {
     const world = new World();
     const [consumer] = rotateState().consumers;
     if (consumer === undefined) throw new Error('no consumer');
-    const why = 'not restarted: you have no right in media';
+    const why = 'not restarted: you don’t have permission in media';
     const card = await startRotation(replica(world, 'a', { leaseSeconds: 30 }), 'request1', {
       consumers: [{ ...consumer, by: 'nobody', state: 'skipped', why, outdated: true }],
     });
     expect(card?.state).toBe('warning');
     expect(plainText(card?.title ?? '')).toBe('Deployment media/jellyfin still runs with the old api-key');
-    expect(JSON.stringify(card?.lines)).toContain('It takes the new value when it is restarted.');
+    expect(JSON.stringify(card?.lines)).toContain('Restart the workload to give it the new value.');
   });
 
   it('does not claim that nothing changed if a version was written', async () => {
@@ -149,8 +149,12 @@ describe('an operation that does not succeed', () => {
     await until('b has ended the first', () => phaseOf(world) === 'closed');
     const card = world.lastCards().find(({ state }) => state !== 'working');
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toContain('is rotated, but not delivered');
-    expect(JSON.stringify(card?.lines)).toContain('then the work stopped. @robin is rotating');
+    expect(plainText(card?.title ?? '')).toContain(
+      'Rotated api-key in media/jellyfin, but the change was not delivered',
+    );
+    expect(JSON.stringify(card?.lines)).toContain(
+      'but the operation stopped before it finished. @robin is rotating',
+    );
     expect(JSON.stringify(card)).not.toMatch(/changed nothing|nothing changed/i);
     held.resolve();
     await work;

@@ -217,7 +217,7 @@ describe('a journal from before a right was revoked', () => {
     replica(world, 'a', { namespaces: ['home'] });
     await until('it was ended', () => phaseOf(world) === 'closed');
     expect(world.lastCards().map(({ title }) => plainText(title))).toEqual([
-      'api-key of media/jellyfin was not rotated',
+      'api-key in media/jellyfin was not rotated',
     ]);
     expect(world.versions).toHaveLength(7);
     expect(world.marks.size).toBe(0);
@@ -262,7 +262,7 @@ describe('a journal from before a right was revoked', () => {
     expect(world.rollouts.size).toBe(0);
     const [card] = world.lastCards();
     expect(card?.state).toBe('warning');
-    expect(JSON.stringify(card?.steps)).toContain('not restarted: you have no right in home');
+    expect(JSON.stringify(card?.steps)).toContain('not restarted: you don’t have permission in home');
   });
 });
 

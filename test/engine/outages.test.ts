@@ -207,7 +207,7 @@ describe('a write whose result is unknown', () => {
     await until('b has ended it', () => phaseOf(world) === 'closed');
     const [card] = world.lastCards();
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin may have been rotated');
+    expect(plainText(card?.title ?? '')).toBe('api-key in media/jellyfin may have been rotated');
     expect(plainText(card?.lines?.[0] ?? '')).toMatch(/^Replicas that worked on it stopped/);
   });
 });

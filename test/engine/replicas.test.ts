@@ -120,7 +120,7 @@ describe('a write whose answer is lost', () => {
     });
     const card = await startRotation(a);
     expect(card?.state).toBe('warning');
-    expect(JSON.stringify(card)).toContain('perhaps somebody else’s');
+    expect(JSON.stringify(card)).toContain('someone else may have written it');
     expect(world.versions).toHaveLength(8);
   });
 
@@ -154,7 +154,7 @@ describe('a write whose answer is lost', () => {
     });
     const card = await startRotation(a);
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin may have been rotated');
+    expect(plainText(card?.title ?? '')).toBe('api-key in media/jellyfin may have been rotated');
   });
 });
 
@@ -164,7 +164,7 @@ describe('somebody else', () => {
     world.vault.overwrite('media/jellyfin', { 'api-key': 'theirs' });
     const card = await startRotation(replica(world, 'a'));
     expect(card?.state).toBe('failure');
-    expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin was not rotated');
+    expect(plainText(card?.title ?? '')).toBe('api-key in media/jellyfin was not rotated');
     expect(world.versions).toHaveLength(8);
   });
 
@@ -180,7 +180,9 @@ describe('somebody else', () => {
     });
     const card = await startRotation(a);
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin is rotated, but not delivered');
+    expect(plainText(card?.title ?? '')).toBe(
+      'Rotated api-key in media/jellyfin, but the change was not delivered',
+    );
     expect(plainText(card?.lines?.[0] ?? '')).toContain('The operation’s journal was deleted');
     expect(world.lastCards()).toEqual([card]);
     expect([...world.leases.keys()]).toEqual([]);

@@ -139,16 +139,16 @@ describe('a freeze in the middle of a rotation', () => {
     expect(words).toContain('a test');
     if (!written) {
       expect(card?.state).toBe('failure');
-      expect(plainText(card?.title ?? '')).toBe('api-key of media/jellyfin was not rotated');
+      expect(plainText(card?.title ?? '')).toBe('api-key in media/jellyfin was not rotated');
       return;
     }
     expect(card?.state).toBe('warning');
-    expect(plainText(card?.title ?? '')).toMatch(/is rotated, but not/);
+    expect(plainText(card?.title ?? '')).toMatch(/^Rotated api-key in media\/jellyfin, but /);
     const behind = ['media/jellyfin', 'home/homarr'].filter((name) => !world.marks.has(name));
     for (const name of behind) expect(words).toContain(name);
     if (behind.length > 0) {
       expect(words).toContain('/secret sync media/jellyfin');
-      expect(words).toContain('External Secrets reads it by itself');
+      expect(words).toContain('will sync the new value at its next refresh');
     }
     if (!world.rollouts.has('jellyfin')) expect(words).toContain('restart Deployment media/jellyfin');
   }
@@ -259,7 +259,7 @@ describe('an existing freeze', () => {
       expect(world.versions).toHaveLength(moment === 'after' ? 8 : 7);
       expect(world.effects).toHaveLength(moment === 'after' ? 1 : 0);
       const [card] = world.lastCards().filter(({ state }) => state !== 'working');
-      expect(wordsOf(card)).toMatch(/^api-key of media\/jellyfin may have been rotated\nAll secret changes/);
+      expect(wordsOf(card)).toMatch(/^api-key in media\/jellyfin may have been rotated\nAll secret changes/);
     },
   );
 });
@@ -283,7 +283,7 @@ describe('a replica that read the freezes a moment ago', () => {
     const card = await startRotation(a);
     expect(a.calls.filter((call) => call.startsWith('restart'))).toEqual([]);
     expect(plainText(card?.title ?? '')).toBe(
-      'api-key of media/jellyfin is rotated, but not every app was restarted',
+      'Rotated api-key in media/jellyfin, but not every app was restarted',
     );
   });
 

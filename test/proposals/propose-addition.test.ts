@@ -203,7 +203,7 @@ describe('a property that can’t be added is refused before anything is propose
     const house = openProposingHouse();
     const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key'], { updateBlocker }));
-    expect(wordsOf(await house.ask(ask))).toContain('media/jellyfin would not take a new value');
+    expect(wordsOf(await house.ask(ask))).toContain('media/jellyfin would not sync a new value');
     expect(house.gitHost.did).toEqual([]);
   });
 
@@ -234,7 +234,7 @@ describe('a value that was approved but can’t be written', () => {
     [
       'somebody wrote it meanwhile',
       (house: ProposingHouse) => house.vault.overwrite('media/jellyfin', { 'another-key': 'theirs' }),
-      'somebody else wrote another-key in the meantime',
+      'someone else wrote another-key in the meantime',
       'another-key stays as it is',
     ],
     [

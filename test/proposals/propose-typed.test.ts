@@ -47,7 +47,7 @@ describe('a value that a person enters for a file in Git', () => {
   test('is requested by a link, and nothing starts without it', async () => {
     const house = openProposingHouse({ page: true });
     const text = shownText(await house.ask(`${ask} --reason vendor`));
-    expect(text).toContain('Enter api-key of media/jellyseerr');
+    expect(text).toContain('Enter api-key in media/jellyseerr');
     expect(text).toContain('nothing is proposed, and nothing is left');
     expect(house.messages).toEqual([]);
     expectNothing(house);

@@ -216,7 +216,7 @@ describe('a key pair', () => {
     expect(publicKey).toMatch(/^ssh-ed25519 \S+ flux@home-ops\n$/);
     expect(card.fields).toContainEqual({
       label: 'Public key (identity.pub)',
-      value: [{ code: publicKey.trim() }, expect.stringContaining('a deploy key of the repository')],
+      value: [{ code: publicKey.trim() }, expect.stringContaining('the repository as a deploy key')],
     });
     expect(proposed).toContain('property: identity.pub');
     expect(house.vault.secrets.get('media/jellyseerr')?.custom['chatelaine-key-pairs']).toBe('identity=ssh');

@@ -66,7 +66,7 @@ describe('a value that only a person has, for an existing secret', () => {
     const house = openProposingHouse({ page: true });
     const card = await house.ask(ask);
     expect(stepsOf(card)).toContain('waiting ask for smtp, then write smtp to kv/media/jellyfin');
-    expect(house.gitHost.texts.join()).toContain('entered by a person');
+    expect(house.gitHost.texts.join()).toContain('entered manually');
     expect(shownText(await house.ask(bring))).toContain('has no smtp');
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
@@ -104,7 +104,7 @@ describe('a value that only a person has, for an existing secret', () => {
     applied(house, 'smtp');
     expect(await giveByPage(house)).toMatchObject({
       state: 'written',
-      title: 'smtp of media/jellyfin was written as v8',
+      title: 'smtp in media/jellyfin was written as v8',
     });
     await house.follow(() => cardOf(house).state === 'success');
     expect(stepsOf(cardOf(house)).slice(3)).toEqual([

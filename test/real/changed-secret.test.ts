@@ -255,13 +255,13 @@ describe('a property whose value only a person has', () => {
     expect(await noted.keysOf('maintainerr-secret')).toEqual(['api-key']);
 
     const shown = await asker.ask('/secret set media/maintainerr smtp-password');
-    const url = pageLinkIn(await shown(/Enter smtp-password of media\/maintainerr/));
+    const url = pageLinkIn(await shown(/Enter smtp-password in media\/maintainerr/));
     const set = asker.followNext();
     const said = await bringByPage(url, typed);
     pages.push(said.opened, said.given);
-    expect(said.given).toContain('smtp-password of media/maintainerr was written as v2');
+    expect(said.given).toContain('smtp-password in media/maintainerr was written as v2');
     expect(await set(/^(?:✅|🟠|🔴)/u)).toContain(
-      '✅ smtp-password of media/maintainerr is set\n  Synced v2 to media/board and media/maintainerr.',
+      '✅ Set smtp-password in media/maintainerr\n  Synced v2 to media/board and media/maintainerr.',
     );
     const live = await card(/^(?:✅|🟠|🔴)/u);
     expect(live).toMatch(/^✅ smtp-password of media\/maintainerr is live/);
@@ -290,11 +290,11 @@ describe('a property whose value only a person has', () => {
     );
 
     const set = await asker.ask('/secret set media/kavita smtp-user smtp-password');
-    const asked = await set(/Setting smtp-user and smtp-password of media\/kavita/);
+    const asked = await set(/Setting smtp-user and smtp-password in media\/kavita/);
     await bringByHand(cluster, asked, Object.values(typed));
     const ended = await set(/^(?:✅|🟠|🔴)/u);
     expect(ended).toContain(
-      '✅ smtp-user and smtp-password of media/kavita are set\n  Synced v2 to media/kavita.',
+      '✅ Set smtp-user and smtp-password in media/kavita\n  Synced v2 to media/kavita.',
     );
     expect(ended).toContain('✓ somebody wrote v2 while this waited, was v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);

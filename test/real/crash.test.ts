@@ -159,7 +159,7 @@ async function crash(
   await until(() => allClosed(namespace), { what: 'the journal to be closed' });
   const [card = '', ...more] = lastCards();
   expect(more).toEqual([]);
-  expect(card).toMatch(/Live as v2 in media\/[\w-]+\. It was restarted\./);
+  expect(card).toMatch(/Live as v2 in media\/[\w-]+\. Restarted the workload\./);
   // Exactly one new version; and where its writer died before it could say so, that is told.
   const { version, inVault, inSecret } = await valuesOf(cluster(), app);
   expect(version).toBe(2);
@@ -168,7 +168,7 @@ async function crash(
   const unknown =
     (effect.name === 'the version is written' && moment === 'done') ||
     (effect.name === 'the version is journalled' && moment === 'received');
-  const told = JSON.stringify(slack.history.slice(before)).includes('perhaps somebody else’s');
+  const told = JSON.stringify(slack.history.slice(before)).includes('someone else may have written it');
   expect(told).toBe(unknown);
   expect(card.startsWith(unknown ? '🟠' : '✅')).toBe(true);
   const { adminApi } = cluster();

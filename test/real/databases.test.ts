@@ -284,7 +284,7 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
         postgres().canLogIn(username, password);
       const old = await login();
       const said = await say(`/secret rotate home/${role}`);
-      expect(said).toContain(`home/${role} has a new user`);
+      expect(said).toContain(`Rotated the user for home/${role}`);
       const made = await login();
       expect(made['username']).not.toBe(old['username']);
       expect([await logsIn(old), await logsIn(made)]).toEqual([true, true]);
@@ -312,7 +312,9 @@ describe.skipIf(missing)(`passwords in PostgreSQL${missing ? ` (${missing})` : '
       }
       const now = await readLogin();
       const idle = now['username'] === `${twice}_a` ? 'b' : 'a';
-      expect(await say(`/secret rotate home/${twice} ${twice}-${idle}`)).toContain('has ended');
+      expect(await say(`/secret rotate home/${twice} ${twice}-${idle}`)).toContain(
+        'Revoked the old database password',
+      );
       expect([await readLogin(), await logsIn(now)]).toEqual([now, true]);
 
       expect(await say(`/secret leaked home/${twice} --confirm`)).toContain('worthless');

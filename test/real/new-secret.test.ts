@@ -269,7 +269,7 @@ test('a value that only a person has is asked for after the merge, and makes the
   expect(await question(/^⏳ Now enter token of media\/sonarr/)).toContain('/secret set media/sonarr token');
   const shown = await asker.ask('/secret set media/sonarr token');
   const url = pageLinkIn(await shown(/token of media\/sonarr/));
-  expect(await bring(url, typed)).toContain('token of media/sonarr was written as v1');
+  expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
   expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is live/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);

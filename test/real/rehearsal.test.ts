@@ -173,7 +173,7 @@ describe.each([
     await say('/vault doctor');
     expect(said).toMatch(/🟠 This installation has \d warnings?$/mu);
     await say('/secret rotate media/sonarr api_key --location vault-only');
-    expect(said).toContain('Live as v2 in media/sonarr. It was restarted.');
+    expect(said).toContain('Live as v2 in media/sonarr. Restarted the workload.');
 
     const card = await askIn(slack, bot.output).ask(
       '/secret new media/radarr api-key --category application',

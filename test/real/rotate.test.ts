@@ -106,14 +106,14 @@ describe('the whole bot on real servers', () => {
 
   it('asks once where else a property lives', async () => {
     expect(await say('/secret rotate media/jellyfin api-key')).toBe(true);
-    expect(said).toContain('who has api-key?');
+    expect(said).toContain('where else is api-key stored?');
     expect(await secretValue(cluster().adminApi)).toBe(before);
   });
 
   it('rotates, proves it, and restarts what reads it from its environment', async () => {
     const ok = await say('/secret rotate media/jellyfin api-key --location vault-only --reason "first test"');
     expect(said).toContain(
-      'api-key of media/jellyfin is rotated\n  Live as v2 in media/jellyfin. It was restarted.',
+      'Rotated api-key in media/jellyfin\n  Live as v2 in media/jellyfin. Restarted the workload.',
     );
     expect(ok).toBe(true);
     const value = await secretValue(cluster().adminApi);

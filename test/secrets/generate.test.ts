@@ -115,13 +115,13 @@ describe('generate', () => {
     ['only bytes that must be thrown away', (size) => new Uint8Array(size).fill(255)],
     ['no bytes', () => new Uint8Array()],
   ])('a source of randomness that returns %s is an error, not an endless loop', (_what, random) => {
-    expect(() => generate(createRecipe({}), random)).toThrow('source of randomness');
+    expect(() => generate(createRecipe({}), random)).toThrow('random source');
   });
 
   test.each(['uuid', 'base64', 'base64url'] as const)(
     '%s of too few random bytes is an error, not a short value',
     (kind) => {
-      expect(() => generate(createRecipe({ kind }), () => new Uint8Array(3))).toThrow('source of randomness');
+      expect(() => generate(createRecipe({ kind }), () => new Uint8Array(3))).toThrow('random source');
     },
   );
 });
@@ -161,16 +161,16 @@ describe('createRecipe', () => {
     expect(problemOf({ ...asked, length })).toBe('');
     expect(entropyBits(createRecipe({ ...asked, length }))).toBeGreaterThanOrEqual(64);
     const less = asked.kind === 'base64' ? 4 : asked.kind === 'hex' ? 2 : 1;
-    expect(problemOf({ ...asked, length: length - less })).toMatch(/can be guessed|64 is the least/);
+    expect(problemOf({ ...asked, length: length - less })).toMatch(/the minimum is 64/);
   });
 
   test.each<[{ kind?: ValueKind; length?: number; alphabet?: Alphabet }, string]>([
-    [{ kind: 'uuid', length: 36 }, 'a uuid has no length to choose'],
-    [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet is for passwords, not for hex'],
-    [{ kind: 'hex', length: 33 }, 'hex comes in pairs'],
-    [{ kind: 'base64', length: 43 }, 'base64 comes in fours'],
-    [{ kind: 'base64url', length: 41 }, 'no bytes have 41 characters'],
-    [{ length: 0 }, '0 characters of password are 0 bits'],
+    [{ kind: 'uuid', length: 36 }, 'a uuid has a fixed length'],
+    [{ kind: 'hex', alphabet: 'symbols' }, 'an alphabet only applies to passwords, not to hex'],
+    [{ kind: 'hex', length: 33 }, 'the length must be a multiple of 2'],
+    [{ kind: 'base64', length: 43 }, 'the length must be a multiple of 4'],
+    [{ kind: 'base64url', length: 41 }, 'can’t be 41 characters long'],
+    [{ length: 0 }, '0 characters of password give only 0 bits'],
   ])('%j is refused: %s', (asked, why) => {
     expect(problemOf(asked)).toContain(why);
   });

@@ -126,7 +126,7 @@ describe('a key pair', () => {
   test.each<KeyPairKind>(['ssh', 'age', 'wireguard', 'htpasswd'])(
     '%s needs all the bytes it asks for',
     async (kind) => {
-      await expect(make(kind, () => new Uint8Array(3))).rejects.toThrow('randomness');
+      await expect(make(kind, () => new Uint8Array(3))).rejects.toThrow('random source');
     },
   );
 

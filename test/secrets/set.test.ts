@@ -89,7 +89,7 @@ test('a new version may be ours or somebody else’s', async () => {
   const vault = vaultAt(8);
   const card = await takeOver(vault, { state: 'intended' });
   expect(card?.state).toBe('warning');
-  expect(JSON.stringify(card)).toContain('perhaps somebody else');
+  expect(JSON.stringify(card)).toContain('someone else may have written it');
   expect((await vault.metadata(path)).custom['chatelaine-versions']).toMatch(/^v8=\?\|/);
 });
 

@@ -243,7 +243,7 @@ describe('a new property', () => {
     const told = await play({}, { properties: { 'api-key': 'theirs' } });
     expect(told.error).toMatchObject({
       code: 'vault-conflict',
-      state: expect.stringContaining('stays as it is'),
+      state: expect.stringContaining('was not overwritten'),
     });
     expect(ours(told)).toEqual([]);
   });

@@ -7,7 +7,7 @@ import { createPoster } from '../../src/slack/post.ts';
 import { manualClock } from './manual-clock.ts';
 import { recordLog } from './start-bot.ts';
 
-const card: Card = { state: 'working', title: 'Rotating api-key of media/jellyfin' };
+const card: Card = { state: 'working', title: 'Rotating api-key in media/jellyfin' };
 
 test('a post that is aborted before its turn is never sent', async () => {
   const sent: unknown[] = [];
@@ -50,7 +50,7 @@ test('an answer for one person waits until Slack is back', async () => {
   isAway = false;
   await clock.advance(30_000);
   await told;
-  expect(shown).toEqual(['chat.postEphemeral 🔄 Rotating api-key of media/jellyfin']);
+  expect(shown).toEqual(['chat.postEphemeral 🔄 Rotating api-key in media/jellyfin']);
 });
 
 test('a loud reply is shown in the channel, too', async () => {

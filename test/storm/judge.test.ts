@@ -9,7 +9,7 @@ const value = 'f3b1c0de5a7e4911';
 const good: Evidence = {
   apps: [{ name: 'media/app', property: 'key', secrets: ['media/app-secret'], isRestarted: true }],
   asked: [{ by: 'U1', what: 'rotate', name: 'media/app', at: 10, seen: 'acknowledged' }],
-  messages: [card('✅ key of media/app is rotated. Live as v2 in media/app-secret.')],
+  messages: [card('✅ Rotated key in media/app. Live as v2 in media/app-secret.')],
   received: [written('11111111', value)],
   versions: [
     { path: 'media/app', version: 1, state: 'live', data: { key: 'the first of all values' } },
@@ -96,7 +96,7 @@ test.each<[string, Partial<Evidence>, string]>([
   ],
   [
     'a change that the card denies',
-    { messages: [card('🔴 key of media/app was not rotated')] },
+    { messages: [card('🔴 key in media/app was not rotated')] },
     'a card says that nothing changed',
   ],
   ['green for another’s version', { received: [written('22222222', value)] }, 'which another request wrote'],

@@ -160,7 +160,8 @@ function falseClaims(card: Card, evidence: Evidence, writes: readonly Write[]): 
         `a card says that nothing changed, and its request wrote v${own[0]?.version} of ${own[0]?.path}`,
       ),
     ];
-  const app = evidence.apps.find(({ name }) => title.includes(` of ${name} `));
+  const subject = / in ([\w-]+\/[\w-]+)/.exec(title)?.[1];
+  const app = evidence.apps.find(({ name }) => name === subject);
   const claimed = /\b(?:Live as|Synced) v(\d+)\b/.exec(title)?.[1];
   if (app === undefined || claimed === undefined) return [];
   const version = evidence.versions.find(

@@ -39,7 +39,7 @@ test('a rotation has Flux apply it, and ends when Flux has', async () => {
   const house = withFlux(apps, release);
   const card = await house.ask(rotation);
   expect(shownText(card)).toMatchInlineSnapshot(`
-    "✓ token of media/sonarr is rotated   asked by @robin
+    "✓ Rotated token in media/sonarr   asked by @robin
       Synced v8 to media/sonarr. Flux reconciled Kustomization media/apps and HelmRelease media/sonarr.
       No running workload was found that uses it.
       ✓ Vault wrote v8, was v7 TOOK
@@ -64,7 +64,7 @@ test('a rotation that Flux could not apply is finished by a sync', async () => {
   expect(shownText(await house.ask(rotation))).toMatchInlineSnapshot(`
     "▲ Kustomization media/apps still has the old token   asked by @robin
       v8 is in Vault. Kustomization media/apps: Flux could not apply it: a variable could not be filled in.
-      Once the cause is fixed, /secret sync media/sonarr finishes it, restarts included.
+      Once the cause is fixed, run /secret sync media/sonarr to finish, including any restarts.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       ✗ Kustomization media/apps: Flux could not apply it: a variable could not be filled in TOOK
@@ -90,7 +90,7 @@ test('a HelmRelease that Flux upgrades in its own time keeps the card from sayin
   expect(shownText(await withFlux(untold).ask(rotation))).toMatchInlineSnapshot(`
     "▲ HelmRelease media/sonarr still has the old token   asked by @robin
       v8 is in Vault. HelmRelease media/sonarr: Flux upgrades it in its own time, within 1h.
-      To have it now: kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". For the next time, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels of the ExternalSecret: then Flux upgrades it at once.
+      To update it now, run kubectl annotate helmrelease sonarr -n media --overwrite reconcile.fluxcd.io/requestedAt="$(date +%s)". To automate this, add reconcile.fluxcd.io/watch: Enabled to spec.target.template.metadata.labels in the ExternalSecret. Flux will then upgrade it as soon as the Secret changes.
       ✓ Vault wrote v8, was v7 TOOK
       ✓ media/sonarr Ready with v8 TOOK
       – HelmRelease media/sonarr: Flux upgrades it in its own time, within 1h
@@ -132,6 +132,6 @@ test('without restarts nothing is reconciled, either', async () => {
   const house = withFlux(apps);
   const card = await house.ask(`${rotation} --no-restart`);
   expect(card.state).toBe('warning');
-  expect(shownText(card)).toContain('Kustomization media/apps: not reconciled, as asked');
+  expect(shownText(card)).toContain('Kustomization media/apps: not reconciled, as requested');
   expect(house.cluster.restarted).toEqual([]);
 });

@@ -55,7 +55,7 @@ describe('secret leaked', () => {
     house.cluster.takenOnce.push('token' as PropertyName);
     for (const more of ['', ' --location vault-only']) {
       expect(shownText(await house.ask(`secret leaked media/sonarr${more}`))).toContain(
-        'token of media/sonarr: The server of the database took token when it was new, and takes no other one from its Secret. Change it in the database first',
+        'token of media/sonarr: The database server only reads token from its Secret when it is first initialized. Change it in the database first',
       );
     }
   });

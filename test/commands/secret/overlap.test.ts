@@ -35,12 +35,12 @@ const staticRoles = [first.role, second.role];
 test.each<readonly [string, string, (house: House) => void]>([
   [
     'another secret has one of the passwords in its own way',
-    'home/reports uses the same users or the same active in another way',
+    'home/reports uses the same users or the same active differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { staticRoles: [second.role] })),
   ],
   [
     'another secret is switched by the same word',
-    'home/reports uses the same users or the same active in another way',
+    'home/reports uses the same users or the same active differently',
     ({ cluster }) => cluster.add(externalSecret('home/reports', [], { dualLogin: { path, logins: [] } })),
   ],
   [
@@ -50,7 +50,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'the name stays with the password of the other user',
-    'its Secret would have the password of wallabag-b, but not the name',
+    'its Secret would get the password for wallabag-b, but not the username',
     ({ cluster }) => {
       const fixed = [first, { ...second, text: first.text }] as const;
       cluster.add(externalSecret(path, [], { staticRoles, dualLogin: { path, logins: fixed } }));
@@ -58,7 +58,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'an ExternalSecret would never follow',
-    'home/wallabag would stay with wallabag-a: its refreshPolicy is CreatedOnce',
+    'home/wallabag would keep using wallabag-a: its refreshPolicy is CreatedOnce',
     ({ cluster }) => {
       const updateBlocker = {
         why: 'its refreshPolicy is CreatedOnce',
@@ -74,7 +74,7 @@ test.each<readonly [string, string, (house: House) => void]>([
   ],
   [
     'somebody has switched by hand',
-    'Some app may still log in with wallabag-a',
+    'An app may still be logging in with wallabag-a',
     ({ vault }) => vault.put(path, {}, { ...provenFirst, active: 'b' }),
   ],
 ])('is refused where %s, whichever way it is asked for', async (_case, why, change) => {
@@ -125,14 +125,14 @@ test('nobody goes back to a user whose password Vault may have forgotten', async
   const unsure = await house.ask('secret rotate home/wallabag wallabag-a');
   expect([unsure.state, unsure.title]).toEqual([
     'warning',
-    'The old database password of home/wallabag may still work',
+    'The old database password for home/wallabag may still work',
   ]);
   // Without the name, apps would go over to that user.
   expect(unsure.actions?.map(({ command }) => command)).toEqual(['secret rotate home/wallabag wallabag-a']);
   vault.fails.clear();
   vault.rotateRole = rotate;
   expect(wordsOf(await house.ask('secret undo home/wallabag'))).toContain(
-    'Vault was setting a new password for wallabag-a, and never said that it has',
+    'Vault never confirmed that it set a new password for wallabag-a',
   );
   expect((await house.ask('secret rotate home/wallabag')).state).toBe('success');
   expect((await house.ask('secret undo home/wallabag')).state).toBe('success');
@@ -144,7 +144,9 @@ test('undo is refused if the metadata names an unknown user as being changed', a
   await house.vault.annotate(VaultPath.parse(path), {
     'chatelaine-login-changing': 'wallabag-a|other-format',
   });
-  expect(wordsOf(await house.ask('secret undo home/wallabag'))).toContain('Vault was setting a new password');
+  expect(wordsOf(await house.ask('secret undo home/wallabag'))).toContain(
+    'Vault never confirmed that it set a new password',
+  );
 });
 
 test('after a switch that stopped, a sync restarts what may have read the last login from a file', async () => {
@@ -234,7 +236,7 @@ test('a freeze in the middle leaves apps as they are, and it can be asked for ag
     await house.ask('secret freeze home --reason moving');
   };
   const card = await house.ask('secret rotate home/wallabag');
-  expect(wordsOf(card)).toContain('The database password of home/wallabag was not rotated');
+  expect(wordsOf(card)).toContain('The database password for home/wallabag was not rotated');
   expect(vault.secrets.get(path)?.custom).toMatchObject(provenFirst);
   await house.ask('secret thaw home');
   expect((await house.ask('secret rotate home/wallabag')).state).toBe('success');

@@ -8,11 +8,11 @@ describe('secret policy', () => {
   test('stores a location, and explains what it means', async () => {
     const house = openHouse();
     const card = await house.ask('secret policy media/sonarr token --location external');
-    expect(card.title).toBe('token of media/sonarr: a vendor gave it to us');
+    expect(card.title).toBe('token of media/sonarr: issued by a vendor');
     expect(wordsOf(card)).toContain('It can’t be rotated from here');
     expect(house.vault.writes).toEqual(['annotate media/sonarr chatelaine-locations']);
     expect(wordsOf(await house.ask('secret rotate media/sonarr'))).toContain(
-      'media/sonarr was not rotated\ntoken can’t be rotated from here.',
+      'media/sonarr was not rotated\ntoken can’t be rotated automatically.',
     );
   });
 

@@ -34,12 +34,7 @@ describe.each<[string, string, Record<string, string>, string]>([
     'unreadable',
   ],
   ['a key with an unknown location', 'key', { 'chatelaine-locations': 'key=in-hsm' }, 'is not recognised'],
-  [
-    'a key that is external in the legacy list',
-    'key',
-    { 'chatelaine-natures': 'key=external' },
-    'whoever issue',
-  ],
+  ['a key that is external in the legacy list', 'key', { 'chatelaine-natures': 'key=external' }, 'Get a new'],
   ['a key with an unknown format', 'key', { 'chatelaine-recipes': 'key=base32:52:alphanumeric' }, '--kind'],
   ['half of an unknown kind of key pair', 'id.pub', { 'chatelaine-key-pairs': 'id=ml-dsa' }, 'key pair'],
 ])('%s', (_title, key, custom, reason) => {

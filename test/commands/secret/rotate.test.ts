@@ -11,17 +11,17 @@ describe('secret rotate', () => {
     const house = openHouse();
     const card = await house.ask('secret rotate media/jellyfin api-key --reason because');
     expect(shownText(card)).toMatchInlineSnapshot(`
-      "✓ api-key of media/jellyfin is rotated   asked by @robin
-        Live as v8 in home/homarr and media/jellyfin. media/jellyfin was restarted.
+      "✓ Rotated api-key in media/jellyfin   asked by @robin
+        Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.
         ✓ Vault wrote v8, was v7 TOOK
         ✓ home/homarr Ready with v8 TOOK
         ✓ media/jellyfin Ready with v8 TOOK
-        – Deployment home/homarr mounts it as a file, which changes by itself within minutes: no restart
+        – Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes
         ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
         Value: password, 32 characters, alphanumeric (190 bits)
         Reason: “because”
         The previous version is v7.
-        The last one that ran everywhere was v6.
+        The last verified version was v6.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.
         Took TOOK.
         Request ID
@@ -55,11 +55,11 @@ describe('secret rotate', () => {
     if (first === undefined) throw new Error('nothing was shown');
     expect(first.state).toBe('working');
     expect(shownText(first)).toMatchInlineSnapshot(`
-      "● Rotating api-key of media/jellyfin   asked by @robin
-        · write kv/media/jellyfin, now v7
+      "● Rotating api-key in media/jellyfin   asked by @robin
+        · write kv/media/jellyfin, currently v7
         · sync home/homarr
         · sync media/jellyfin
-        – Deployment home/homarr mounts it as a file, which changes by itself within minutes: no restart
+        – Deployment home/homarr needs no restart: its mounted file is updated automatically within minutes
         · restart Deployment media/jellyfin
         Request ID
       "
@@ -69,13 +69,13 @@ describe('secret rotate', () => {
   test.each([
     [
       'home/paperless db-password',
-      'It must also be changed somewhere else, or the app is locked out.',
+      'It must also be changed in another system, or the app will be locked out.',
       '--location vault-only',
     ],
-    ['home/paperless smtp-password', 'Somebody gave it to us', 'Ask whoever issues it'],
+    ['home/paperless smtp-password', 'It was issued by a third party', 'Get a new value from the issuer'],
     [
       'home/paperless',
-      'It has 3 values, and you didn’t say which',
+      'It has 3 keys, and you didn’t specify one',
       '/secret rotate home/paperless db-password or /secret rotate home/paperless secret-key',
     ],
     ['home/paperless api-key', 'kv/home/paperless has no api-key', '/secret new home/paperless api-key'],
@@ -83,9 +83,13 @@ describe('secret rotate', () => {
     ['home/search', 'Its ExternalSecret names no path in kv', 'Name a secret that reads a path'],
     ['media/nothing', 'There is no secret of that name, or you don’t have access to it', '/secret list'],
     ['../../sys', '“../../sys” is not a valid name', 'media/jellyfin'],
-    ['media/jellyfin --kind hex --length 8', '8 characters of hex are 32 bits', 'Leave out the length'],
-    ['media/jellyfin --kind uuid --length 36', 'A uuid has no length', 'Leave out the length'],
-    ['media/jellyfin --kind hex --alphabet symbols', 'An alphabet is for passwords', 'Leave out the length'],
+    ['media/jellyfin --kind hex --length 8', '8 characters of hex give only 32 bits', 'Omit the length'],
+    ['media/jellyfin --kind uuid --length 36', 'A uuid has a fixed length', 'Omit the length'],
+    [
+      'media/jellyfin --kind hex --alphabet symbols',
+      'An alphabet only applies to passwords',
+      'Omit the length',
+    ],
   ])('%s is refused: %s', async (line, why, next) => {
     const house = openHouse();
     const card = await house.ask(`secret rotate ${line}`);
@@ -100,13 +104,13 @@ describe('secret rotate', () => {
     const house = openHouse();
     const asked = await house.ask('secret rotate media/sonarr');
     expect(shownText(asked)).toMatchInlineSnapshot(`
-      "· Before media/sonarr is rotated: who has token?
-        An app’s own API key is usually the first: the app takes the new one from its Secret. A database’s password is the second: changed in Vault alone, it would lock the app out.
+      "· Before rotating media/sonarr: where else is token stored?
+        An app’s own API key is usually the first option, because the app reads the new value from its Secret. A database password is the second, because changing it only in Vault would lock the app out.
         If the app encrypts stored data with this value or keeps its own copy, choose the last answer. Rotating it could make that data unreadable.
-        Nothing changed yet. The answer is remembered with the secret.
-        Only apps, from their Secrets: rotate: /secret rotate media/sonarr token --location vault-only
-        It must also be changed somewhere else: /secret policy media/sonarr token --location shared
-        A vendor gave it to us: /secret policy media/sonarr token --location external
+        Nothing changed yet. Your answer is saved with the secret.
+        Only in Vault and its Secrets: rotate: /secret rotate media/sonarr token --location vault-only
+        Also stored in another system: /secret policy media/sonarr token --location shared
+        Issued by a vendor: /secret policy media/sonarr token --location external
         An app keeps it or encrypts stored data with it: /secret policy media/sonarr token --location encryption-key
         Request ID
       "
@@ -121,7 +125,7 @@ describe('secret rotate', () => {
     const house = openHouse();
     house.vault.fails.set('patch', fault('vault-sealed'));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
-    expect(card.title).toBe('token of media/sonarr was not rotated');
+    expect(card.title).toBe('token in media/sonarr was not rotated');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -129,7 +133,7 @@ describe('secret rotate', () => {
     const house = openHouse();
     const card = await house.ask('secret rotate home/paperless db-password --location vault-only');
     expect(wordsOf(card)).toContain(
-      'home/paperless was not rotated\ndb-password can’t be rotated from here.',
+      'home/paperless was not rotated\ndb-password can’t be rotated automatically.',
     );
     expectUntouched(house);
   });
@@ -205,14 +209,14 @@ describe('secret rotate', () => {
     ],
     [
       { reads: [{ ...reads('media/sonarr#token'), version: '3' }] },
-      'in media/sonarr take out remoteRef.version',
+      'in media/sonarr remove remoteRef.version',
     ],
   ])('writes nothing that nobody would take: %o', async (more, fix) => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/sonarr', ['media/sonarr#token'], more));
     const card = await house.ask('secret rotate media/sonarr --location vault-only');
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toContain('media/sonarr would not take a new value: it');
+    expect(wordsOf(card)).toContain('media/sonarr would not sync a new value: it');
     expect(wordsOf(card)).toContain(fix);
     expectUntouched(house);
   });
@@ -222,7 +226,9 @@ describe('secret rotate', () => {
     const dynamicRoles = [{ mount: VaultMount.parse('database'), name: RoleName.parse('reports') }];
     const updateBlocker = { why: 'its refreshPolicy is CreatedOnce', fix: 'set it to Periodic' };
     house.cluster.add(externalSecret('apps/reports', [], { dynamicRoles, updateBlocker }));
-    expect(wordsOf(await house.ask('secret rotate apps/reports'))).toContain('never reads another one');
+    expect(wordsOf(await house.ask('secret rotate apps/reports'))).toContain(
+      'would never request a new user',
+    );
     expectUntouched(house);
   });
 
@@ -244,7 +250,7 @@ describe('secret rotate', () => {
       const card = await house.ask(`secret ${command} media/sonarr token`);
       expect(card.state).toBe('failure');
       expect(wordsOf(card)).toContain('A PushSecret writes kv/media/sonarr');
-      expect(wordsOf(card)).toContain('Change the value in the Secret that this PushSecret copies.');
+      expect(wordsOf(card)).toContain('Change the value in the Secret that the PushSecret copies.');
     }
     expectUntouched(house);
   });
@@ -334,7 +340,7 @@ describe('secret rotate', () => {
     const house = openHouse();
     house.cluster.add(externalSecret('media/empty', ['media/empty']));
     const card = await house.ask('secret rotate media/empty');
-    expect(wordsOf(card)).toContain('kv/media/empty has no property');
+    expect(wordsOf(card)).toContain('kv/media/empty has no keys');
     expect(wordsOf(card)).toContain('/secret new media/empty NAME');
   });
 
@@ -356,7 +362,7 @@ describe('secret rotate', () => {
     house.cluster.guarded = { state: 'not-enforced', why: 'the admission policy is not in force' };
     const card = await house.ask('secret rotate media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain('not asked to sync: the admission policy is not in force');
+    expect(shownText(card)).toContain('sync not requested: the admission policy is not in force');
     expect(house.cluster.marks).toEqual([]);
     expect(house.cluster.restarted).toEqual([]);
   });
@@ -394,7 +400,7 @@ describe('secret rotate', () => {
       fix: 'Fix the policy',
     });
     expect(shownText(await house.ask('secret rotate media/jellyfin'))).toContain(
-      '– Deployment home/homarr goes on with the previous value: its Secret has not taken the new version',
+      '– Deployment home/homarr keeps the previous value: its Secret has not synced the new version',
     );
   });
 
@@ -403,7 +409,7 @@ describe('secret rotate', () => {
     house.cluster.syncs.set('home/homarr', { state: 'unprovable', why: 'its target is immutable' });
     const card = await house.ask('secret rotate media/jellyfin');
     expect(card.state).toBe('warning');
-    expect(shownText(card)).toContain("home/homarr Ready, but v8 can't be proven: its target is immutable");
+    expect(shownText(card)).toContain('home/homarr Ready, but v8 can’t be verified: its target is immutable');
   });
 
   test.each(['vault-sealed', 'vault-unreachable', 'vault-denied'] as const)(
@@ -413,7 +419,7 @@ describe('secret rotate', () => {
       house.vault.fails.set('patch', fault(code, 'Vault refused'));
       const card = await house.ask('secret rotate media/jellyfin');
       expect(card.state).toBe('failure');
-      expect(card.title).toBe('api-key of media/jellyfin was not rotated');
+      expect(card.title).toBe('api-key in media/jellyfin was not rotated');
       expect(wordsOf(card)).toContain('Vault refused');
       expect(house.vault.writes).toEqual([]);
       expect(house.cluster.marks).toEqual([]);

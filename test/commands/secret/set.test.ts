@@ -39,13 +39,13 @@ describe('secret set with the one-time page', () => {
       .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/, 'TIME')
       .replace(/[A-Z2-9]{3}-[A-Z2-9]{3}/, 'CHE-CKK');
     expect(text).toMatchInlineSnapshot(`
-      "· Enter smtp-password of home/paperless
+      "· Enter smtp-password in home/paperless
         Enter the value on the one-time page. Don’t share the link. It works once, and expires TIME.
         Check that the page shows the code CHE-CKK. If it doesn’t, close the page.
         Nothing changes until you submit the page. Never paste the value into a message.
         Written to   kv/home/paperless
         Read by      home/paperless, home/search
-        Used by      no workload that could be seen
+        Used by      no workloads found
         Reason       moved
         Open the one-time page: https://secrets.example.org/value/TOKEN
         Request ID
@@ -61,7 +61,7 @@ describe('secret set with the one-time page', () => {
   test('writes the entered value, leaves siblings alone, and delivers it', async () => {
     const house = openHouse({ page: true });
     const outcome = await bring(house, await linkFor(house, 'secret set media/jellyfin api-key'));
-    expect(outcome).toMatchObject({ state: 'written', title: 'api-key of media/jellyfin was written as v8' });
+    expect(outcome).toMatchObject({ state: 'written', title: 'api-key in media/jellyfin was written as v8' });
     await expect.poll(() => house.messages[0]?.at(-1)?.state).toBe('success');
     const text = shownText(house.messages[0]?.at(-1) ?? { state: 'info', title: '' });
     expect(text).toContain('Live as v8 in home/homarr and media/jellyfin');
@@ -74,7 +74,7 @@ describe('secret set with the one-time page', () => {
   test('says what to change first on the other side of a shared property', async () => {
     const house = openHouse({ page: true });
     const text = shownText(await house.ask('secret set home/paperless db-password'));
-    expect(text).toContain('A database or an API has db-password, too.');
+    expect(text).toContain('db-password is also stored in a database or an API.');
     expect(text).toContain('Change it there first');
   });
 

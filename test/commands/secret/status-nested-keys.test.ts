@@ -6,6 +6,6 @@ test('secret status shows the location of each nested key', async () => {
   const custom = { 'chatelaine-locations': 'smtp.password=external' };
   house.vault.put('home/paperless', { smtp: { user: 'a', password: 'b' } }, custom);
   expect(shownText(await house.ask('secret status home/paperless'))).toContain(
-    'smtp.password: a vendor gave it to us',
+    'smtp.password: issued by a vendor',
   );
 });

@@ -16,7 +16,7 @@ describe('secret status', () => {
         home/homarr: Ready, synced AGO
         media/jellyfin: Ready, synced AGO
         Store: ClusterSecretStore vault
-        api-key: only apps, from their Secrets
+        api-key: only in Vault and its Secrets
         kv/media/jellyfin keeps 10 versions unless the mount says otherwise.
         The last version seen to run everywhere was v8.
         Only this cluster was checked: 2 ExternalSecrets, 2 workloads.

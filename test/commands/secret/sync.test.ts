@@ -20,9 +20,9 @@ describe('secret sync', () => {
     const card = await house.ask('secret sync media/jellyfin');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✓ media/jellyfin is up to date   asked by @robin
-        home/homarr and media/jellyfin have what Vault holds now. media/jellyfin was restarted.
-        ✓ home/homarr Ready with what Vault holds now TOOK
-        ✓ media/jellyfin Ready with what Vault holds now TOOK
+        home/homarr and media/jellyfin have the current value from Vault. Restarted media/jellyfin.
+        ✓ home/homarr Ready with the current value TOOK
+        ✓ media/jellyfin Ready with the current value TOOK
         ✓ Deployment media/jellyfin restarted and ready (1 replica) TOOK
         Only this cluster was checked: 2 ExternalSecrets, 1 workload.
         Took TOOK.
@@ -74,7 +74,7 @@ describe('secret sync', () => {
       problem,
     });
     expect(wordsOf(await house.ask('secret sync media/jellyfin'))).toContain(
-      'If MariaDB has it already, restart the apps: /secret sync media/jellyfin --restart',
+      'If MariaDB already has the new password, restart the workloads: /secret sync media/jellyfin --restart',
     );
     await house.ask('secret sync media/jellyfin --restart');
     expect(house.cluster.restarted).toEqual(['home/homarr', 'media/jellyfin']);

@@ -11,7 +11,7 @@ describe('secret undo', () => {
     // As Vault's own program does it.
     house.vault.overwrite('media/jellyfin', { 'api-key': 'the value of v6' });
     const card = await asked;
-    expect(card).toMatchObject({ state: 'success', title: 'api-key of media/jellyfin is restored' });
+    expect(card).toMatchObject({ state: 'success', title: 'Restored api-key in media/jellyfin' });
     expect(house.cluster.restarted).toEqual(['media/jellyfin']);
   });
 

@@ -12,10 +12,10 @@ describe('secret uses', () => {
     expect(shownText(await house.ask('secret uses media/jellyfin'))).toMatchInlineSnapshot(`
       "· 4 workloads use media/jellyfin
         A rotation would restart Deployment media/jellyfin and Deployment media/sidecar.
-        Deployment home/homarr (volume): mounts it as a file, which changes by itself within minutes: no restart
+        Deployment home/homarr (volume): needs no restart: its mounted file is updated automatically within minutes
         Deployment media/jellyfin (env): would be restarted
         Deployment media/sidecar (env): would be restarted by Reloader
-        CronJob media/report (env): reads the new value at its next run
+        CronJob media/report (env): reads the new value on its next run
         ExternalSecret home/homarr (data): would be synced, and proven
         ExternalSecret media/jellyfin (data): would be synced, and proven
         Path: kv/media/jellyfin

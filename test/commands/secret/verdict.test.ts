@@ -31,7 +31,7 @@ test('a rotation isn’t a success while the cluster can’t be watched', async 
   expect(card.state).toBe('warning');
   expect(wordsOf(card)).toContain('may have missed something that uses this value');
   house.cluster.problems = [];
-  expect(shownText(await house.ask('secret status media/jellyfin'))).not.toContain('everywhere was v8');
+  expect(shownText(await house.ask('secret status media/jellyfin'))).not.toContain('verified version was v8');
 });
 
 describe('secret status', () => {

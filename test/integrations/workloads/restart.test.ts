@@ -191,7 +191,7 @@ test('workloads are found by the Secret that they use', async () => {
     {
       ...named('CronJob'),
       uses: ['env'],
-      restartedBy: { who: 'no', why: 'reads the new value at its next run' },
+      restartedBy: { who: 'no', why: 'reads the new value on its next run' },
       replicas: 0,
     },
     { ...named('Deployment'), uses: ['env'], restartedBy: { who: 'reloader' }, replicas: 1 },

@@ -40,6 +40,41 @@ test('the pages name files that there are', () => {
   expect(missing).toEqual([]);
 });
 
+test('links to headings lead to headings that exist', () => {
+  const texts = ['README.md', 'CHANGELOG.md', 'CONTRIBUTING.md', 'SECURITY.md', 'docs', 'manifests'].flatMap(
+    pagesBelow,
+  );
+  const links = texts.flatMap((page) =>
+    [...fileText(page).matchAll(/\]\((?!\w+:)([^)#\s]+\.md)?(?:#([^)\s]+))?\)/g)].map(([, path, anchor]) => ({
+      page,
+      target: path === undefined ? page : join(dirname(page), path),
+      anchor,
+    })),
+  );
+  expect(links.length).toBeGreaterThan(100);
+  const broken = links.filter(({ target, anchor }) => {
+    const anchors = anchorsOf(fileText(target));
+    return anchor !== undefined && !anchors.includes(anchor);
+  });
+  expect(broken).toEqual([]);
+});
+
+/** Returns the anchors that GitHub generates for a page's headings. */
+function anchorsOf(text: string): readonly string[] {
+  return [...text.matchAll(/^#+ (.+)$/gm)].map(([, heading = '']) =>
+    heading
+      .toLowerCase()
+      .replaceAll(/[^\w -]/g, '')
+      .replaceAll(' ', '-'),
+  );
+}
+
+test('the README links to every page of the manual', () => {
+  const readme = fileText('README.md');
+  const names = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+  expect(names.filter((name) => !readme.includes(`(docs/${name})`))).toEqual([]);
+});
+
 function pagesBelow(path: string): readonly string[] {
   if (path.endsWith('.md')) return [path];
   const names = readdirSync(join(root, path), { recursive: true, encoding: 'utf8' });

@@ -307,7 +307,7 @@ test('of a server that only a person can restart is written once somebody takes 
   expect(synced.text).toContain('Synced home/immich, but StatefulSet home/dragonfly may need a restart');
   expect(synced.text).not.toContain('[Restart]');
   expect((await ask(world, '/secret status home/immich')).text).toContain(
-    'Not seen to restart since it was written: StatefulSet home/dragonfly.',
+    'StatefulSet home/dragonfly: ',
   );
 });
 

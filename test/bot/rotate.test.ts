@@ -287,7 +287,7 @@ describe('asked twice', () => {
     expect(texts.filter((text) => text.includes('Live as v2 in media/contested.')).length).toBeGreaterThan(0);
     const refused = texts.filter((text) => text.includes('is already rotating media/contested (started'));
     expect(refused).toHaveLength(1);
-    expect(refused[0]).toMatch(/^🔴 media\/contested was not rotated\. @(?:robin|ada) is rotating/);
+    expect(refused[0]).toMatch(/^🔴 media\/contested was not rotated\. @(?:robin|ada) is already rotating/);
     expect(first.text).toContain('contested');
     await replica.close();
     await world.slack.until(() => world.slack.connections === 2, 'the connections of one replica');

@@ -21,7 +21,7 @@ test('the attest permission grants confirm', () => {
 });
 
 test('an unknown permission is answered with the current names only', () => {
-  expect(() => load('everything')).toThrow(/^(?![^]*attest)[^]*"confirm"/);
+  expect(() => load('everything')).toThrow(/^(?![^]*attest)[^]*confirm/);
 });
 
 test.each([

@@ -55,7 +55,7 @@ describe('the last card', () => {
     });
     await expect(startRotation(a)).rejects.toMatchObject({
       code: 'slack-refused',
-      state: 'It says: Rotated api-key in media/jellyfin.',
+      state: 'The result was: Rotated api-key in media/jellyfin.',
     });
     expect(phaseOf(world)).toBe('closed');
   });
@@ -153,7 +153,7 @@ describe('an operation that does not succeed', () => {
       'Rotated api-key in media/jellyfin, but the change was not delivered',
     );
     expect(JSON.stringify(card?.lines)).toContain(
-      'but the operation stopped before it finished. @robin is rotating',
+      'but the operation stopped before it finished. @robin is already rotating',
     );
     expect(JSON.stringify(card)).not.toMatch(/changed nothing|nothing changed/i);
     held.resolve();

@@ -301,7 +301,8 @@ describe('a journal with very many readers', () => {
     });
     replica(world, 'b', { leaseSeconds: 5 });
     await until('b has ended it', () => phaseOf(world) === 'closed');
-    expect(world.lastCards().map(({ state }) => state)).toEqual(['success']);
+    // An ExternalSecret that is planned with a reason for doubt is synced, but ends as unverifiable.
+    expect(world.lastCards().map(({ state }) => state)).toEqual(['warning']);
     expect(largest).toBeGreaterThan(0);
     expect(largest).toBeLessThan(256 * 1024);
   });

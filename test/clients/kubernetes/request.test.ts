@@ -195,7 +195,7 @@ describe('a connection', () => {
     await adapter.close();
     expect(error).toMatchObject({
       state: 'Nothing changed.',
-      wrong: expect.stringContaining('the API server has a name') as string,
+      wrong: expect.stringContaining('the API server has an unknown host name') as string,
     });
   });
 

@@ -19,7 +19,7 @@ test('secret activity says who did what, newest first, and only what they may se
   const text = withoutTimes(shownText(await house.ask('secret activity --since 1m')));
   expect(text).toContain(`TIME ${admin.id} froze secret changes in security: “audit”`);
   expect(text).toContain(`TIME ${admin.id} thawed secret changes in security`);
-  expect(text).toContain('TIME somebody wrote v8 of home/sonarr');
+  expect(text).toContain('TIME someone wrote v8 of home/sonarr');
   expect(text).toContain(`TIME ${mediaPerson.id} wrote v8 of media/jellyfin`);
   expect(shownText(await house.ask('secret activity', mediaPerson))).not.toContain('home/sonarr');
   const own = shownText(await house.ask(`secret activity --by ${mediaPerson.id}`));

@@ -134,7 +134,7 @@ describe('secret lease', () => {
     void house.ask(asks, mediaPerson);
     const first = await asked(house);
     const refused = await house.ask(asks, mediaPerson);
-    expect(shownText(refused)).toContain('@kim is asking for access to database/readonly right now');
+    expect(shownText(refused)).toContain('@kim is already asking for access to database/readonly');
     house.vault.access.approve(first);
     await until('the person is told', () => house.replies.size === 1);
     house.vault.access.logIn(first);
@@ -302,7 +302,7 @@ describe('secret lease', () => {
       'for another unit',
       'secret lease database/readonly --for 1d --reason x',
       mediaPerson,
-      'minutes or hours',
+      'must be from 5m to 12h',
     ],
     ['without a reason', 'secret lease database/readonly', mediaPerson, 'reason'],
     [

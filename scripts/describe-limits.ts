@@ -30,7 +30,6 @@ const characters = withUnit('characters');
 const sections: Readonly<Record<string, readonly Limit[]>> = {
   Values: [
     ['Minimum entropy of a generated value', 'src/secrets/generate.ts', 'minBits', withUnit('bits')],
-    ['Length of a generated value', 'src/secrets/generate.ts', 'maxValueLength', characters],
     ['Size of an entered value', 'src/web/form.ts', 'maxValueBytes', bytes],
     ['Lifetime of a link to the one-time page', 'src/web/one-time-links.ts', 'linkLifetimeMs', duration],
     ['Wait for a value written with the Vault CLI', 'commands/secret/set.ts', 'byHandTimeoutMs', duration],

@@ -95,9 +95,9 @@ function connectToSlack({ loaded, clock, log }: StartOptions): SlackAdapter {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: 'starting the bot',
-      wrong: 'the configuration has no section slack',
+      wrong: 'the configuration has no slack section',
       state: 'Chatelaine did not start.',
-      next: 'Add it, or say which command to run here: secret list, for example.',
+      next: 'Add the section to run the bot, or specify a command, such as: secret list.',
     });
   }
   const token = (source: typeof slack.appToken): string =>

@@ -65,9 +65,9 @@ function readCa(file: string): string {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `reading ${file}`,
-      wrong: 'the file that git.caFile names can’t be read',
-      state: 'The Git host was not asked.',
-      next: 'Put the authority’s certificate there, or leave git.caFile out.',
+      wrong: 'the file configured in git.caFile can’t be read',
+      state: 'No request was sent to the Git host.',
+      next: 'Put the CA certificate in that file, or remove git.caFile.',
     });
   }
 }

@@ -45,7 +45,7 @@ export async function runDoctor(
           : {
               ...helpFor(doctor),
               state: 'failure',
-              title: `The doctor was not called: ${errors.join('; ')}`,
+              title: `Couldn’t run the doctor: ${errors.join('; ')}`,
             },
       ),
     );
@@ -90,7 +90,7 @@ const unreadableConfiguration: DoctorCheck = {
   inspect: async () => [
     findingsFor('Configuration').unknown(
       'everything else',
-      'Slack, Vault, the cluster and the Git host can be looked at once the configuration says where they are',
+      'Slack, Vault, the cluster and the Git host can’t be checked until the configuration is valid',
     ),
   ],
 };

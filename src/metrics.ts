@@ -39,54 +39,54 @@ interface GaugeOfState {
 const gaugesOfState: readonly GaugeOfState[] = [
   {
     name: 'chatelaine_ready',
-    help: '1 if this replica answers people: its caches are filled, and Slack is connected. Its log says why not.',
+    help: '1 if this pod is ready: its caches are synced and Slack is connected. If 0, see the pod log.',
     read: ({ isReady }) => Number(isReady),
   },
   {
     name: 'chatelaine_slack_connections',
-    help: 'Open connections to Slack. At 0 this replica can alert nobody there.',
+    help: 'Number of open Slack connections. At 0, this pod cannot receive Slack requests.',
     read: ({ slackConnections }) => slackConnections,
   },
   {
     name: 'chatelaine_leader',
-    help: '1 if this replica leads: it watches Vault, ExternalSecrets, snapshots and proposals.',
+    help: '1 if this pod is the leader, which monitors Vault, ExternalSecrets, snapshots and pull requests.',
     read: ({ isLeader }) => Number(isLeader),
   },
   {
     name: 'chatelaine_vault_serving',
-    help: '1 if a replica of Vault is active. At 0 no secret can be read or written. Leader only.',
+    help: '1 if a Vault node is active. At 0, secrets cannot be read or written. Leader only.',
     read: ({ readings: { replicas } }) =>
       replicas && Number(replicas.some(({ state }) => state === 'active')),
   },
   {
     name: 'chatelaine_externalsecrets_failing',
-    help: 'ExternalSecrets that fail or whose Secret is missing, whatever the cause. Leader only.',
+    help: 'Number of ExternalSecrets that are failing or whose Secret is missing, for any reason. Leader only.',
     read: ({ readings }) => readings.failing,
   },
   {
     name: 'chatelaine_secrets_overdue',
-    help: 'Rotations that are overdue by their policy; counted every 5 minutes, or less often if there are many secrets. Leader only.',
+    help: 'Number of rotations that are overdue under their policy. Updated every 5 minutes, or less often if there are many secrets. Leader only.',
     read: ({ readings }) => readings.overdue,
   },
   {
     name: 'chatelaine_frozen',
-    help: 'Freezes in force: what they cover is not written. Leader only.',
+    help: 'Number of active freezes. Leader only.',
     read: ({ readings }) => readings.freezes,
   },
   {
     name: 'chatelaine_proposals_waiting',
-    help: 'Pull requests of the bot that wait for an approval, a merge or a value. Leader only.',
+    help: 'Number of pull requests opened by the bot that are waiting for approval, a merge or a value. Leader only.',
     read: ({ readings }) => readings.proposals,
   },
   {
     name: 'chatelaine_last_good_snapshot_timestamp_seconds',
-    help: 'When the last good snapshot of Vault ended; no value if there has been none. Leader only.',
+    help: 'Completion time of the last successful Vault snapshot. Absent if there is none. Leader only.',
     read: ({ readings: { lastSnapshot } }) =>
       lastSnapshot === undefined ? undefined : Date.parse(lastSnapshot) / 1000,
   },
   {
     name: 'chatelaine_snapshots_missing',
-    help: '1 if snapshots of Vault have stopped: the last good one is older than recovery.snapshots.maxAgeHours, or their CronJob is suspended or gone. Leader only.',
+    help: '1 if Vault snapshots have stopped: the last successful one is older than recovery.snapshots.maxAgeHours, or the CronJob is suspended or missing. Leader only.',
     read: ({ readings: { snapshotsMissing } }) =>
       snapshotsMissing === undefined ? undefined : Number(snapshotsMissing),
   },
@@ -106,39 +106,39 @@ export function createMetrics({ commands, kinds }: LabelValues): Metrics {
   const ended = {
     commands: new Counter({
       name: 'chatelaine_commands_total',
-      help: 'Commands that were answered, by how the card ended: failure includes refusals.',
+      help: 'Number of commands handled, by outcome. Refused commands count as failures.',
       labelNames: ['command', 'outcome'],
       registers,
     }),
     operations: new Counter({
       name: 'chatelaine_operations_total',
-      help: 'Operations that ended, also those after a merge: success is proven, warning is done in part or can’t be proven.',
+      help: 'Number of completed operations, including those started by a merge. success: verified. warning: incomplete or unverified.',
       labelNames: ['kind', 'outcome'],
       registers,
     }),
   };
   const errors = new Counter({
     name: 'chatelaine_errors_total',
-    help: 'Errors that ended a command or an operation, by their code in the log.',
+    help: 'Number of errors that ended a command or an operation, by error code.',
     labelNames: ['code'],
     registers,
   });
   const duration = new Histogram({
     name: 'chatelaine_operation_duration_seconds',
-    help: 'From the request to the end of the operation; with set-by-hand and access, the wait for people is in it.',
+    help: 'Time from the request to the end of the operation. For set-by-hand and access, this includes time spent waiting for people.',
     labelNames: ['kind'],
     buckets: [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800],
     registers,
   });
   const proof = new Histogram({
     name: 'chatelaine_proof_seconds',
-    help: 'From a new version in Vault to the proof that everything runs with it, restarts included. Only what was proven.',
+    help: 'Time from writing a new version to Vault until all workloads are verified to use it, including restarts. Only verified deliveries are counted.',
     buckets: [0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600],
     registers,
   });
   const sealed = new Gauge({
     name: 'chatelaine_vault_replica_sealed',
-    help: '1 if a replica of Vault is sealed, by its name in vault.replicas; no value if it does not answer. Leader only.',
+    help: '1 if the Vault node is sealed, by its name in vault.replicas. Absent if the node does not respond. Leader only.',
     labelNames: ['replica'],
     registers,
   });

@@ -28,9 +28,9 @@ export function readSigningKeys({ configuration, secret }: LoadedConfiguration, 
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: `reading signing.${name}`,
-      wrong: source === undefined ? 'the configuration names none' : 'there is none, or one is too short',
+      wrong: source === undefined ? 'no keys are configured' : 'there are no keys, or a key is too short',
       state: 'Chatelaine did not start.',
-      next: 'Each line is one key, as `openssl rand -hex 32` makes it; docs/signing-keys.md says where they go.',
+      next: 'Put one key on each line. Generate a key with `openssl rand -hex 32`. See docs/signing-keys.md.',
     });
   };
   const keys = { bot: read('bot'), terminal: read('terminal'), agent: read('agent') };
@@ -79,13 +79,13 @@ const keyNames = { bot: 'keys', terminal: 'terminalKeys', agent: 'agentKeys' } a
 
 function assertNotShared(keys: SigningKeys, one: Signer, moreTrusted: Signer): void {
   if (!keys[one].some((key) => keys[moreTrusted].includes(key))) return;
-  const name = moreTrusted === 'bot' ? 'anybody’s name' : 'the name of the terminal';
+  const name = moreTrusted === 'bot' ? 'any user' : 'the terminal user';
   throw new ChatelaineError({
     code: 'config-invalid',
     doing: `reading signing.${keyNames[one]}`,
-    wrong: `a key there is one of signing.${keyNames[moreTrusted]}, too: whoever has it could have the bot do anything, in ${name}`,
+    wrong: `one of its keys is also in signing.${keyNames[moreTrusted]}, so anyone with that key could run any operation as ${name}`,
     state: 'Chatelaine did not start.',
-    next: 'Make another key with `openssl rand -hex 32`.',
+    next: 'Generate a separate key with `openssl rand -hex 32`.',
   });
 }
 

@@ -147,7 +147,7 @@ async function rotateDue(
   } catch (error) {
     if (!isKnownError(error)) throw error;
     log.warn({ requestId, actor: by, code: error.code, reason: error.wrong }, 'nothing was rotated at night');
-    return errorCard(error, requestId, 'What was due last night was not rotated');
+    return errorCard(error, requestId, 'Last night’s scheduled rotations didn’t run');
   }
 }
 

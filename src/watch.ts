@@ -102,7 +102,7 @@ export function startWatch(options: WatchOptions): Watch {
         ]),
     ...(refreshHomes === undefined ? [] : [watcherOf(homeRefresh(options, refreshHomes, role))]),
   ];
-  const election = { name: 'the election of a leader', run: (signal: AbortSignal) => leadership.run(signal) };
+  const election = { name: 'leader election', run: (signal: AbortSignal) => leadership.run(signal) };
   // Without anything to watch, no leader is needed.
   const electionLoops = supervise(watching.length === 0 ? [] : [election], options);
   const loops = supervise([signatureRenewal(options), ...watching.flatMap((each) => each.loops())], options);
@@ -190,7 +190,7 @@ const signaturePollMs = 5 * 60_000;
  */
 function signatureRenewal(options: WatchOptions): Loop {
   return everyWhileLeading(options, {
-    name: 'the renewal of signatures',
+    name: 'signature renewal',
     everyMs: signaturePollMs,
     timeoutMs: 60_000,
     isLeader: () => true,
@@ -227,7 +227,7 @@ const homePollMs = 10_000;
 
 function homeRefresh(options: WatchOptions, work: (call: Call) => Promise<void>, role: () => Role): Loop {
   return everyWhileLeading(options, {
-    name: 'the refresh of home pages',
+    name: 'Home tab refresh',
     everyMs: homePollMs,
     timeoutMs: 60_000,
     isLeader: () => role() === 'leader',

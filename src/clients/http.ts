@@ -110,9 +110,9 @@ export function abortReason({ reason }: AbortSignal, doing: string): ChatelaineE
   return new ChatelaineError({
     code: 'deadline-passed',
     doing,
-    wrong: 'it took too long',
-    state: 'What was done until then stays as it is.',
-    next: 'Ask again.',
+    wrong: 'the request timed out',
+    state: 'Any changes made before the timeout remain in place.',
+    next: 'Try again.',
     outcomeUnknown: true,
   });
 }

@@ -102,7 +102,7 @@ async function updateForm(context: SlackContext, view: FormView, actionId: strin
   // If the form contains a pasted key, don't update it: that would send the key to Slack again.
   if (refusalForPastedKeys(rawArgs) !== undefined) return;
   const chosen = fieldsOf(command).find(({ key }) => key === parseFieldKey(actionId));
-  const why = chosen?.kind === 'target' ? 'The properties are those of the secret chosen.' : '';
+  const why = chosen?.kind === 'target' ? 'The list shows the keys of the selected secret.' : '';
   await context
     .call('views.update', {
       view_id: view.id,

@@ -108,17 +108,17 @@ export function unknownForm(): ChatelaineError {
     doing: 'reading the form',
     wrong: 'this form is from an older version of Chatelaine',
     state: 'Nothing was run.',
-    next: 'Type the command again for a new one.',
+    next: 'Run the command again to open a new form.',
   });
 }
 
 function memberCheckTimeout(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
-    doing: 'checking who asks',
-    wrong: 'Slack didn’t confirm in time who you are',
+    doing: 'checking your identity',
+    wrong: 'Slack didn’t confirm your identity in time',
     state: 'Nothing was read or changed.',
-    next: 'Ask again in a moment. The same command works in a terminal, without Slack.',
+    next: 'Try again in a moment, or run the same command from a terminal.',
   });
 }
 

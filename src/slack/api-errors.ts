@@ -77,8 +77,10 @@ export function describeSlackFailure(slackError: SlackError, doing: string, stat
   return new ChatelaineError({
     code: refused ? 'slack-refused' : 'slack-unreachable',
     doing,
-    wrong: refused ? `Slack refused it (${slackError.code})` : `Slack doesn’t answer (${slackError.code})`,
+    wrong: refused
+      ? `Slack rejected the request (${slackError.code})`
+      : `Slack isn’t responding (${slackError.code})`,
     state,
-    next: refused ? 'Check the app’s installation and its scopes.' : 'Ask again once Slack is back.',
+    next: refused ? 'Check the app’s installation and its scopes.' : 'Try again when Slack is available.',
   });
 }

@@ -52,11 +52,11 @@ export function directMessageNotice(
     botUser !== undefined;
   return {
     state: 'info',
-    title: 'The answer is in your direct messages with me',
+    title: 'I sent you the reply as a direct message',
     lines: canInvite
       ? [
           [
-            'To have it here next time, add ',
+            'To get replies here, add ',
             { person: { id: botUser, name: 'Chatelaine', surface: 'slack' } },
             ' to this channel.',
           ],
@@ -132,8 +132,8 @@ export function createCardSurface(options: {
         if (error instanceof ChatelaineError) throw error;
         throw describeSlackFailure(
           toSlackError(error),
-          'showing the card in Slack',
-          'The work goes on without a card.',
+          'posting the message in Slack',
+          'The operation continues without progress updates.',
         );
       }
     },
@@ -152,8 +152,8 @@ export function createCardSurface(options: {
         if (toSlackError(error).code === 'message_not_found') return;
         throw describeSlackFailure(
           toSlackError(error),
-          'removing a card from Slack',
-          'It says that work goes on which another card shows.',
+          'deleting a Slack message',
+          'The message is out of date. Progress is shown in another message.',
         );
       });
     },
@@ -164,8 +164,8 @@ export function createCardSurface(options: {
       await poster.post(channel, card, signal, { thread, name }).catch((error: unknown) => {
         throw describeSlackFailure(
           toSlackError(error),
-          'adding to a thread in Slack',
-          'The message above it stays as it is.',
+          'replying in a Slack thread',
+          'The parent message is unchanged.',
         );
       });
     },
@@ -217,16 +217,16 @@ function readReplyTarget(target: ReplyTarget): SlackReplyTarget {
 function notSlackTargetError(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
-    doing: 'showing a card in Slack',
-    wrong: 'this card doesn’t belong to Slack',
-    state: 'The work goes on without a card.',
-    next: say`${suggest('/secret status')} shows where things stand.`,
+    doing: 'posting a message in Slack',
+    wrong: 'this message wasn’t created in Slack',
+    state: 'The operation continues without progress updates.',
+    next: say`Run ${suggest('/secret status')} to check the current state.`,
   });
 }
 
 /** Waits until Slack has accepted a final state. If the caller gives up, the edit stays queued. */
 async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void> {
-  const doing = 'showing the last state in Slack';
+  const doing = 'posting the result in Slack';
   let stop: (() => void) | undefined;
   const aborted = new Promise<never>((_, reject) => {
     stop = () =>
@@ -235,8 +235,8 @@ async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void>
           code: 'slack-unreachable',
           doing,
           wrong: 'Slack hasn’t accepted the last update yet',
-          state: 'The work has ended, but its card is out of date.',
-          next: 'It is updated as soon as Slack accepts it.',
+          state: 'The operation has finished, but its message is out of date.',
+          next: 'The message will be updated as soon as Slack accepts the edit.',
         }),
       );
     if (signal.aborted) stop();
@@ -249,7 +249,7 @@ async function waitForEdit(edit: Promise<void>, { signal }: Call): Promise<void>
     throw describeSlackFailure(
       error as SlackError,
       doing,
-      'The work has ended, but its card is out of date.',
+      'The operation has finished, but its message is out of date.',
     );
   } finally {
     if (stop !== undefined) signal.removeEventListener('abort', stop);

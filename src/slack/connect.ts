@@ -195,7 +195,9 @@ export function connectSlack(options: SlackOptions): SlackAdapter {
       problems: [
         ...[identity.problem()].filter((each) => each !== undefined),
         ...receiver.problems(),
-        ...(surface.pending() > editBacklogWarning ? [`${surface.pending()} cards wait for an edit`] : []),
+        ...(surface.pending() > editBacklogWarning
+          ? [`${surface.pending()} message updates are pending`]
+          : []),
       ],
     }),
   };
@@ -205,9 +207,9 @@ function stopping(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
     doing: 'working',
-    wrong: 'this replica is shutting down',
-    state: 'What it began is saved.',
-    next: 'Another replica carries on.',
+    wrong: 'this bot pod is shutting down',
+    state: 'Its progress has been saved.',
+    next: 'Another pod will resume the work.',
     outcomeUnknown: true,
   });
 }

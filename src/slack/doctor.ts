@@ -31,9 +31,9 @@ const timeoutMs = 5_000;
 const findings = findingsFor('Slack');
 
 const slashCommands = findings.unknown(
-  'whether the slash commands are this app’s',
-  'Slack does not say which app has a command: the one that was installed last',
-  'Whoever types it and gets another app’s answer: take other names in the app’s manifest and in slack.commands.',
+  'whether the slash commands belong to this app',
+  'Slack routes a command to the most recently installed app, and doesn’t report which app that is',
+  'If another app responds, rename the commands in the app manifest and in slack.commands.',
 );
 
 /** Checks the bot's tokens, their scopes, and the users named in the configuration. */
@@ -45,7 +45,7 @@ export function createSlackDoctorCheck(inspection: SlackCheckOptions): DoctorChe
     area: 'Slack',
     async inspect() {
       if (botToken === undefined)
-        return [findings.unknown('what the bot may in Slack', 'its token could not be read')];
+        return [findings.unknown('the bot’s Slack permissions', 'the bot token couldn’t be read')];
       const call = callAs(botToken);
       const bot = await inspectBotToken(call);
       const app = await inspectAppToken(inspection, callAs);
@@ -69,19 +69,19 @@ const AuthTest = z.object({
 async function inspectBotToken(call: SlackCall): Promise<readonly Finding[]> {
   const answer = await call('auth.test', {}).catch(toSlackError);
   if (isSlackError(answer))
-    return [tokenFinding('bot token', answer, `Take it anew from “OAuth & Permissions” ${appPage}.`)];
+    return [tokenFinding('bot token', answer, `Copy the token again from “OAuth & Permissions” ${appPage}.`)];
   const identity = AuthTest.parse(answer);
   const who = `auth.test: ${identity.user} in ${identity.team}`;
   if (identity.bot_id === undefined) {
     return [
       findings.error(
-        'the bot token is a person’s',
+        'the bot token is a user token',
         who,
-        `Use the token that begins with xoxb-, from “OAuth & Permissions” ${appPage}.`,
+        `Use the token that starts with xoxb-, from “OAuth & Permissions” ${appPage}.`,
       ),
     ];
   }
-  return [findings.ok('the bot token is good', who), ...checkScopes(identity.response_metadata.scopes)];
+  return [findings.ok('the bot token is valid', who), ...checkScopes(identity.response_metadata.scopes)];
 }
 
 function isSlackError(answer: unknown): answer is SlackError {
@@ -90,13 +90,13 @@ function isSlackError(answer: unknown): answer is SlackError {
 
 function tokenFinding(which: string, error: SlackError, fix: string): Finding {
   if (error.kind === 'refused')
-    return findings.error(`Slack refuses the ${which}`, `it answers ${error.code}`, fix);
+    return findings.error(`Slack rejected the ${which}`, `Slack returned ${error.code}`, fix);
   if (error.kind === 'limited')
-    return findings.unknown(`whether the ${which} is good`, 'Slack takes no more questions for now');
+    return findings.unknown(`whether the ${which} is valid`, 'Slack is rate limiting the bot');
   return findings.error(
-    'Slack gives no answer',
-    `${error.code}, asked with the ${which}`,
-    'Look at the way out of the bot: its network policy, DNS, a proxy.',
+    'Slack isn’t responding',
+    `${error.code} when checking the ${which}`,
+    'Check the bot’s outbound connectivity: network policy, DNS and proxy settings.',
   );
 }
 
@@ -109,20 +109,29 @@ const requiredScopes = new Set([
 function checkScopes(scopes: readonly string[] | undefined): readonly Finding[] {
   if (scopes === undefined) {
     return [
-      findings.unknown('which scopes the bot token has', 'auth.test came without the header x-oauth-scopes'),
+      findings.unknown(
+        'which scopes the bot token has',
+        'the auth.test response had no x-oauth-scopes header',
+      ),
     ];
   }
   const missing = [...requiredScopes].filter((scope) => !scopes.includes(scope));
   const extra = scopes.filter((scope) => scope !== '' && !requiredScopes.has(scope));
   const evidence = `x-oauth-scopes: ${scopes.join(', ')}`;
-  const fix = `Make the app’s manifest ${appPage} that of manifests/slack/app-manifest.yaml, and install it again.`;
+  const fix = `Replace the app manifest ${appPage} with manifests/slack/app-manifest.yaml, then reinstall the app.`;
   return [
     ...(missing.length === 0
-      ? [findings.ok('it has the scopes that the bot’s calls take', evidence)]
+      ? [findings.ok('the bot token has all required scopes', evidence)]
       : [findings.error(`the bot token lacks ${missing.join(', ')}`, evidence, fix)]),
     ...(extra.length === 0
       ? []
-      : [findings.warning(`the bot token may more than the bot needs: ${extra.join(', ')}`, evidence, fix)]),
+      : [
+          findings.warning(
+            `the bot token has scopes that it doesn’t need: ${extra.join(', ')}`,
+            evidence,
+            fix,
+          ),
+        ]),
   ];
 }
 
@@ -136,13 +145,13 @@ async function inspectAppToken(
   if (mode === 'http') return [];
   const up = connectionCount?.() ?? 0;
   if (up > 0) return [findings.ok('Socket Mode is connected', `${up} connections are open`)];
-  const fix = `Make one with the scope connections:write, under “Basic Information” ${appPage}; Socket Mode has to be on.`;
+  const fix = `Create an app-level token with the connections:write scope under “Basic Information” ${appPage}, and enable Socket Mode.`;
   if (appToken === undefined)
-    return [findings.unknown('whether the app token is good', 'it could not be read')];
+    return [findings.unknown('whether the app token is valid', 'the app token couldn’t be read')];
   const call = callAs(appToken);
   const answer = await call('apps.connections.open', {}).catch(toSlackError);
   if (isSlackError(answer)) return [tokenFinding('app token', answer, fix)];
-  return [findings.ok('the app token opens Socket Mode', 'apps.connections.open answered')];
+  return [findings.ok('the app token can open Socket Mode connections', 'apps.connections.open succeeded')];
 }
 
 /** Slack allows about 100 of these calls a minute. */
@@ -157,29 +166,24 @@ async function inspectPeople(
   for (const [id, where] of checked) {
     const answer = await call('users.info', { user: id }).catch(toSlackError);
     const why = isSlackError(answer) ? unknownReason(answer) : ineligibleReason(answer);
-    if (why !== undefined) unserved.push(`${id} of ${where} ${why}`);
+    if (why !== undefined) unserved.push(`${id} in ${where} ${why}`);
   }
   if (unserved.length > 0) {
     return [
       findings.warning(
-        'the configuration names people whom the bot does not serve',
+        'the configuration lists users who can’t use the bot',
         listSome(unserved),
-        'Fix groups and grants: the ids are in people’s Slack profiles.',
+        'Correct the user IDs in groups and grants. You can copy an ID from the user’s Slack profile.',
       ),
     ];
   }
   return checked.length === 0
     ? []
-    : [
-        findings.ok(
-          'the people that the configuration names are members',
-          `${checked.length} asked of Slack`,
-        ),
-      ];
+    : [findings.ok('all configured users are workspace members', `${checked.length} checked with Slack`)];
 }
 
 function unknownReason(error: SlackError): string | undefined {
-  return isUnknownPerson(error) ? 'is not known to Slack' : undefined;
+  return isUnknownPerson(error) ? 'doesn’t exist in Slack' : undefined;
 }
 
 const UserInfo = z.object({

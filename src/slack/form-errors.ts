@@ -38,5 +38,5 @@ function inputBlockIds(view: FormView): readonly string[] {
 
 function errorText(problem: string): string {
   const text = renderPlain(problem, 300);
-  return text === '' ? 'This is not right yet.' : text;
+  return text === '' ? 'This value is not valid.' : text;
 }

@@ -60,6 +60,6 @@ async function homeCards(context: SlackContext, person: string, call: Call): Pro
     return await context.dispatcher.homes.cards(actor, { ...call, actor });
   } catch (error) {
     if (!isKnownError(error)) context.log.error({ reason: describeUnknown(error) }, 'home page not made');
-    return [errorCard(isKnownError(error) ? error : internalError('making your page'), call.requestId)];
+    return [errorCard(isKnownError(error) ? error : internalError('building your Home tab'), call.requestId)];
   }
 }

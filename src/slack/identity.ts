@@ -78,7 +78,7 @@ export function createIdentity(options: {
         if (error instanceof ChatelaineError) throw error;
         const why = toSlackError(error);
         if (why.kind === 'refused')
-          throw describeSlackFailure(why, 'logging in to Slack', 'Nothing is received from Slack.');
+          throw describeSlackFailure(why, 'logging in to Slack', 'The bot can’t receive Slack requests.');
         problem = describe(error);
         options.log.warn({ reason: problem }, 'Slack identity not known yet');
         void retryInBackground(signal);
@@ -91,9 +91,9 @@ function wrongWorkspace(identity: string, expected: string): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-refused',
     doing: 'logging in to Slack',
-    wrong: `the token is of the workspace ${identity.slice(0, 30)}, the configuration says ${expected}`,
-    state: 'Nothing is received from Slack.',
-    next: 'Use the token of the right workspace, or fix the configuration.',
+    wrong: `the token belongs to workspace ${identity.slice(0, 30)}, but the configuration specifies ${expected}`,
+    state: 'The bot can’t receive Slack requests.',
+    next: 'Use a token for the configured workspace, or correct the configuration.',
   });
 }
 

@@ -89,7 +89,7 @@ export function createMemberCheck(options: {
   return {
     async check({ user, team }) {
       const teamId = options.teamId();
-      if (teamId === undefined) throw unconfirmedError('which workspace this is');
+      if (teamId === undefined) throw unconfirmedError('the workspace');
       // On Enterprise Grid, a payload can name any of the user's workspaces, so only `users.info` can decide.
       if (team !== undefined && team !== teamId && !options.isGrid()) throw notMember();
       const known = members.get(user);
@@ -112,7 +112,7 @@ export function createMemberCheck(options: {
 function ignoreUnknownUser(error: unknown): undefined {
   const slackError = toSlackError(error);
   if (isUnknownPerson(slackError)) return undefined;
-  throw unconfirmedError(`who you are (${slackError.code})`);
+  throw unconfirmedError(`your identity (${slackError.code})`);
 }
 
 export function isUnknownPerson({ code }: SlackError): boolean {
@@ -122,10 +122,10 @@ export function isUnknownPerson({ code }: SlackError): boolean {
 function unconfirmedError(what: string): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
-    doing: 'checking who asks',
+    doing: 'checking your identity',
     wrong: `Slack didn’t confirm ${what}`,
     state: 'Nothing was read or changed.',
-    next: 'Ask again in a moment. The same command works in a terminal, without Slack.',
+    next: 'Try again in a moment, or run the same command from a terminal.',
   });
 }
 
@@ -137,9 +137,9 @@ function belongsTo({ user }: z.infer<typeof UserInfo>, teamId: string): boolean 
 function notMember(): ChatelaineError {
   return new ChatelaineError({
     code: 'not-permitted',
-    doing: 'checking who asks',
+    doing: 'checking your identity',
     wrong: 'only full members of this workspace can use Chatelaine',
     state: 'Nothing was read or changed.',
-    next: 'Guests, bots and people from other workspaces have to ask one of them.',
+    next: 'Ask a full member to run the command. Guests, bots and users from other workspaces have no access.',
   });
 }

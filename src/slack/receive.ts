@@ -89,7 +89,7 @@ function receiveOverSockets(options: ReceiveOptions, appToken: string): SlackRec
         throw describeSlackFailure(
           toSlackError(refused),
           'opening Slack connections',
-          'Nothing is received from Slack.',
+          'The bot can’t receive Slack requests.',
         );
       }
     },
@@ -184,7 +184,7 @@ function portError(port: number, why: string): ChatelaineError {
     code: 'config-invalid',
     doing: `listening for Slack on port ${port}`,
     wrong: why,
-    state: 'Nothing is received from Slack.',
-    next: 'Free the port, or configure another.',
+    state: 'The bot can’t receive Slack requests.',
+    next: 'Free the port, or configure a different one.',
   });
 }

@@ -38,9 +38,9 @@ function tooLong(length: number): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'reading the command',
-    wrong: `this command has ${length} characters, and ${maxLength} are the most`,
+    wrong: `the command is ${length} characters long, and the limit is ${maxLength}`,
     state: 'Nothing was run.',
-    next: 'Type only the command and the secret: a form asks for the rest.',
+    next: 'Type only the command and the secret name, then enter the rest in the form.',
   });
 }
 
@@ -108,9 +108,9 @@ function openQuote(quote: string): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'reading the command',
-    wrong: `a quote (${quote}) is never closed`,
+    wrong: `the closing quote (${quote}) is missing`,
     state: 'Nothing was run.',
-    next: 'Close it, as in `--reason "asked by its owner"`, or leave it out.',
+    next: 'Add the closing quote, as in `--reason "requested by the owner"`, or remove the opening quote.',
   });
 }
 

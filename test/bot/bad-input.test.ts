@@ -48,7 +48,7 @@ async function refused(line: string, as?: string): Promise<string> {
   const fresh = cardsOf(world, as).filter(({ ts }) => !before.has(ts));
   expect(fresh).toHaveLength(1);
   expect(card.text).toMatch(
-    /was not|can’t be|There is no command|never closed|the most|Only full members|don’t have permission/,
+    /was not|can’t be|There is no command|closing quote|the limit is|the most|Only full members|don’t have permission/,
   );
   expect(card.state, card.text).toBe(
     /Only full members|You don’t have permission/.test(card.text) ? 'failure' : 'info',
@@ -205,7 +205,7 @@ describe('wrong arguments', () => {
     ['/secret rotate media/jellyfin --target home/plex', 'there is no flag “--target”'],
     [`/secret rotate media/jellyfin ${'p '.repeat(60)}`, 'Properties can have at most 50 entries'],
     [`/secret rotate media/jellyfin ${'p '.repeat(250)}`, 'more than 200 words'],
-    ['/secret rotate media/jellyfin --reason "open', 'A quote (") is never closed'],
+    ['/secret rotate media/jellyfin --reason "open', 'The closing quote (") is missing'],
     ['/secret list media home', '“home” is one word too many'],
     ['/secret list --failing=no', '--failing takes no value'],
     ['/secret status media/jellyfin api-key', '“api-key” is one word too many'],
@@ -244,7 +244,7 @@ describe('wrong arguments', () => {
 
   test('more than Slack lets anybody type is not read at all', async () => {
     const text = await refused(`/secret rotate ${'a '.repeat(2_100)}`);
-    expect(text).toContain('and 4000 are the most');
+    expect(text).toContain('and the limit is 4000');
     expect(text).toContain('Nothing was run.');
   });
 });

@@ -84,7 +84,7 @@ describe('Kubernetes', () => {
       '/vault status',
       'warning',
       'Vault is up, but the cluster can’t be seen',
-      'the watch broke off',
+      'the watch was interrupted',
     );
   });
 
@@ -94,7 +94,7 @@ describe('Kubernetes', () => {
       world,
       'unread',
       'media/unread was not rotated',
-      "The bot's account may not create leases in chatelaine. Nothing was changed.",
+      'The bot’s ServiceAccount doesn’t have permission to create leases in chatelaine. Nothing was changed.',
     );
   });
 

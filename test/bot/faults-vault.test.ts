@@ -44,7 +44,7 @@ describe('Vault', () => {
       'calm',
       'media/calm was not rotated',
       'Vault is sealed. Nothing changed.',
-      'See which replicas are sealed, and what unseals them, with /vault status.',
+      'Run /vault status to see which nodes are sealed and how to unseal them.',
     );
     await expectCard(
       world,
@@ -90,7 +90,7 @@ describe('Vault', () => {
       'calm',
       'Vault closed the connection without responding',
       'Nothing changed.',
-      '/vault status shows the replicas.',
+      'Run /vault status to check the Vault nodes.',
     );
     await expectCard(world, '/vault status', 'failure', 'unreachable');
   });
@@ -135,7 +135,7 @@ describe('Vault', () => {
       world,
       '/secret rotate media/deleted',
       'failure',
-      'v1, the newest at kv/media/deleted, was deleted',
+      'the latest version (v1) of kv/media/deleted was deleted',
       'Nothing changed.',
       'bao kv undelete',
     );
@@ -151,7 +151,7 @@ describe('Vault', () => {
       'api-key in media/first was not rotated',
       'Someone else wrote v2 at 20',
       'after this request was read at v1. Nothing changed.',
-      'Check who wrote it, then ask again if it is still needed.',
+      'Check who wrote it, then try again if the change is still needed.',
     );
     expect(card.entry.ephemeral).toBe(false);
     expect(world.vault.versions('media/first').map(({ who }) => who)[0]).toBe('somebody else');

@@ -69,7 +69,7 @@ test('a command in the reason for a rotation stays as it was typed', async () =>
 test('"Vault is sealed" names the status command, and has a button that runs it', async () => {
   for (const { name } of world.vault.replicas) world.vault.seal(name);
   const { text, entry } = await ask(world, '/keys history media/jellyfin');
-  expect(text).toContain('what unseals them, with /bao status.');
+  expect(text).toContain('Run /bao status to see which nodes are sealed');
   expect(buttonsOf(entry).map(({ value }) => value)).toEqual([
     'secret history media/jellyfin',
     'vault status',

@@ -167,7 +167,7 @@ describe.concurrent('a configuration that is wrong', () => {
     const config = stringify({ vault: { address: 'http://vault:8200', auth: { tokenFile: '/x' } } });
     const { code, err } = await run('', { config });
     expect(code).toBe(1);
-    expect(err).toContain('the configuration has no section slack');
+    expect(err).toContain('the configuration has no slack section');
     expect(err).toContain('Chatelaine did not start.');
   });
 });

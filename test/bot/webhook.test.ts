@@ -79,7 +79,7 @@ test('a delivery that is signed has the proposal looked at now; one that is not 
   expect(looks()).toBe(after);
   expect(await deliver(randomUUID())).toBe(202);
   await world.slack.until(() => seen(/^✅ media\/jellyseerr is live/), 'the end', 40_000);
-  expect(world.log()).toContain('"reason":"its signature is wrong","count":1,"msg":"webhook refused"');
+  expect(world.log()).toContain('"reason":"the signature is invalid","count":1,"msg":"webhook refused"');
   expect(world.log()).not.toContain(secret);
 });
 
@@ -88,7 +88,7 @@ test('the doctor sees its port listen, and says what the bot is not told', async
   // Of the seed, not of the port.
   expect(text).toContain('has 1 warning');
   expect(text).toContain('home/mealie');
-  expect(text).toContain('Git: not seen, whether the repository has a hook for this bot');
+  expect(text).toContain('Git: not seen, whether the repository has a webhook for this bot');
   expect(text).not.toContain(secret);
 });
 

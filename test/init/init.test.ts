@@ -376,7 +376,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
     const laptop = await open();
     await writeFile(laptop.kubeconfig, world.kubernetes.kubeconfig('ended'));
     const { text } = await laptop.init(replies());
-    expect(text).toContain('the API server does not accept the credentials of this kubeconfig. Log in again');
+    expect(text).toContain('the API server rejected the credentials in this kubeconfig. Log in again');
   });
 
   test('a sealed replica', async () => {
@@ -391,7 +391,7 @@ describe('what can’t be seen is told in one line, and the rest goes on', () =>
   test('a wrong token is asked for again, and Slack may be left for later', async () => {
     const laptop = await open();
     const { text } = await laptop.init({ ...replies(), 'bot token': 'xoxb-wrong|', 'the admins': '' });
-    expect(text).toContain('✗ Slack refuses the bot token (it answers invalid_auth)');
+    expect(text).toContain('✗ Slack rejected the bot token (Slack returned invalid_auth)');
     expect(text).toContain('the tokens for the Secret chatelaine-tokens');
     expect(text).not.toContain('xoxb-wrong');
   });

@@ -82,7 +82,9 @@ test('who may not is told so, and a sealed Vault too', async () => {
     env: { VAULT_ADDR: world.vault.url, VAULT_TOKEN: world.vault.tokenFor(['default']) },
   };
   const denied = await laptop.init({ 'Apply the changes': 'yes' }, weak);
-  expect(denied.text).toContain('your token may not update sys/policies/acl/chatelaine, or has ended');
+  expect(denied.text).toContain(
+    'your token doesn’t have permission to update sys/policies/acl/chatelaine, or has expired',
+  );
   for (const { name } of world.vault.replicas) world.vault.seal(name);
   const sealed = await laptop.init({}, asRoot());
   expect(sealed.text).toContain('Vault is sealed');

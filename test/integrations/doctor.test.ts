@@ -189,7 +189,7 @@ describe('the inspection of the cluster reports', () => {
     [
       'a missing Role for Leases',
       ({ standIn }) => standIn.remove('RoleBinding', 'chatelaine', 'chatelaine'),
-      "error: Kubernetes: no Lease can be written in chatelaine: no work can be begun (the bot's account may not create leases in chatelaine)",
+      'error: Kubernetes: no Lease can be written in chatelaine: no work can be begun (the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine)',
     ],
     [
       'a missing ClusterRole',

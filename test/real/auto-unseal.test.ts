@@ -80,6 +80,6 @@ test.each([
   expect(sealed?.unseal).toBeUndefined();
   const call = { signal: new AbortController().signal, requestId: 'r-doctor' };
   const found = await inspector(async () => ({ paths: [], staticRoles: [] })).inspect(call);
-  expect(JSON.stringify(found)).toContain('Its transit key unseals it, not shares');
+  expect(JSON.stringify(found)).toContain('auto-unseals with its transit key');
   await close();
 });

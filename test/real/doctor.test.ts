@@ -108,8 +108,8 @@ describe('a healthy installation', () => {
     expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual(
       expect.arrayContaining([
         'the bot can log in',
-        'the policy gives what the bot needs',
-        'the policy gives no way to read, replace or destroy a secret',
+        'the policy grants everything the bot needs',
+        'the policy doesn’t allow reading, replacing or destroying secrets',
         'the account has the rights that the bot needs',
         'the account has no other rights',
         'the admission policy holds for ExternalSecret, Deployment, StatefulSet, DaemonSet, ClusterSecretStore',
@@ -122,9 +122,9 @@ describe('a healthy installation', () => {
     );
     expect(found.filter(({ state }) => state === 'unknown').map(({ what }) => what)).toEqual([
       'whether kv requires check-and-set, and how many versions it keeps',
-      'whether the policy lets custom_metadata alone be changed',
-      'whether the audit log names who asked',
-      'whether a stronger role is bound to the same ServiceAccount',
+      'whether the policy limits metadata changes to custom_metadata',
+      'whether the audit log records the requester',
+      'whether a more privileged role is bound to the same ServiceAccount',
       'who else may write Leases in chatelaine',
       'whether External Secrets has known vulnerabilities',
     ]);
@@ -152,17 +152,17 @@ describe('the policy in Vault', () => {
     [
       'lets values be read',
       (text) => text.replace('["create", "patch"]', '["create", "patch", "read"]'),
-      /^error: Vault: the bot may read values \(kv\/data\/bare: create patch read, kv\/data\/jellyfin/,
+      /^error: Vault: the bot can read secret values \(kv\/data\/bare: create patch read, kv\/data\/jellyfin/,
     ],
     [
       'lets one value be read',
       (text) => `${text}\npath "kv/data/jellyfin" { capabilities = ["create", "patch", "read"] }`,
-      /^error: Vault: the bot may read values \(kv\/data\/jellyfin: create patch read\)/,
+      /^error: Vault: the bot can read secret values \(kv\/data\/jellyfin: create patch read\)/,
     ],
     [
       'lets secrets be replaced',
       (text) => text.replace('["create", "patch"]', '["create", "patch", "update"]'),
-      /^error: Vault: the bot may replace or delete whole secrets/,
+      /^error: Vault: the bot can replace or delete entire secrets/,
     ],
     [
       'lacks patch',
@@ -177,7 +177,7 @@ describe('the policy in Vault', () => {
     [
       'is meant for other paths',
       (text) => text.replaceAll('kv/', 'other/'),
-      /^error: Vault: the policy gives nothing on any path/,
+      /^error: Vault: the policy doesn’t cover any path/,
     ],
     [
       'leaves some paths out',
@@ -187,22 +187,22 @@ describe('the policy in Vault', () => {
     [
       'lets metadata be removed',
       (text) => text.replace('["read", "list", "patch"]', '["read", "list", "patch", "delete"]'),
-      /^error: Vault: the bot may change more of a secret’s metadata/,
+      /^error: Vault: the bot can change metadata other than custom_metadata/,
     ],
     [
       'lets versions be destroyed',
       (text) => `${text}\npath "kv/destroy/*" { capabilities = ["update"] }`,
-      /^error: Vault: the bot may bring back or destroy versions, or change the mount/,
+      /^error: Vault: the bot can undelete or destroy versions, or reconfigure the mount/,
     ],
     [
       'lets policies be written',
       (text) => `${text}\npath "sys/policies/*" { capabilities = ["update"] }`,
-      /^error: Vault: the bot may change Vault itself.*sys\/policies/,
+      /^error: Vault: the bot can reconfigure Vault.*sys\/policies/,
     ],
     [
       'is of an older version',
       (text) => text.replace(/path "sys\/capabilities-self"[^}]+\}/, ''),
-      /^warning: Vault: the policy is not the one of this version/,
+      /^warning: Vault: the policy doesn’t match this version/,
     ],
   ])('%s', (_what, change, wanted) => {
     expect(change(policy)).not.toBe(policy);
@@ -229,7 +229,7 @@ describe('the login to Vault', () => {
 
   test('names a role that is not there', () =>
     expectFound(
-      /^error: Vault: the bot can't log in: Vault knows no such role \(auth\/kubernetes, role nobody\)/,
+      /^error: Vault: the bot can't log in: the Vault role doesn’t exist \(auth\/kubernetes, role nobody\)/,
       {
         vault: { auth: { kubernetes: { role: 'nobody', tokenFile: files.vaultToken } } },
       },
@@ -239,7 +239,7 @@ describe('the login to Vault', () => {
     const tokenFile = join(cluster().folder, 'token-for-others');
     await writeFile(tokenFile, await cluster().tokenOf(bot, 'somebody-else'));
     await expectFound(
-      /^error: Vault: the bot can't log in: .*\(the token is of system:serviceaccount:chatelaine:chatelaine, for the audience somebody-else\)/,
+      /^error: Vault: the bot can't log in: .*\(the token has the subject system:serviceaccount:chatelaine:chatelaine and the audience somebody-else\)/,
       { vault: { auth: { kubernetes: { tokenFile } } } },
     );
   });
@@ -255,21 +255,21 @@ describe('the login to Vault', () => {
     broken(
       () => writeRole({ token_policies: 'chatelaine,external-secrets', token_no_default_policy: false }),
       () => writeRole({}),
-      /^error: Vault: the bot may read values/,
+      /^error: Vault: the bot can read secret values/,
     ));
 
   test('gives the policy default', () =>
     broken(
       () => writeRole({ token_no_default_policy: false }),
       () => writeRole({}),
-      /^warning: Vault: the token has the policy `default`/,
+      /^warning: Vault: the token has the `default` policy/,
     ));
 
   test('is with the token of root', async () => {
     const tokenFile = join(cluster().folder, 'root-token');
     await writeFile(tokenFile, 'root-token-of-the-test');
     await asRoot('POST', 'auth/token/create', { id: 'root-token-of-the-test' });
-    await expectFound(/^error: Vault: the bot has the root's token/, { vault: { auth: { tokenFile } } });
+    await expectFound(/^error: Vault: the bot uses a root token/, { vault: { auth: { tokenFile } } });
   });
 
   test('goes to an address where nothing is', () =>
@@ -405,7 +405,7 @@ describe('the rights in the cluster', () => {
   test('are of nobody: the token is none', async () => {
     const tokenFile = join(cluster().folder, 'no-token');
     await writeFile(tokenFile, 'no-token-at-all');
-    await expectFound(/^error: Kubernetes: the API server rejects the bot’s token/, {
+    await expectFound(/^error: Kubernetes: the API server rejected the bot’s token/, {
       kubernetes: { tokenFile },
     });
   });
@@ -493,7 +493,7 @@ describe('the rest', () => {
   // The last: it is in memory, and stays sealed.
   test('a Vault that is sealed', async () => {
     await asRoot('PUT', 'sys/seal');
-    await expectFound(/^error: Vault: no replica is active/);
+    await expectFound(/^error: Vault: no Vault node is active/);
     await expectFound(/^error: Vault: bao-0 is sealed/);
   });
 });

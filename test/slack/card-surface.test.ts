@@ -88,7 +88,7 @@ describe('the surface', () => {
     slack.faults.loseAnswer = 2;
     await expect(bot.surface.show(place, working, call, 'op-1')).rejects.toMatchObject({
       code: 'slack-unreachable',
-      state: 'The work goes on without a card.',
+      state: 'The operation continues without progress updates.',
     });
     await bot.surface.show(place, done, call, 'op-1');
     const isEdited = (): boolean => visibleMessages(slack, ada.user, ada.channel).includes('✅ Live');

@@ -54,10 +54,10 @@ test('an app made from the manifest has no findings, and inspecting it opens no 
   const found = await inspect();
   expect(problemsIn(found)).toEqual([]);
   expect(found.filter(({ state }) => state === 'ok').map(({ what }) => what)).toEqual([
-    'the bot token is good',
-    'it has the scopes that the bot’s calls take',
-    'the app token opens Socket Mode',
-    'the people that the configuration names are members',
+    'the bot token is valid',
+    'the bot token has all required scopes',
+    'the app token can open Socket Mode connections',
+    'all configured users are workspace members',
   ]);
   expect(slack.connections).toBe(0);
 });
@@ -67,20 +67,20 @@ test('missing and excessive scopes are reported', async () => {
     'error: the bot token lacks im:write (x-oauth-scopes: commands, chat:write, users:read, app_mentions:read, im:history)',
   ]);
   expect(await withScopes(...requiredScopes, 'channels:history')).toEqual([
-    'warning: the bot token may more than the bot needs: channels:history (x-oauth-scopes: commands, chat:write, users:read, im:write, app_mentions:read, im:history, channels:history)',
+    'warning: the bot token has scopes that it doesn’t need: channels:history (x-oauth-scopes: commands, chat:write, users:read, im:write, app_mentions:read, im:history, channels:history)',
   ]);
 });
 
 test('refused and swapped tokens are reported', async () => {
   expect(problemsIn(await inspect({ botToken: 'xoxb-revoked' }))).toEqual([
-    'error: Slack refuses the bot token (it answers invalid_auth)',
+    'error: Slack rejected the bot token (Slack returned invalid_auth)',
   ]);
   expect(problemsIn(await inspect({ appToken: 'xapp-revoked' }))).toEqual([
-    'error: Slack refuses the app token (it answers invalid_auth)',
+    'error: Slack rejected the app token (Slack returned invalid_auth)',
   ]);
   expect(problemsIn(await inspect({ botToken: app.appToken, appToken: app.botToken }))).toEqual([
-    'error: Slack refuses the bot token (it answers not_allowed_token_type)',
-    'error: Slack refuses the app token (it answers not_allowed_token_type)',
+    'error: Slack rejected the bot token (Slack returned not_allowed_token_type)',
+    'error: Slack rejected the app token (Slack returned not_allowed_token_type)',
   ]);
 });
 
@@ -107,12 +107,12 @@ test('unknown people and people who are not served are reported', async () => {
   const named = [people.admin, people.deactivated, people.guest, 'U0000000001', people.otherBot];
   const found = await inspect({ people: new Map(named.map((id) => [id, 'grants[0]'])) });
   expect(problemsIn(found)).toEqual([
-    'warning: the configuration names people whom the bot does not serve (U0GONE001 of grants[0] is deactivated, U0GUEST01 of grants[0] is a guest, U0000000001 of grants[0] is not known to Slack and 1 more)',
+    'warning: the configuration lists users who can’t use the bot (U0GONE001 in grants[0] is deactivated, U0GUEST01 in grants[0] is a guest, U0000000001 in grants[0] doesn’t exist in Slack and 1 more)',
   ]);
 });
 
 test('an unreachable Slack is reported', async () => {
   slack.faults.down = true;
   const wrong = problemsIn(await inspect());
-  expect(wrong[0]).toMatch(/^error: Slack gives no answer \(\w+, asked with the bot token\)$/);
+  expect(wrong[0]).toMatch(/^error: Slack isn’t responding \(\w+ when checking the bot token\)$/);
 });

@@ -237,7 +237,7 @@ describe('a form', () => {
     const offered = await slack.suggest({ user: robin.user, actionId: 'field:target', value: '' });
     expect(offered.options.map(({ text }) => text.text)).toEqual([
       'media/a',
-      '… 1 more, too long for this list: type them in the command',
+      '… 1 more with names too long for this list: type them in the command',
     ]);
   });
 
@@ -296,7 +296,7 @@ describe('a form', () => {
     const sent = await slack.submit({ user: robin.user, values: { 'field:target': 'home/homarr' } });
     expect(sent.kind).toBe('acknowledged');
     expect(JSON.stringify(sent.view?.definition.blocks)).toContain(
-      'Slack didn’t confirm in time who you are',
+      'Slack didn’t confirm your identity in time',
     );
     expect(dispatcher.requests).toEqual([]);
   });

@@ -69,7 +69,7 @@ describe('a slash command', () => {
     await slack.until(() => said().length > 0, 'the line in the channel');
     await bot.close();
     expect(said()).toEqual([
-      `The answer is in your direct messages with me. To have it here next time, add <@${app.botUser}> to this channel.`,
+      `I sent you the reply as a direct message. To get replies here, add <@${app.botUser}> to this channel.`,
     ]);
     expect(visibleMessages(slack, robin.user, elsewhere.channel)).toEqual([]);
   });
@@ -184,8 +184,8 @@ describe('a slash command', () => {
     await slack.say({ ...robin, text: '/secret rotate a --reason "because' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the refusal');
     const [answer] = slack.conversation(robin.user, robin.channel);
-    expect(answer?.text).toContain('A quote (") is never closed');
-    expect(JSON.stringify(answer?.blocks)).toContain('--reason \\"asked by its owner\\"');
+    expect(answer?.text).toContain('The closing quote (") is missing');
+    expect(JSON.stringify(answer?.blocks)).toContain('--reason \\"requested by the owner\\"');
     expect(dispatcher.readings).toEqual([]);
   });
 
@@ -241,7 +241,7 @@ describe('the person who asks', () => {
     await slack.say({ ...robin, text: '/secret list' });
     await slack.until(() => visibleMessages(slack, robin.user, robin.channel).length === 1, 'the refusal');
     expect(visibleMessages(slack, robin.user, robin.channel)[0]).toContain(
-      'Slack didn’t confirm who you are (internal_error)',
+      'Slack didn’t confirm your identity (internal_error)',
     );
     delete slack.faults.failing['users.info'];
     await slack.say({ ...robin, text: '/secret list' });

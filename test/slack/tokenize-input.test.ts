@@ -27,8 +27,8 @@ describe('splitWords', () => {
     ['rotate a –-no-restart', ['rotate', 'a', '--no-restart']],
     ['rotate — -x', ['rotate', '--', '-x']],
     ['a –5', ['a', '–5']],
-    ['--reason “asked by its owner”', ['--reason', 'asked by its owner']],
-    ['--reason=“asked by its owner” x', ['--reason=asked by its owner', 'x']],
+    ['--reason “requested by the owner”', ['--reason', 'requested by the owner']],
+    ['--reason=“requested by the owner” x', ['--reason=requested by the owner', 'x']],
     ['—reason=‘a b’', ['--reason=a b']],
     ["--reason 'it's late' now", ['--reason', "it's late", 'now']],
     ['--reason it’s late', ['--reason', 'it’s', 'late']],
@@ -43,9 +43,9 @@ describe('splitWords', () => {
   test('refuses an unclosed quote, and shows the correct form', () => {
     const split = splitWords('rotate a --reason "because');
     expect(split).toMatchObject({
-      refusal: { code: 'bad-argument', wrong: 'a quote (") is never closed' },
+      refusal: { code: 'bad-argument', wrong: 'the closing quote (") is missing' },
     });
-    expect('refusal' in split && split.refusal.next).toContain('--reason "asked by its owner"');
+    expect('refusal' in split && split.refusal.next).toContain('--reason "requested by the owner"');
   });
 
   test('refuses longer texts than a person can type', () => {

@@ -142,7 +142,7 @@ describe('chatelaine doctor', () => {
     expect(none.text).toContain('✗ Configuration: file not found');
     expect(none.code).toBe(exitCodes.failed);
     const lost = await run(await configured({ kubernetes: { kubeconfig: '/no/such/file' } }), ['--all']);
-    expect(lost.text).toContain('✗ Kubernetes: the kubeconfig can not be read');
+    expect(lost.text).toContain('✗ Kubernetes: the kubeconfig can’t be read');
     expect(lost.text).toContain('✓ Vault: the bot can log in');
   });
 
@@ -151,7 +151,7 @@ describe('chatelaine doctor', () => {
     world.kubernetes.faults.down = true;
     try {
       const { code, text } = await run(await configured());
-      expect(text).toContain('✗ Vault: no replica is active');
+      expect(text).toContain('✗ Vault: no Vault node is active');
       expect(text).toContain('✗ Kubernetes: the API server closed the connection without responding');
       expect(text).toContain('Slack 4');
       expect(code).toBe(exitCodes.failed);

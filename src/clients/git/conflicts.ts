@@ -12,8 +12,8 @@ export function branchHasOtherCommits(host: HostClient, { branch }: Change, head
   return conflict(
     host,
     `committing to ${branch}`,
-    `the branch ${branch} already has something else on it (${head.slice(0, 8)})`,
-    'Check that branch and its proposal. If nobody needs them, delete the branch and ask again.',
+    `the branch ${branch} already contains other commits (${head.slice(0, 8)})`,
+    'Check that branch and its pull request. If they are no longer needed, delete the branch and try again.',
   );
 }
 
@@ -29,8 +29,8 @@ export function branchMoved(host: HostClient, { branch }: Change): ChatelaineErr
   return conflict(
     host,
     `committing to ${branch}`,
-    `the branch ${branch} was changed by somebody else in the meantime`,
-    'Ask again: the plan is made anew.',
+    `someone else updated the branch ${branch} at the same time`,
+    'Try again to start from the latest commit.',
   );
 }
 
@@ -56,17 +56,17 @@ export function nothingToCommit(host: HostClient, { branch, parent }: Change): C
   return conflict(
     host,
     `committing to ${branch}`,
-    `commit ${parent.slice(0, 8)} already has this whole change`,
-    'There is nothing to propose.',
+    `commit ${parent.slice(0, 8)} already contains this change`,
+    'No pull request is needed.',
   );
 }
 
 export function nothingToPropose(host: HostClient, branch: BranchName, base: BranchName): ChatelaineError {
   return conflict(
     host,
-    `opening a proposal from ${branch}`,
-    `${base} holds everything that is on ${branch}`,
-    'It was merged already, or nothing was committed.',
+    `opening a pull request from ${branch}`,
+    `${base} already contains every commit on ${branch}`,
+    'The branch was already merged, or nothing was committed to it.',
   );
 }
 
@@ -79,7 +79,7 @@ export function assertOwnBranch(host: HostClient, branch: BranchName, base: Bran
   throw conflict(
     host,
     `changing the branch ${branch}`,
-    `it doesn’t begin with ${ownBranchPrefix}, or the cluster runs from it`,
-    'Nothing to do: the bot changes no branch but its own.',
+    `its name doesn’t start with ${ownBranchPrefix}, or it is the branch that the cluster is deployed from`,
+    'No action is needed. The bot only changes its own branches.',
   );
 }

@@ -64,12 +64,12 @@ async function errorToFinding(
 async function inspectBase({ gitHost }: GitDoctorOptions, call: Call): Promise<readonly Finding[]> {
   const head = await gitHost.head(gitHost.base, call);
   if (head !== undefined)
-    return [findings.ok('the base branch is there', `${gitHost.base} at ${head.slice(0, 8)}`)];
+    return [findings.ok('the base branch exists', `${gitHost.base} at ${head.slice(0, 8)}`)];
   return [
     findings.error(
-      `the base branch ${gitHost.base} is not there`,
+      `the base branch ${gitHost.base} doesn’t exist`,
       gitHost.repository,
-      'Name the branch that Flux reads in git.base.',
+      'Set git.base to the branch that Flux deploys from.',
     ),
   ];
 }
@@ -96,7 +96,7 @@ async function inspectPermissions(
   if (missing.length === 0) {
     const permissions = gitPermissions[dialect.host].join(', ');
     return [
-      findings.ok('the token may propose', permissions),
+      findings.ok('the token can open pull requests', permissions),
       ...(await inspectLabel(options, url, call)),
       ...adminFindings,
     ];
@@ -105,7 +105,7 @@ async function inspectPermissions(
   return [
     problem === undefined
       ? findings.error(
-          'the token lacks rights that a proposal needs',
+          'the token is missing permissions required to open pull requests',
           missing.join(', '),
           `Grant these permissions for this repository: ${describeGitPermissions(dialect.host)}.`,
         )
@@ -123,8 +123,8 @@ async function inspectLabel(
   if (await dialect.canLabel(label, call)) return [];
   return [
     findings.warning(
-      `proposals get no label: the repository has no “${label}”, and the token may not create it`,
-      'they work without it',
+      `pull requests won’t be labelled: the repository has no “${label}” label, and the token can’t create it`,
+      'the label is optional',
       ['Create it at ', { code: `${url}/labels` }, `, or grant the permission ${labelPermission}.`],
     ),
   ];
@@ -135,15 +135,15 @@ function checkAdministration(
   bot: string,
   approval: GitDoctorOptions['approval'],
 ): readonly Finding[] {
-  if (administer === 'no') return [findings.ok('the bot does not administer the repository', bot)];
+  if (administer === 'no') return [findings.ok('the bot is not a repository admin', bot)];
   // A sole admin may have just one account, which necessarily administers the repository.
   if (administer !== 'yes' && approval === 'anybody')
-    return [findings.ok('the bot’s token does not administer the repository', bot)];
-  const fix = 'Make it a collaborator who may write and no more: who administers can merge past every rule.';
-  const what = 'administers the repository, which is more than it needs';
+    return [findings.ok('the bot’s token has no admin access to the repository', bot)];
+  const fix = 'Give the bot write access only. Admins can bypass branch protection.';
+  const what = 'has admin access to the repository, which it doesn’t need';
   return administer === 'yes'
     ? [findings.error(`the bot’s token ${what}`, bot, fix)]
-    : [findings.warning(`the bot’s account ${what}`, `${bot} is an administrator there`, fix)];
+    : [findings.warning(`the bot’s account ${what}`, `${bot} is a repository admin`, fix)];
 }
 
 async function inspectProtection(
@@ -154,8 +154,8 @@ async function inspectProtection(
   if (isInPlan === false) {
     return [
       findings.ok(
-        `${gitHost.base} has no protection: this plan has none for a private repository`,
-        'the bot itself looks at the approval before it writes to Vault',
+        `${gitHost.base} is not protected: your plan doesn’t include branch protection for private repositories`,
+        'the bot checks the approval itself before it writes to Vault',
       ),
     ];
   }
@@ -163,18 +163,18 @@ async function inspectProtection(
     ...(botMayPush === true
       ? [
           findings.warning(
-            `the bot may push to ${gitHost.base} itself`,
+            `the bot can push directly to ${gitHost.base}`,
             gitHost.repository,
-            `It needs pull requests alone. In the repository’s settings, “Branches”, protect ${gitHost.base}, and list who may push there: yourselves, and not the bot.`,
+            `The bot only needs to open pull requests. Protect ${gitHost.base} under “Branches” in the repository settings, and leave the bot out of the users who can push.`,
           ),
         ]
       : []),
     ...(requiredChecks.includes(approvalContext)
       ? [
           findings.warning(
-            `${approvalContext} is a required check of ${gitHost.base}: it blocks every pull request but the bot’s`,
+            `${approvalContext} is a required check on ${gitHost.base}, which blocks all pull requests except the bot’s`,
             `required: ${listSome(requiredChecks)}`,
-            'Take it out of the required checks: the bot looks at the approval itself before it acts.',
+            'Remove it from the required checks. The bot checks the approval itself before it acts.',
           ),
         ]
       : []),
@@ -183,10 +183,12 @@ async function inspectProtection(
 
 function checkRepository({ repository, archived, bot, url }: RepositoryInfo): readonly Finding[] {
   if (archived) {
-    const fix = 'Its owner takes it out of the archive, or git.repository names the one in use.';
-    return [findings.error('the repository is archived: nothing can be proposed', repository, fix)];
+    const fix = 'Unarchive the repository, or set git.repository to the one you use now.';
+    return [
+      findings.error('the repository is archived, so the bot can’t open pull requests', repository, fix),
+    ];
   }
-  return [findings.ok('the repository is there', `${url}, as ${bot}`)];
+  return [findings.ok('the repository is accessible', `${url}, as ${bot}`)];
 }
 
 function checkPeople(
@@ -207,16 +209,16 @@ function checkPeople(
       ? []
       : [
           findings.error(
-            `the bot uses the account of a person: ${bot}`,
+            `the bot uses a personal account: ${bot}`,
             `git.people.${botOwners[0]}`,
-            'Give the bot an account or an app of its own: its proposals are opened by it.',
+            'Create a dedicated account or app for the bot to open pull requests with.',
           ),
         ]),
     ...(shared.length === 0
       ? []
       : [
           findings.warning(
-            'accounts belong to several people: neither can approve what the other asked for',
+            'some Git accounts are shared, so the people who share them can’t approve each other’s requests',
             listSome(shared),
             'Give each person their own account in git.people.',
           ),

@@ -16,7 +16,7 @@ export interface RequestInfo {
   readonly writes: boolean;
 }
 
-const outcomeUnknown = 'The change may have been made or not. It is safe to ask again.';
+const outcomeUnknown = 'The change may or may not have been applied. It is safe to try again.';
 
 const unchanged = 'Nothing changed.';
 
@@ -27,9 +27,9 @@ export function unexpectedResponseError(
 ): ChatelaineError {
   return gitHostError(request, {
     code: 'forge-unexpected',
-    wrong: `the answer (HTTP ${status}) makes no sense for this Git host`,
+    wrong: `the Git host returned an unexpected response (HTTP ${status})`,
     state: request.writes ? outcomeUnknown : unchanged,
-    next: 'Check `git.host` and `git.address`, and whether a proxy stands in between.',
+    next: 'Check `git.host` and `git.address`, and any proxy between the bot and the Git host.',
     status,
   });
 }
@@ -56,7 +56,7 @@ export function archivedError(request: RequestInfo, repository: string): Chatela
   return gitHostError(request, {
     code: 'forge-archived',
     wrong: `the repository ${repository} is archived`,
-    next: 'Its owner can unarchive it; or set `git.repository` to the one in use.',
+    next: 'Unarchive the repository, or set `git.repository` to the one you use now.',
   });
 }
 
@@ -104,7 +104,7 @@ export function rateLimitError(request: RequestInfo, status: number, retryAt: nu
   return gitHostError(request, {
     code: 'forge-rate-limited',
     wrong: `the Git host is rate limiting the bot until ${new Date(retryAt).toISOString()}`,
-    next: 'Ask again then. Open proposals carry on by themselves.',
+    next: 'Try again after that time. Open pull requests will resume automatically.',
     status,
     retryAt,
   });
@@ -113,21 +113,25 @@ export function rateLimitError(request: RequestInfo, status: number, retryAt: nu
 function unknownToken(): ErrorText {
   return {
     code: 'forge-denied',
-    wrong: 'the Git host rejects the bot’s token, or it has expired',
-    next: 'Put a new one where `git.auth` points.',
+    wrong: 'the bot’s Git token is invalid or has expired',
+    next: 'Replace the token configured in `git.auth`.',
   };
 }
 
 const runDoctor = `Run ${commandExample('/vault doctor')} to check the Git host, the token and the repository.`;
 
 function denied({ permission }: RequestInfo): ErrorText {
-  return { code: 'forge-denied', wrong: `the bot’s token lacks a right: ${permission}`, next: runDoctor };
+  return {
+    code: 'forge-denied',
+    wrong: `the bot’s token is missing a permission: ${permission}`,
+    next: runDoctor,
+  };
 }
 
 function missing(): ErrorText {
   return {
     code: 'forge-missing',
-    wrong: 'the Git host has no such thing, or the bot’s token can’t see it',
+    wrong: 'it doesn’t exist on the Git host, or the bot’s token can’t access it',
     next: runDoctor,
   };
 }
@@ -135,7 +139,7 @@ function missing(): ErrorText {
 function serverError({ writes }: RequestInfo, status: number): ErrorText {
   return {
     code: 'forge-unreachable',
-    wrong: `the Git host or something in front of it failed (HTTP ${status})`,
+    wrong: `the Git host or its proxy returned a server error (HTTP ${status})`,
     state: writes ? outcomeUnknown : unchanged,
     next: runDoctor,
   };
@@ -146,8 +150,8 @@ function unexpectedStatus(status: number): ErrorText {
   return {
     code: 'forge-unexpected',
     wrong: moved
-      ? `the Git host sends us elsewhere (HTTP ${status}); the token is not taken there`
-      : `the Git host refused it (HTTP ${status}) without a reason that the bot knows`,
+      ? `the Git host returned a redirect (HTTP ${status}), which the bot doesn’t follow to protect its token`
+      : `the Git host rejected the request for an unknown reason (HTTP ${status})`,
     next: moved ? 'Fix git.address, or git.repository if the repository was renamed.' : runDoctor,
   };
 }

@@ -84,7 +84,7 @@ async function readRepositoryInfo(
   base: BranchName,
   call: Call,
 ): Promise<RepositoryInfo> {
-  const request = { path: '', doing: 'looking at the repository' };
+  const request = { path: '', doing: 'reading the repository' };
   const repository = await host.read(Repository, request, call);
   const bot = await dialect.bot(call);
   // The account's role is only an upper bound: its token may have fewer permissions.

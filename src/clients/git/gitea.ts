@@ -18,9 +18,9 @@ const Branch = z.object({ commit: z.object({ id: CommitId }) });
 
 const Comparison = z.object({ total_commits: z.int() });
 
-const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
+const probe = { method: 'POST', doing: 'checking the token’s permissions' } as const;
 
-const accountRequest: Request = { path: '/user', of: 'api', doing: 'asking who the bot is' };
+const accountRequest: Request = { path: '/user', of: 'api', doing: 'looking up the bot’s account' };
 
 const probes: Record<GitPermission<'gitea'>, Request> = {
   'write:repository': {
@@ -58,7 +58,7 @@ export function giteaDialect(host: HostClient): Dialect {
     tokenProblem: async () => undefined,
     pageSize,
     async head(branch, call) {
-      const request = { path: `/branches/${encodePath(branch)}`, doing: `looking at the branch ${branch}` };
+      const request = { path: `/branches/${encodePath(branch)}`, doing: `reading the branch ${branch}` };
       return (await host.find(Branch, request, call))?.commit.id;
     },
     isDescendant: (commits, call) => isDescendant(host, commits, call),
@@ -80,7 +80,7 @@ export function giteaDialect(host: HostClient): Dialect {
       const ref = `refs/pull/${number}/head`;
       const request = {
         path: `/git/${ref}`,
-        doing: `looking up what was merged of proposal ${number}`,
+        doing: `looking up the merged commit of pull request ${number}`,
       };
       const found = await host.read(z.union([PullRef, z.array(PullRef)]), request, call);
       const exact = [found].flat().find((each) => each.ref === ref);
@@ -93,7 +93,7 @@ export function giteaDialect(host: HostClient): Dialect {
     async protection(base, call) {
       const request = {
         path: `/branches/${encodePath(base)}`,
-        doing: `looking at the protection of ${base}`,
+        doing: `reading the branch protection rules for ${base}`,
       };
       const protection = await host.find(BranchProtection, request, call);
       if (protection === undefined) return {};
@@ -113,7 +113,7 @@ export function giteaDialect(host: HostClient): Dialect {
 /** Looks for commits that only `ancestor` has. There are none if `of` contains it. */
 async function isDescendant(host: HostClient, { ancestor, of }: Ancestry, call: Call): Promise<boolean> {
   if (ancestor === of) return true;
-  const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
+  const doing = `checking whether ${of.slice(0, 8)} contains ${ancestor.slice(0, 8)}`;
   const compared = await host.find(Comparison, { path: `/compare/${of}...${ancestor}`, doing }, call);
   if (compared !== undefined) return compared.total_commits === 0;
   // Gitea 1.22 and older Forgejo versions only compare branches and tags, and return 404 for commits.
@@ -230,7 +230,7 @@ function toBase64(text: string): string {
 async function createBranch(host: HostClient, change: Change, call: Call): Promise<void> {
   const { branch, parent } = change;
   const body = { new_branch_name: branch, old_ref_name: parent };
-  const doing = `making the branch ${branch}`;
+  const doing = `creating the branch ${branch}`;
   const response = await host.send(
     { method: 'POST', path: '/branches', body, doing, allowedStatuses: [409] },
     call,
@@ -256,7 +256,7 @@ async function addLabels(
   names: readonly string[],
   call: Call,
 ): Promise<void> {
-  const doing = `labelling proposal ${number}`;
+  const doing = `labelling pull request ${number}`;
   const list = { request: { path: '/labels', doing }, size: pageSize };
   const existing = await listPages(host, Label, list, call);
   const labels: number[] = [];

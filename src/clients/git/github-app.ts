@@ -55,8 +55,8 @@ export class InstallationToken implements Credential {
         const request = {
           path: '/app',
           of: 'api',
-          doing: 'asking who the bot is',
-          permission: 'the app’s key',
+          doing: 'looking up the bot’s account',
+          permission: 'the app’s private key',
         } as const;
         return `${(await this.#identity.asApp.read(App, request, call)).slug}[bot]`;
       },
@@ -73,7 +73,7 @@ export class InstallationToken implements Credential {
     }
     this.#renewal ??= this.#startRenewal(call);
     this.#token = await untilAborted(this.#renewal, call.signal).catch((error: unknown) => {
-      throw call.signal.aborted ? abortReason(call.signal, 'getting a token as the app') : error;
+      throw call.signal.aborted ? abortReason(call.signal, 'requesting an installation token') : error;
     });
     return this.#token;
   }
@@ -99,8 +99,8 @@ export class InstallationToken implements Credential {
       of: 'api',
       // Restrict the token to this repository, even if the installation covers others.
       body: { repositories: [asApp.repository.split('/')[1]] },
-      doing: 'getting a token as the app',
-      permission: 'the app’s key',
+      doing: 'requesting an installation token',
+      permission: 'the app’s private key',
       allowedStatuses: [404, 422],
     };
     const response = await asApp.send(request, call);
@@ -110,8 +110,8 @@ export class InstallationToken implements Credential {
       wrong:
         response.status === 404
           ? `the app has no installation ${installationId}`
-          : `the app’s installation ${installationId} doesn’t cover ${asApp.repository}`,
-      next: 'Install the app on this repository. The address of the installation’s page ends with the number for git.auth.app.',
+          : `the app’s installation ${installationId} has no access to ${asApp.repository}`,
+      next: 'Install the app on this repository. The installation ID for git.auth.app is the number at the end of the installation’s URL.',
     });
   }
 }
@@ -157,10 +157,10 @@ function signJwt(appId: string, privateKey: () => string, now: number): string {
   } catch {
     throw new ChatelaineError({
       code: 'forge-denied',
-      doing: 'signing as the GitHub app',
-      wrong: 'the private key that git.auth names can’t be read, or is no RSA key in PEM',
+      doing: 'authenticating as the GitHub App',
+      wrong: 'the private key configured in git.auth can’t be read, or is not a PEM-encoded RSA key',
       state: 'Nothing was sent.',
-      next: 'Download a private key from the app’s page, and put it where `git.auth` points.',
+      next: 'Generate a private key in the app’s settings, and configure it in `git.auth`.',
     });
   }
 }

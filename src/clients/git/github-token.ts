@@ -15,7 +15,7 @@ import { Account } from './schemas.ts';
  * permissions of a fine-grained token.
  */
 export function tokenIdentity(host: HostClient): Identity {
-  const request = { path: '/user', of: 'api', doing: 'asking who the bot is' } as const;
+  const request = { path: '/user', of: 'api', doing: 'looking up the bot’s account' } as const;
   const bot = async (call: Call): Promise<string> => (await host.read(Account, request, call)).login;
   /** Returns undefined for a fine-grained token. */
   const scopes = async (call: Call): Promise<readonly string[] | undefined> =>
@@ -31,14 +31,14 @@ export function tokenIdentity(host: HostClient): Identity {
       if (classic?.includes('repo') === true) return undefined;
       if (classic !== undefined) {
         return tokenError(
-          'the bot’s classic token lacks the scope repo',
-          'Give it that scope on the token’s page, or use a GitHub App.',
+          'the bot’s classic token is missing the repo scope',
+          'Add the scope in the token’s settings, or use a GitHub App.',
         );
       }
       return (await isOwnedByAnotherUser(host, await bot(call), call))
         ? tokenError(
-            'a fine-grained token doesn’t reach a repository that belongs to another person',
-            'Install a GitHub App on the repository, or make a classic token of the bot’s account with the scope repo.',
+            'a fine-grained token can’t access a repository owned by another user',
+            'Install a GitHub App on the repository, or create a classic token with the repo scope for the bot’s account.',
           )
         : undefined;
     },
@@ -53,11 +53,11 @@ export const Owner = z.object({ login: z.string(), type: z.string() });
  */
 async function isOwnedByAnotherUser(host: HostClient, bot: string, call: Call): Promise<boolean> {
   const [name = ''] = host.repository.split('/');
-  const doing = 'looking who owns the repository';
+  const doing = 'looking up the repository owner';
   const owner = await host.find(Owner, { path: `/users/${encodePath(name)}`, of: 'api', doing }, call);
   return owner?.type === 'User' && !isSameLogin(owner.login, bot);
 }
 
 function tokenError(wrong: string, next: string): ChatelaineError {
-  return gitHostError({ doing: 'looking at the bot’s token' }, { code: 'forge-denied', wrong, next });
+  return gitHostError({ doing: 'checking the bot’s token' }, { code: 'forge-denied', wrong, next });
 }

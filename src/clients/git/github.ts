@@ -34,7 +34,7 @@ const writeContents = 'Contents: write';
 
 const writePullRequests = 'Pull requests: write';
 
-const probe = { method: 'POST', doing: 'looking at the rights of the token' } as const;
+const probe = { method: 'POST', doing: 'checking the token’s permissions' } as const;
 
 const zeroId = '0'.repeat(40);
 
@@ -74,7 +74,7 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     head: (branch, call) => readHead(host, branch, call),
     async isDescendant({ ancestor, of }, call) {
       const path = `/compare/${ancestor}...${of}?per_page=1`;
-      const doing = `looking whether ${of.slice(0, 8)} holds ${ancestor.slice(0, 8)}`;
+      const doing = `checking whether ${of.slice(0, 8)} contains ${ancestor.slice(0, 8)}`;
       const found = await host.find(Comparison, { path, doing, permission: 'Contents: read' }, call);
       return found?.status === 'ahead' || found?.status === 'identical';
     },
@@ -98,7 +98,7 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     confirmApprovals: createApprovalCheck(host),
     probes,
     async protection(base, call) {
-      const doing = `looking at the protection of ${base}`;
+      const doing = `reading the branch protection rules for ${base}`;
       const branch = await host.find(Branch, { path: `/branches/${encodePath(base)}`, doing }, call);
       const rules = await readRules(host, { path: `/rules/branches/${encodePath(base)}`, doing }, call);
       if (rules === 'not-in-plan') return { isInPlan: false };
@@ -111,7 +111,7 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
     },
     async addLabels(number, labels, call) {
       const path = `/issues/${number}/labels`;
-      const doing = `labelling proposal ${number}`;
+      const doing = `labelling pull request ${number}`;
       await host.send({ method: 'POST', path, body: { labels }, doing, permission: writePullRequests }, call);
     },
     async canLabel(label, call) {
@@ -127,7 +127,7 @@ export function githubDialect(host: HostClient, identity: Identity): Dialect {
 async function readHead(host: HostClient, branch: BranchName, call: Call): Promise<CommitId | undefined> {
   const request: Request = {
     path: `/git/ref/heads/${encodePath(branch)}`,
-    doing: `looking at the branch ${branch}`,
+    doing: `reading the branch ${branch}`,
     permission: 'Contents: read',
   };
   return (await host.find(Ref, request, call))?.object.sha;

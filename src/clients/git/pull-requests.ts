@@ -49,7 +49,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
   const getPull = async (number: number, call: Call): Promise<Pull> => {
     const request = {
       path: `/pulls/${number}`,
-      doing: `reading proposal ${number}`,
+      doing: `reading pull request ${number}`,
       permission: readPullRequests,
     };
     const pull = await host.read(Pull, request, call);
@@ -67,7 +67,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     const query = dialect.branchQuery(branch, await context.bot(call));
     const request: Request = {
       path: `/pulls?state=${state}${query}`,
-      doing: `looking for proposals from ${branch}`,
+      doing: `listing pull requests from ${branch}`,
       permission: readPullRequests,
     };
     const all = await listPages(host, Pull, { request, size: dialect.pageSize }, call);
@@ -77,7 +77,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
   const requireProposal = (pull: Pull): Proposal => {
     const proposal = toProposal(dialect, pull);
     if (proposal !== undefined) return proposal;
-    throw unexpectedResponseError(host.describe({ path: '', doing: `reading proposal ${pull.number}` }), {
+    throw unexpectedResponseError(host.describe({ path: '', doing: `reading pull request ${pull.number}` }), {
       status: 200,
     });
   };
@@ -133,7 +133,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
         method: 'POST',
         path: `/pulls/${number}/requested_reviewers`,
         body: { reviewers: [reviewer] },
-        doing: `requesting a review of proposal ${number}`,
+        doing: `requesting a review of pull request ${number}`,
         permission: writePullRequests,
       };
       await host.send(request, call).catch((error: unknown) => {
@@ -150,7 +150,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       const path = `/pulls?state=all${dialect.anyAuthorQuery(branch)}`;
       const request: Request = {
         path,
-        doing: `looking for a proposal from ${branch}`,
+        doing: `looking for a pull request from ${branch}`,
         permission: readPullRequests,
       };
       const first = { request, size: dialect.pageSize, shouldStop: () => true };
@@ -186,7 +186,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
       const current = await getPull(number, call);
       if (current.state !== 'open') return requireProposal(current);
       return requireProposal(
-        await patchPull(number, { state: 'closed' }, `closing proposal ${number}`, call),
+        await patchPull(number, { state: 'closed' }, `closing pull request ${number}`, call),
       );
     },
     comment: (number, comment, call) =>
@@ -194,7 +194,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     async reviews(number, call) {
       const request = {
         path: `/pulls/${number}/reviews`,
-        doing: `reading the reviews of proposal ${number}`,
+        doing: `reading the reviews on pull request ${number}`,
       };
       const pages = { request: { ...request, permission: readPullRequests }, size: dialect.pageSize };
       // A review on an unread page could withdraw an approval.
@@ -208,7 +208,7 @@ export function createProposals(host: HostClient, dialect: Dialect, context: Pro
     async commentedApprovals(number, call) {
       const request: Request = {
         path: `/issues/${number}/comments`,
-        doing: `reading the comments of proposal ${number}`,
+        doing: `reading the comments on pull request ${number}`,
         permission: readPullRequests,
       };
       const all = await listPages(host, Comment, { request, size: dialect.pageSize }, call);
@@ -286,7 +286,7 @@ function openRequest(branch: BranchName, body: object): Request {
     method: 'POST',
     path: '/pulls',
     body,
-    doing: `opening a proposal from ${branch}`,
+    doing: `opening a pull request from ${branch}`,
     permission: writePullRequests,
   };
 }
@@ -306,7 +306,7 @@ export async function commentOnce(
   call: Call,
 ): Promise<void> {
   const hiddenMark = `<!-- chatelaine: ${mark.replace(/[^A-Za-z0-9-]/g, '')} -->`;
-  const doing = `commenting on proposal ${number}`;
+  const doing = `commenting on pull request ${number}`;
   const path = `/issues/${number}/comments`;
   const request: Request = { path, doing, permission: 'Pull requests: read' };
   const [self, all] = [await bot(call), await listPages(host, Comment, { request, size }, call)];

@@ -125,7 +125,7 @@ export class HostClient {
   }
 
   async #isArchived(call: Call): Promise<boolean> {
-    const request: Request = { path: '', doing: 'looking at the repository' };
+    const request: Request = { path: '', doing: 'reading the repository' };
     const response = await this.#exchange(request, call).catch(() => undefined);
     return (response?.body as { readonly archived?: unknown } | undefined)?.archived === true;
   }

@@ -13,7 +13,7 @@ export function staticToken(scheme: 'Bearer' | 'token', read: () => string): Cre
     async authorization() {
       const token = readToken(read);
       if (tokenPattern.test(token)) return `${scheme} ${token}`;
-      throw unreadable('it is empty, or holds something that no token does');
+      throw unreadable('it is empty or contains invalid characters');
     },
     invalidate: () => false,
   };
@@ -23,16 +23,16 @@ function readToken(read: () => string): string {
   try {
     return read().trim();
   } catch {
-    throw unreadable('the file or variable that git.auth names can’t be read');
+    throw unreadable('the file or environment variable configured in git.auth can’t be read');
   }
 }
 
 function unreadable(wrong: string): ChatelaineError {
   return new ChatelaineError({
     code: 'forge-denied',
-    doing: 'reading the bot’s token for the Git host',
+    doing: 'reading the bot’s Git token',
     wrong,
     state: 'Nothing was sent.',
-    next: 'Put the token where `git.auth` points.',
+    next: 'Check the token configured in `git.auth`.',
   });
 }

@@ -40,14 +40,18 @@ export async function inspectWebhook(
 }
 
 async function inspectPort({ port, listens, isServed }: WebhookDoctorOptions, call: Call): Promise<Finding> {
-  const at = `port ${port} of this machine`;
-  if (await listens(call)) return findings.ok('the webhook’s port listens', at);
+  const at = `port ${port} on this machine`;
+  if (await listens(call)) return findings.ok('the webhook port is open', at);
   const command =
     'kubectl exec -n chatelaine deploy/chatelaine -- /nodejs/bin/node /app/chatelaine.js doctor';
   return isServed
-    ? findings.error('the webhook’s port does not listen', at, 'Restart the bot; its log says why it closed.')
-    : findings.unknown('whether the webhook’s port listens', `nothing does on ${at}`, [
-        'Beside the bot: ',
+    ? findings.error(
+        'the webhook port is closed',
+        at,
+        'Check the bot’s log for the reason, then restart the bot.',
+      )
+    : findings.unknown('whether the webhook port is open', `nothing is listening on ${at}`, [
+        'Run this check in the bot’s pod: ',
         { code: command },
       ]);
 }
@@ -63,9 +67,9 @@ async function inspectHook(
   if (hooks === undefined) {
     return [
       findings.unknown(
-        'whether the repository has a hook for this bot, and whether its last delivery arrived',
-        'the Git host tells the bot’s token nothing of hooks, and need not',
-        ['Who administers the repository looks at ', { code: page }],
+        'whether the repository has a webhook for this bot, and whether its last delivery succeeded',
+        'the bot’s token can’t list webhooks, and doesn’t need to',
+        ['Ask a repository admin to check ', { code: page }],
       ),
     ];
   }
@@ -74,9 +78,9 @@ async function inspectHook(
   if (hook !== undefined) return checkHook(hook, page);
   return [
     findings.warning(
-      'no hook of the repository is for this bot: proposals are seen by polling alone',
-      `none of ${hooks.length} has an address that ends with ${path}`,
-      ['Add one at ', { code: page }, '; the guide says how.'],
+      'the repository has no webhook for this bot, so pull request updates are only detected by polling',
+      `no webhook URL ends with ${path} (${hooks.length} checked)`,
+      ['Add one at ', { code: page }, '. See the documentation for the settings.'],
     ),
   ];
 }
@@ -98,7 +102,7 @@ async function readHooks(
   { host, dialect: { pageSize: size } }: Connection,
   call: Call,
 ): Promise<readonly Hook[] | undefined> {
-  const request = { path: '/hooks', doing: 'looking at the repository’s hooks' };
+  const request = { path: '/hooks', doing: 'listing the repository’s webhooks' };
   return listPages(host, Hook, { request, size }, call).catch((error: unknown) => {
     if (isKnownError(error, 'forge-denied', 'forge-missing')) return undefined;
     throw error;
@@ -118,36 +122,37 @@ function urlOf({ config }: Hook): URL | undefined {
 
 /** Returns the reason why a webhook that points to the bot won't work, or undefined if its settings are correct. */
 function hookProblem({ active, events, config }: Hook): string | undefined {
-  if (!active) return 'is switched off';
-  if (config.content_type !== 'json')
-    return 'does not send application/json: what it sends is not understood';
+  if (!active) return 'is disabled';
+  if (config.content_type !== 'json') return 'must use the content type application/json';
   if (events.includes('*') || events.includes('pull_request')) return undefined;
-  return 'does not tell of pull requests';
+  return 'is not subscribed to pull request events';
 }
 
 function checkHook(hook: Hook, page: string): readonly Finding[] {
   const why = hookProblem(hook);
   const at = `to ${urlOf(hook)?.host ?? 'nowhere'}`;
   const fix: Text = ['Change it at ', { code: page }];
-  if (why !== undefined) return [findings.warning(`the hook for this bot ${why}`, at, fix)];
-  return [findings.ok('the repository has a hook for this bot', at), checkDelivery(hook, page)];
+  if (why !== undefined) return [findings.warning(`the bot’s webhook ${why}`, at, fix)];
+  return [findings.ok('the repository has a webhook for this bot', at), checkDelivery(hook, page)];
 }
 
 function checkDelivery({ last_response: last }: Hook, page: string): Finding {
   const code = last?.code ?? undefined;
   if (code === undefined || code === 0) {
     return findings.unknown(
-      'whether the hook’s last delivery arrived',
-      last == null ? 'this Git host tells nobody but on its pages' : 'nothing was delivered yet',
-      ['See its deliveries, or send one as a test, at ', { code: page }],
+      'whether the last webhook delivery succeeded',
+      last == null
+        ? 'this Git host only shows deliveries in its web interface'
+        : 'there have been no deliveries yet',
+      ['View the deliveries or send a test delivery at ', { code: page }],
     );
   }
   return code < 300
-    ? findings.ok('the hook’s last delivery arrived', `answered with ${code}`)
-    : findings.warning('the hook’s last delivery failed', `answered with ${code}`, [
-        'See why at ',
+    ? findings.ok('the last webhook delivery succeeded', `HTTP ${code}`)
+    : findings.warning('the last webhook delivery failed', `HTTP ${code}`, [
+        'See the details at ',
         { code: page },
-        ': the address has to reach the bot’s port, and both have to have the same secret.',
+        '. The URL must reach the bot’s port, and the webhook and the bot must use the same secret.',
       ]);
 }
 
@@ -156,16 +161,20 @@ const minDistinctCharacters = 8;
 
 function checkSecret(read: () => string): Finding {
   const key = 'git.webhook.secret';
-  const fix: Text = ['Make one with ', { code: 'openssl rand -hex 32' }, ', for the bot and for the hook.'];
+  const fix: Text = [
+    'Generate a secret with ',
+    { code: 'openssl rand -hex 32' },
+    ', and set it for both the bot and the webhook.',
+  ];
   try {
     const secret = read();
     if (secret.length < minSecretLength) {
-      const what = 'the webhook’s secret is too short: no delivery is taken';
+      const what = 'the webhook secret is too short, so all deliveries are rejected';
       return findings.error(what, `${key}: fewer than ${minSecretLength} characters`, fix);
     }
     return new Set(secret).size < minDistinctCharacters
-      ? findings.warning('the webhook’s secret can be guessed', `${key}: few different characters`, fix)
-      : findings.ok('the webhook’s secret is there', `${key}: at least ${minSecretLength} characters`);
+      ? findings.warning('the webhook secret is easy to guess', `${key}: too few distinct characters`, fix)
+      : findings.ok('the webhook secret is set', `${key}: at least ${minSecretLength} characters`);
   } catch (error) {
     if (isKnownError(error)) return findings.fromError('error', error);
     throw error;

@@ -107,7 +107,7 @@ export function verifyDelivery(
   const id = headers[headerNames[host].id] ?? '';
   const event = headers[headerNames[host].event] ?? '';
   if (!/^[A-Za-z0-9-]{8,64}$/.test(id) || !/^[a-z0-9_]{1,40}$/.test(event)) {
-    return { state: 'refused', why: 'it has no id or event' };
+    return { state: 'refused', why: 'the delivery ID or event header is missing' };
   }
   return accepted(id) ? { state: 'again', id } : { state: 'taken', id, event };
 }
@@ -120,9 +120,9 @@ function signatureProblem({ host, headers, body }: Delivery, secret: string): st
   const { signature, prefix } = headerNames[host];
   const given = headers[signature] ?? '';
   const digest = given.slice(prefix.length);
-  if (!given.startsWith(prefix) || !/^[0-9a-f]{64}$/.test(digest)) return 'it has no signature';
+  if (!given.startsWith(prefix) || !/^[0-9a-f]{64}$/.test(digest)) return 'the signature is missing';
   const expected = createHmac('sha256', secret).update(body).digest();
-  return timingSafeEqual(Buffer.from(digest, 'hex'), expected) ? undefined : 'its signature is wrong';
+  return timingSafeEqual(Buffer.from(digest, 'hex'), expected) ? undefined : 'the signature is invalid';
 }
 
 const Body = z.object({

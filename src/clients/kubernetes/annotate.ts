@@ -99,9 +99,9 @@ function annotatedByOtherError({ doing }: Pick<Annotation, 'doing'>): Chatelaine
   return new ChatelaineError({
     code: 'kubernetes-conflict',
     doing,
-    wrong: 'somebody else changed it in the meantime',
+    wrong: 'someone else changed it at the same time',
     state: 'Nothing changed.',
-    next: say`${suggest('/secret status')} shows who is working on it.`,
+    next: say`Run ${suggest('/secret status')} to see who is working on it.`,
   });
 }
 

@@ -30,7 +30,7 @@ export function refusalError(request: RequestSummary, answer: HttpResponse, now:
     return new ChatelaineError({
       ...at,
       code: 'kubernetes-refused-by-policy',
-      wrong: `the admission policy ${denial.policy} refused it`,
+      wrong: `the admission policy ${denial.policy} denied the request`,
       state: nothingChanged,
       next: 'Compare the policy in the cluster with the one in manifests/chart/templates.',
       candidates: [denial.policy],
@@ -77,46 +77,50 @@ interface RefusalText {
   readonly state?: string;
 }
 
-const unknownState = 'The change may have been made or not. It is safe to ask again.';
+const unknownState = 'The change may or may not have been applied. It is safe to try again.';
 
 function describeRefusal(request: RequestSummary, status: number): RefusalText {
   if (status === 401) {
     return {
       code: 'kubernetes-denied',
-      wrong: 'the API server rejects the bot’s token',
-      next: "Check the bot's ServiceAccount and its token.",
+      wrong: 'the API server rejected the bot’s token',
+      next: 'Check the bot’s ServiceAccount and its token.',
     };
   }
   if (status === 403) {
     return {
       code: 'kubernetes-denied',
-      wrong: `the bot's account may not ${request.verb} ${resourceOf(request)}`,
-      next: say`The chart installs its roles: ${suggest('/vault doctor')} shows the command.`,
+      wrong: `the bot’s ServiceAccount doesn’t have permission to ${request.verb} ${resourceOf(request)}`,
+      next: say`Reapply the chart’s RBAC roles. ${suggest('/vault doctor')} shows the command.`,
     };
   }
   if (status === 404) {
     return {
       code: 'kubernetes-missing',
       wrong: missingReason(request),
-      next: say`See what there is with ${suggest('/secret list')}.`,
+      next: say`Run ${suggest('/secret list')} to see the available secrets.`,
     };
   }
   if (status === 409) {
-    return { code: 'kubernetes-conflict', wrong: 'somebody else changed it meanwhile', next: 'Ask again.' };
+    return {
+      code: 'kubernetes-conflict',
+      wrong: 'someone else changed it at the same time',
+      next: 'Try again.',
+    };
   }
   if (status === 429 || status >= 500) {
     return {
       code: 'kubernetes-unreachable',
-      wrong: `the API server is failing (HTTP ${status})`,
-      next: "Check the cluster's control plane, then ask again.",
+      wrong: `the API server returned a server error (HTTP ${status})`,
+      next: 'Check the cluster’s control plane, then try again.',
       // A gateway, or a server that gave up halfway, may still have made the change.
       ...(status === 429 || isRead(request) ? {} : { state: unknownState }),
     };
   }
   return {
     code: 'kubernetes-unexpected',
-    wrong: `the API server gave an unexpected answer (HTTP ${status})`,
-    next: "Look at the API server's log for this request.",
+    wrong: `the API server returned an unexpected status (HTTP ${status})`,
+    next: 'Check the API server log for this request.',
   };
 }
 
@@ -128,9 +132,9 @@ function resourceOf({ where }: RequestSummary): string {
 }
 
 function missingReason({ where }: RequestSummary): string {
-  if (where === 'version') return 'there is no such address on the API server';
-  if (where.name !== undefined) return `there is no ${where.kind} of that name`;
-  return `the cluster does not know ${resources[where.kind].plural}${installHint(where.kind)}`;
+  if (where === 'version') return 'the API server doesn’t serve that endpoint';
+  if (where.name !== undefined) return `there is no ${where.kind} with that name`;
+  return `the cluster doesn’t have the resource type ${resources[where.kind].plural}${installHint(where.kind)}`;
 }
 
 const installers: readonly (readonly [group: string, maker: string])[] = [
@@ -156,7 +160,7 @@ export function noResponseError(request: RequestSummary, { isSent, why }: NoResp
     wrong: `the API server ${why}`,
     state: isSent && !isRead(request) ? unknownState : nothingChanged,
     outcomeUnknown: isSent && !isRead(request),
-    next: 'Check that the API server is up and that the bot can reach it, then ask again.',
+    next: 'Check that the API server is up and that the bot can reach it, then try again.',
   });
 }
 
@@ -165,9 +169,9 @@ export function unexpectedResponse(request: RequestSummary): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-unexpected',
     doing: request.doing,
-    wrong: 'the API server’s answer makes no sense',
+    wrong: 'the API server returned an invalid response',
     state: isRead(request) ? nothingChanged : unknownState,
     outcomeUnknown: !isRead(request),
-    next: 'Check whether a proxy stands between the bot and the API server.',
+    next: 'Check for a proxy between the bot and the API server.',
   });
 }

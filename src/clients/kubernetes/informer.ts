@@ -61,7 +61,7 @@ export class SupervisedInformer<T> {
       starting: () => this.#recover(true),
       connected: () => this.#recover(false),
       unanswered: () => {
-        this.#problem = 'the API server gives no answer';
+        this.#problem = 'the API server isn’t responding';
       },
     });
     const call: Call = { signal: this.#stop.signal, requestId: 'cache' };
@@ -221,6 +221,7 @@ function hasNoResponse(error: unknown): boolean {
 
 function describeProblem(kind: ResourceKind, error: unknown, status: number | undefined): string {
   if (isKnownError(error)) return error.wrong;
-  if (status === 403) return `the bot's account may not watch ${resources[kind].plural}`;
-  return status === undefined ? 'the watch broke off' : `the watch was refused (HTTP ${status})`;
+  if (status === 403)
+    return `the bot’s ServiceAccount doesn’t have permission to watch ${resources[kind].plural}`;
+  return status === undefined ? 'the watch was interrupted' : `the watch was refused (HTTP ${status})`;
 }

@@ -42,11 +42,11 @@ function loadKubeconfigFile(
       config.mergeConfig(more, true);
     }
   } catch {
-    throw invalid('the kubeconfig can not be read');
+    throw invalid('the kubeconfig can’t be read');
   }
   if (context !== undefined) config.setCurrentContext(context);
   if (config.getCurrentCluster() === null || config.getCurrentUser() === null) {
-    const which = context === undefined ? 'its current context' : 'the context that is configured';
+    const which = context === undefined ? 'its current context' : 'the configured context';
     throw invalid(`the kubeconfig has no cluster and user for ${which}`);
   }
 }
@@ -54,7 +54,7 @@ function loadKubeconfigFile(
 function invalid(wrong: string): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
-    doing: 'reading how to reach Kubernetes',
+    doing: 'loading the Kubernetes connection settings',
     wrong,
     state: 'Nothing was started.',
     next: 'Correct the kubernetes section of the configuration.',
@@ -67,7 +67,7 @@ function loadInCluster(config: KubeConfig): void {
   config.loadFromCluster();
   const cluster = config.getCurrentCluster();
   if (cluster === null || !URL.canParse(cluster.server) || cluster.server.includes('undefined')) {
-    throw invalid('this is not a pod: KUBERNETES_SERVICE_HOST is not set');
+    throw invalid('the bot isn’t running in a pod (KUBERNETES_SERVICE_HOST is not set)');
   }
   config.loadFromClusterAndUser(cluster, tokenFileUser(`${serviceAccountFolder}/token`));
 }
@@ -76,12 +76,12 @@ function loadAddress(
   config: KubeConfig,
   { server, tokenFile, caFile }: ClusterAccess & { how: 'server' },
 ): void {
-  if (!URL.canParse(server)) throw invalid("the API server's address is not a URL");
+  if (!URL.canParse(server)) throw invalid('the API server address is not a valid URL');
   const { protocol, hostname } = new URL(server);
   const plain = protocol === 'http:';
   // Threat: the token is sent over a network in plaintext.
   if (plain && !/^(?:127(?:\.\d{1,3}){3}|\[::1\]|localhost)$/.test(hostname)) {
-    throw invalid("the API server's address must begin with https:// unless it is on loopback");
+    throw invalid('the API server URL must start with https://, except for loopback addresses');
   }
   config.loadFromClusterAndUser(
     {

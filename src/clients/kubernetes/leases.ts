@@ -59,7 +59,7 @@ export function createLeases(api: KubernetesApi, namespace: string): Leases {
     async list({ key, value }, call) {
       const leases: Lease[] = [];
       const where = { kind: 'Lease', namespace } as const;
-      const request = { verb: 'list', where, doing: 'listing the leases of operations' } as const;
+      const request = { verb: 'list', where, doing: 'listing operation leases' } as const;
       const fetch = (page: Readonly<Record<string, string>>) =>
         api.get(where, request.doing, call, {
           labelSelector: value === undefined ? key : `${key}=${value}`,

@@ -115,9 +115,9 @@ function credentialError(request: ApiRequest, error: unknown): ChatelaineError {
   return new ChatelaineError({
     code: 'kubernetes-denied',
     doing: request.doing,
-    wrong: `the bot's credentials for Kubernetes can’t be read (${systemCode(error)})`,
+    wrong: `the bot’s Kubernetes credentials can’t be read (${systemCode(error)})`,
     state: 'Nothing changed.',
-    next: 'Check the token and CA files that the configuration names.',
+    next: 'Check the token and CA files in the configuration.',
   });
 }
 

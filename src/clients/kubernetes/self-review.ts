@@ -16,7 +16,7 @@ const Rules = z.object({
 });
 
 export async function rulesIn(api: KubernetesApi, namespace: string, call: Call) {
-  const doing = `asking Kubernetes what the bot may do in ${namespace}`;
+  const doing = `checking the bot’s permissions in ${namespace}`;
   const answer = await api.review('SelfSubjectRulesReview', { namespace }, doing, call);
   const read = Rules.safeParse(answer).data?.status;
   return { rules: read?.resourceRules ?? [], incomplete: read?.incomplete ?? true };
@@ -35,15 +35,15 @@ export const maxConcurrentRequests = 6;
 /** Every authenticated user may ask who they are, so a refusal means that the credentials are invalid. */
 export async function assertLoggedIn(api: KubernetesApi, call: Call): Promise<void> {
   try {
-    await api.review('SelfSubjectReview', {}, 'asking Kubernetes who you are', call);
+    await api.review('SelfSubjectReview', {}, 'looking up your Kubernetes user', call);
   } catch (error) {
     if (!isKnownError(error, 'kubernetes-denied')) throw error;
     throw new ChatelaineError({
       code: 'kubernetes-denied',
-      doing: 'looking at the cluster',
-      wrong: 'the API server does not accept the credentials of this kubeconfig',
+      doing: 'inspecting the cluster',
+      wrong: 'the API server rejected the credentials in this kubeconfig',
       state: 'Nothing was written.',
-      next: 'Log in again, until `kubectl get namespaces` works.',
+      next: 'Log in again, and check that `kubectl get namespaces` works.',
     });
   }
 }

@@ -30,7 +30,7 @@ export async function getAccessTerms(
   call: Call,
 ): Promise<AccessTerms> {
   const path = `${authMountOf(role)}/role/${person}`;
-  const info = describeLookup(path, 'read', `looking at what ${person} may use of Vault`);
+  const info = describeLookup(path, 'read', `checking ${person}’s access to Vault`);
   const response = await send(info, { method: 'GET', path: apiPath(path) }, call);
   if (response.status === 404) throw missingError(info, path);
   const { token_max_ttl: seconds, secret_id_num_uses: uses } = parseResponse(info, Terms, response).data;
@@ -52,7 +52,7 @@ export async function getAccessTicket(
   call: Call,
 ): Promise<string | undefined> {
   const path = `${authMountOf(role)}/role/${person}/secret-id/lookup`;
-  const info = describeLookup(path, 'update', `looking whether somebody has let ${person} in`);
+  const info = describeLookup(path, 'update', `checking whether access for ${person} was approved`);
   const response = await send(
     info,
     { method: 'POST', path: apiPath(path), json: { secret_id: ticket } },
@@ -69,7 +69,7 @@ export async function listAccessLogins(
   call: Call,
 ): Promise<readonly string[]> {
   const path = `sys/leases/lookup/${authMountOf(role)}/login`;
-  const info = describeLookup(path, 'list', `looking who is logged in for ${role.mount}/${role.name}`);
+  const info = describeLookup(path, 'list', `listing active logins for ${role.mount}/${role.name}`);
   const response = await send(info, { method: 'GET', path: `${apiPath(path)}?list=true` }, call);
   return response.status === 404 ? [] : parseResponse(info, Keys, response).data.keys;
 }
@@ -83,7 +83,7 @@ export async function getAccessEnd(
   call: Call,
 ): Promise<string | undefined> {
   const path = 'sys/leases/lookup';
-  const info = describeLookup(path, 'update', `looking when access to ${role.mount}/${role.name} ends`);
+  const info = describeLookup(path, 'update', `checking when access to ${role.mount}/${role.name} expires`);
   const json = { lease_id: `${authMountOf(role)}/login/${login}` };
   const response = await send(info, { method: 'POST', path, json }, call);
   if (hasEnded(response)) return undefined;

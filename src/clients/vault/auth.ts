@@ -86,7 +86,7 @@ export async function logIn(
     const token = await readToken(auth.file);
     const lookup = await lookUpToken(connection, token, signal);
     if (lookup === undefined)
-      throw loginError(`Vault does not know the token in ${auth.file}`, 'Put a valid one there.');
+      throw loginError(`Vault rejected the token in ${auth.file}`, 'Replace it with a valid token.');
     return { token, ...lookup };
   }
   const jwt = await readToken(auth.tokenFile);
@@ -144,20 +144,20 @@ function refusedLogin(
   const how = `auth/${mount}, role ${role}`;
   if (status === 400)
     return loginError(
-      `Vault knows no such role (${how})`,
-      'Create it: manifests/vault/setup.sh shows how.',
+      `the Vault role doesn’t exist (${how})`,
+      'Create the role as shown in manifests/vault/setup.sh.',
       status,
     );
   if (status === 403) {
     return loginError(
-      `Vault rejects the bot's ServiceAccount, or can’t verify it with the API server (${how})`,
+      `Vault rejected the bot’s ServiceAccount, or can’t verify it with the API server (${how})`,
       'Compare the role’s namespace, name and audience with the pod’s, then check manifests/vault/token-reviewer.yaml.',
       status,
     );
   }
   return loginError(
-    `Vault could not check the bot's ServiceAccount (${how}, HTTP ${status})`,
-    "Look at Vault's access to the API server: manifests/vault/token-reviewer.yaml and auth/kubernetes/config.",
+    `Vault couldn’t verify the bot’s ServiceAccount (${how}, HTTP ${status})`,
+    'Check that Vault can access the API server. See manifests/vault/token-reviewer.yaml and auth/kubernetes/config.',
     status,
     // Treat a 5xx as transient: Vault returns it while electing a leader, for example.
     status >= 500 ? 'vault-unreachable' : 'vault-login',

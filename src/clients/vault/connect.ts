@@ -141,9 +141,9 @@ function readCa(file: string): string {
     throw new ChatelaineError({
       code: 'config-invalid',
       doing: 'connecting to Vault',
-      wrong: `${file} can not be read`,
+      wrong: `${file} can’t be read`,
       state: 'Nothing was started.',
-      next: 'Look at vault.caFile in the configuration.',
+      next: 'Check vault.caFile in the configuration.',
     });
   }
 }

@@ -56,7 +56,7 @@ async function readRole<Schema extends z.ZodType>(
 ): Promise<z.infer<Schema>> {
   const path = `${role.mount}/${kind}/${role.name}`;
   const info: RequestInfo = {
-    doing: `looking at Vault’s role ${role.name}`,
+    doing: `reading the Vault role ${role.name}`,
     path,
     capability: 'read',
     writes: false,

@@ -48,11 +48,11 @@ function checkPolicies({ policies }: IssuedToken): readonly Finding[] {
   const role = {
     code: 'bao write auth/kubernetes/role/chatelaine token_policies=chatelaine token_no_default_policy=true',
   };
-  const fix = [role, ', and the rest as manifests/vault/setup.sh has it'];
+  const fix = [role, ', with the other parameters from manifests/vault/setup.sh'];
   if (policies.includes('root')) {
     return [
       findings.error(
-        "the bot has the root's token: it may do everything, and read every secret",
+        'the bot uses a root token, which has full access and can read every secret',
         evidence,
         fix,
       ),
@@ -63,14 +63,20 @@ function checkPolicies({ policies }: IssuedToken): readonly Finding[] {
     ...(policies.includes('default')
       ? [
           findings.warning(
-            'the token has the policy `default`, which gives more than the bot needs',
+            'the token has the `default` policy, which grants more than the bot needs',
             evidence,
             fix,
           ),
         ]
       : []),
     ...(others.length > 1
-      ? [findings.warning('the token has several policies, whose rights add up', evidence, fix)]
+      ? [
+          findings.warning(
+            'the token has several policies, so it gets the permissions of all of them',
+            evidence,
+            fix,
+          ),
+        ]
       : []),
   ];
 }
@@ -79,13 +85,13 @@ function checkLifetime(auth: VaultAuth, { ttl }: IssuedToken): readonly Finding[
   if (auth.kind === 'kubernetes' && ttl > 0) return [];
   const evidence =
     ttl === 0
-      ? 'the token never ends'
-      : `the token is kept in ${auth.kind === 'kubernetes' ? auth.tokenFile : auth.file}`;
+      ? 'the token never expires'
+      : `the token is stored in ${auth.kind === 'kubernetes' ? auth.tokenFile : auth.file}`;
   return [
-    findings.warning('the bot does not log in with a token that ends by itself', evidence, [
+    findings.warning('the bot doesn’t use short-lived tokens', evidence, [
       'Use ',
       { code: 'vault.auth.kubernetes' },
-      ', with the role of manifests/vault/setup.sh',
+      ' with the role from manifests/vault/setup.sh',
     ]),
   ];
 }
@@ -99,8 +105,8 @@ async function refusedLogin(
   if (claims === undefined)
     return findings.error(`the bot can't log in: ${wrong}`, 'Vault refused the login', next);
   const { aud, sub, exp } = claims;
-  const ended = exp !== undefined && exp * 1000 < now ? ', and it has ended' : '';
-  const evidence = `the token is of ${sub || 'nobody'}, for the audience ${aud.join(', ') || 'none'}${ended}`;
+  const ended = exp !== undefined && exp * 1000 < now ? ', and it has expired' : '';
+  const evidence = `the token has the subject ${sub || 'none'} and the audience ${aud.join(', ') || 'none'}${ended}`;
   return findings.error(`the bot can't log in: ${wrong}`, evidence, next);
 }
 

@@ -18,7 +18,7 @@ import { CapabilitiesSelf } from './schemas.ts';
 export async function inspectPolicy(kv: Kv, reads: VaultReads, call: Call): Promise<readonly Finding[]> {
   const path = 'sys/capabilities-self';
   const info: RequestInfo = {
-    doing: 'asking Vault what the bot may do',
+    doing: 'checking the bot’s Vault permissions',
     path,
     capability: 'update',
     writes: false,
@@ -28,8 +28,8 @@ export async function inspectPolicy(kv: Kv, reads: VaultReads, call: Call): Prom
   if (response.status === 403) {
     return [
       findings.warning(
-        'the policy is not the one of this version: the bot may not ask what it may do',
-        'update on sys/capabilities-self is refused; so its other rights are not known',
+        'the policy doesn’t match this version: the bot can’t check its own permissions',
+        'update on sys/capabilities-self is denied, so the other permissions are unknown',
         writePolicyFix,
       ),
     ];
@@ -79,7 +79,7 @@ export function checkCapabilities(
       ? []
       : [
           findings.ok(
-            'the policy gives what the bot needs',
+            'the policy grants everything the bot needs',
             `sys/capabilities-self for ${count(paths.length || 1, 'path')}`,
           ),
         ]),
@@ -90,7 +90,7 @@ export function checkCapabilities(
       ? []
       : [
           findings.ok(
-            'the policy gives no way to read, replace or destroy a secret',
+            'the policy doesn’t allow reading, replacing or destroying secrets',
             'sys/capabilities-self',
           ),
         ]),
@@ -142,7 +142,7 @@ const defaultPolicyPaths = ['cubbyhole/chatelaine', 'sys/wrapping/wrap', 'sys/to
 /** The suggested fix for policy findings: reapply the policy from manifests/vault. */
 export const writePolicyFix = [
   { code: 'bao policy write chatelaine manifests/vault/chatelaine.hcl' },
-  ', narrowed to your paths if you did that before',
+  '. If you restricted the policy to certain paths, keep those restrictions.',
 ] satisfies Text;
 
 function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): readonly Finding[] {
@@ -151,39 +151,43 @@ function findExcess({ mount, paths, staticRoles, capabilitiesOn }: Scope): reado
   const isAnything = (): boolean => true;
   const excesses: readonly ExcessRule[] = [
     {
-      what: 'the bot may read values',
+      what: 'the bot can read secret values',
       paths: [...on('data'), ...staticRoles.map(credentialsPath)],
       isExcessive: (each) => ['read', 'sudo', 'root'].includes(each),
     },
     {
-      what: 'the bot may replace or delete whole secrets',
+      what: 'the bot can replace or delete entire secrets',
       paths: on('data'),
       isExcessive: (each) => ['update', 'delete'].includes(each),
     },
     {
-      what: 'the bot may change more of a secret’s metadata than custom_metadata, and so throw versions away',
+      what: 'the bot can change metadata other than custom_metadata, which lets it discard versions',
       paths: on('metadata'),
       isExcessive: (each) => !requiredCapabilities.metadata.some((required) => required === each),
     },
     {
       // The bot needs only `update`, to soft-delete a secret whose removal was approved.
-      what: 'the bot may do more about deleting versions than to delete them so that they can be brought back',
+      what: 'the bot has more permissions on the delete endpoint than it needs for soft deletes',
       paths: on('delete'),
       isExcessive: (each) => each !== 'update',
     },
     {
-      what: 'the bot may bring back or destroy versions, or change the mount',
+      what: 'the bot can undelete or destroy versions, or reconfigure the mount',
       paths: [...forbiddenActions.flatMap(on), `${mount}/config`],
       isExcessive: isAnything,
     },
     {
-      what: 'the bot may change Vault itself, and so give itself any right',
+      what: 'the bot can reconfigure Vault, which lets it grant itself any permission',
       paths: adminPaths,
       isExcessive: isAnything,
     },
-    { what: 'the bot may change Raft', paths: [raftPath], isExcessive: (each) => each !== 'read' },
     {
-      what: 'the bot may do what it does not need',
+      what: 'the bot can change the Raft configuration',
+      paths: [raftPath],
+      isExcessive: (each) => each !== 'read',
+    },
+    {
+      what: 'the bot has permissions that it doesn’t need',
       paths: defaultPolicyPaths,
       isExcessive: isAnything,
       report: findings.warning,
@@ -210,8 +214,8 @@ function findMissing({ mount, paths, capabilitiesOn }: Scope): readonly Finding[
   if (covered.length === 0) {
     const what =
       paths.length > 0
-        ? 'the policy gives nothing on any path that ExternalSecrets read'
-        : 'the policy gives nothing on new paths';
+        ? 'the policy doesn’t cover any path that ExternalSecrets read'
+        : 'the policy doesn’t cover new paths';
     const report = paths.length > 0 ? findings.error : findings.warning;
     return [report(what, listSome(checkedPaths.map((path) => `${mount}/data/${path}`)), writePolicyFix)];
   }
@@ -258,11 +262,11 @@ function checkStaticRoles({ staticRoles, capabilitiesOn }: Scope): readonly Find
     mounts.length === 0
       ? []
       : [
-          `In manifests/vault/chatelaine.hcl, repeat the two paths of database for ${listSome(mounts)}. Then: `,
+          `In manifests/vault/chatelaine.hcl, copy the two database paths for ${listSome(mounts)}. Then run: `,
         ];
   return [
     findings.warning(
-      'the policy lacks rights on database passwords that Vault sets: the bot can neither rotate nor check them',
+      'the policy doesn’t cover database static roles, so the bot can’t rotate or check their passwords',
       listSome(missing.map(({ path, capability }) => `${capability} on ${path}`)),
       [...adding, ...writePolicyFix],
     ),
@@ -281,7 +285,7 @@ function checkRaft({ capabilitiesOn }: Scope): readonly Finding[] {
   if (has(capabilitiesOn(raftPath), 'read')) return [];
   return [
     findings.warning(
-      `the policy lacks read on Raft’s state: ${commandExample('/vault status')} can’t show its peers`,
+      `the policy doesn’t allow reading the Raft state, so ${commandExample('/vault status')} can’t show peers`,
       raftPath,
       writePolicyFix,
     ),

@@ -27,7 +27,13 @@ export function checkRelease(replicas: readonly Replica[]): readonly Finding[] {
   const known = versions.filter((version) => version !== undefined);
   if (product === undefined || known.length < versions.length) {
     const fix = 'Compare the server’s version with its security advisories.';
-    return [findings.unknown('whether the server has known vulnerabilities', 'it hides its release', fix)];
+    return [
+      findings.unknown(
+        'whether the server has known vulnerabilities',
+        'the server doesn’t report its version',
+        fix,
+      ),
+    ];
   }
   const { name, id, fixedIn, backports } = advisories[product];
   const hasBackport = (version: string): boolean =>

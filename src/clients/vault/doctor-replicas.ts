@@ -38,11 +38,11 @@ export function checkReplicas(replicas: readonly Replica[]): readonly Finding[] 
   const serving = active !== undefined;
   const each = replicas.flatMap((replica) => checkReplica(replica, active));
   const first = serving
-    ? findings.ok('a replica is active', `${active.name} at ${active.address}`)
-    : findings.error('no replica is active: no secret can be read or written', describe(replicas), [
-        'See each with ',
+    ? findings.ok('a Vault node is active', `${active.name} at ${active.address}`)
+    : findings.error('no Vault node is active, so secrets can’t be read or written', describe(replicas), [
+        'Run ',
         { command: '/vault status' },
-        ', and what unseals it',
+        ' to see each node’s state and how to unseal it',
       ]);
   return [first, ...each, ...checkServerVersions(replicas)];
 }
@@ -51,22 +51,22 @@ function checkReplica(replica: Replica, active: Replica | undefined): readonly F
   const { name, address, state, unseal, unsealKey, why } = replica;
   const report = active === undefined ? findings.error : findings.warning;
   if (state === 'sealed' && unsealKey !== undefined) {
-    const fix = `Its ${unsealKey} unseals it, not shares: check that key and the log of ${name}, then restart ${name}.`;
-    return [report(`${name} is sealed`, `${address} says so`, fix)];
+    const fix = `This node auto-unseals with its ${unsealKey}. Check that key and the log of ${name}, then restart ${name}.`;
+    return [report(`${name} is sealed`, `reported by ${address}`, fix)];
   }
   if (state === 'sealed') {
-    const progress = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} shares given`;
+    const progress = unseal === undefined ? '' : `, ${unseal.given} of ${unseal.needed} unseal keys entered`;
     const command = `bao operator unseal -address=${address}`;
     return [
-      report(`${name} is sealed`, `${address} says so${progress}`, [
-        'People with a share: ',
+      report(`${name} is sealed`, `reported by ${address}${progress}`, [
+        'Ask each key holder to run: ',
         { code: command },
       ]),
     ];
   }
   if (state === 'uninitialised') {
     return [
-      report(`${name} is not initialised`, `${address} says so`, [
+      report(`${name} is not initialised`, `reported by ${address}`, [
         {
           code:
             active === undefined
@@ -77,8 +77,8 @@ function checkReplica(replica: Replica, active: Replica | undefined): readonly F
     ];
   }
   if (state === 'unreachable') {
-    const fix = `Look at vault.address and vault.replicas, at the pod, and at the network policy between the two.`;
-    return [report(`${name} can't be reached`, `${address} ${why ?? 'gave no answer'}`, fix)];
+    const fix = `Check vault.address and vault.replicas, the Vault pod, and any network policy between the bot and Vault.`;
+    return [report(`${name} can't be reached`, `${address} ${why ?? 'didn’t respond'}`, fix)];
   }
   return [];
 }
@@ -95,9 +95,9 @@ function checkServerVersions(replicas: readonly Replica[]): readonly Finding[] {
   if (versions.size < 2) return [];
   return [
     findings.warning(
-      'the replicas run different versions',
+      'the Vault nodes run different versions',
       replicas.map(({ name, version }) => `${name} ${version ?? 'unknown'}`).join(', '),
-      'Finish the upgrade: all replicas at one version.',
+      'Finish the upgrade so that all nodes run the same version.',
     ),
   ];
 }

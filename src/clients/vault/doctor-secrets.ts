@@ -58,10 +58,10 @@ export async function inspectPaths(
 
 function checkMissing(missing: readonly string[]): readonly Finding[] {
   if (missing.length === 0) return [];
-  const fix = 'Write a first value there, or fix the key in the ExternalSecret.';
+  const fix = 'Write a value to the path, or fix the key in the ExternalSecret.';
   return [
     findings.warning(
-      `ExternalSecrets read ${count(missing.length, 'path')} never written to`,
+      `ExternalSecrets read ${count(missing.length, 'path')} with no value in Vault`,
       listSome(missing),
       fix,
     ),
@@ -85,11 +85,11 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
       ? []
       : [
           findings.warning(
-            'the newest version is deleted where ExternalSecrets read',
+            'the latest version has been deleted at paths that ExternalSecrets read',
             listSome(gone.map(({ where }) => where)),
             [
               { code: undeleteCommand(firstGone.where, firstGone.metadata.currentVersion) },
-              ', or a new value',
+              ', or write a new value',
             ],
           ),
         ]),
@@ -97,9 +97,9 @@ function checkVersions(existing: ReadSecrets): readonly Finding[] {
       ? []
       : [
           findings.warning(
-            'so few versions are kept that rotations soon drop the last one that was proven',
+            'max_versions is so low that rotations will soon discard the last verified version',
             listSome(few.map(({ where, metadata }) => `${where}: ${metadata.maxVersions}`)),
-            ['For each: ', { code: `bao kv metadata patch -max-versions=500 ${firstFew.where}` }],
+            ['For each path, run: ', { code: `bao kv metadata patch -max-versions=500 ${firstFew.where}` }],
           ),
         ]),
   ];
@@ -131,7 +131,7 @@ function checkCas({ mount }: Kv, existing: ReadSecrets): Finding {
   }
   return findings.unknown(
     `whether ${mount} requires check-and-set, and how many versions it keeps`,
-    `the paths don't say it themselves, and the bot has no right to read ${mount}/config`,
+    `the path metadata doesn’t include these settings, and the bot can’t read ${mount}/config`,
     [
       'Ask a Vault admin to run ',
       { code: `bao read ${mount}/config` },

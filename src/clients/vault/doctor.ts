@@ -47,7 +47,7 @@ export function createVaultDoctorCheck(options: VaultDoctorOptions): DoctorCheck
       const { issued } = login;
       const rest =
         issued === undefined
-          ? [findings.unknown('what the bot may do in Vault', 'it takes a login to ask')]
+          ? [findings.unknown('the bot’s Vault permissions', 'the check requires a successful login')]
           : await inspectWithToken(options, issued.token, call);
       return [
         ...checkReplicas(states),
@@ -96,26 +96,30 @@ async function inspectWithToken(
 export function manualChecks(auth: VaultAuth): readonly Finding[] {
   return [
     findings.unknown(
-      'whether the policy lets custom_metadata alone be changed',
-      'Vault does not tell a token which parameters it is allowed',
+      'whether the policy limits metadata changes to custom_metadata',
+      'Vault doesn’t report a token’s allowed parameters',
       [
         'Ask a Vault admin to run ',
         { code: 'bao policy read chatelaine' },
         ' and compare it with manifests/vault/chatelaine.hcl.',
       ],
     ),
-    findings.unknown('whether the audit log names who asked', 'reading it takes sudo', [
-      'Ask a Vault admin to run ',
-      { code: 'bao read sys/config/auditing/request-headers' },
-      ', which should list X-Chatelaine-Actor and X-Chatelaine-Request, and ',
-      { code: 'bao audit list' },
-      ', which should list a device. To add them, see manifests/vault/setup.sh and server.hcl.',
-    ]),
+    findings.unknown(
+      'whether the audit log records the requester',
+      'reading the audit settings requires sudo',
+      [
+        'Ask a Vault admin to run ',
+        { code: 'bao read sys/config/auditing/request-headers' },
+        ', which should list X-Chatelaine-Actor and X-Chatelaine-Request, and ',
+        { code: 'bao audit list' },
+        ', which should list a device. To add them, see manifests/vault/setup.sh and server.hcl.',
+      ],
+    ),
     ...(auth.kind === 'kubernetes'
       ? [
           findings.unknown(
-            'whether a stronger role is bound to the same ServiceAccount',
-            `the bot has no right to read auth/${auth.mount}/role`,
+            'whether a more privileged role is bound to the same ServiceAccount',
+            `the bot doesn’t have permission to read auth/${auth.mount}/role`,
             [
               'Ask a Vault admin to run ',
               { code: `bao list auth/${auth.mount}/role` },

@@ -27,7 +27,7 @@ export function isRedirect(status: number): boolean {
   return status >= 300 && status < 400;
 }
 
-const statusHint = say`${suggest('/vault status')} shows the replicas.`;
+const statusHint = say`Run ${suggest('/vault status')} to check the Vault nodes.`;
 
 /** The error for a request that got no response. */
 export function noResponseError(
@@ -55,7 +55,8 @@ function vaultError(
   { code, wrong, next, mayBeApplied = false }: ErrorText,
   status?: number,
 ): ChatelaineError {
-  const state = mayBeApplied && info.writes ? 'The change may have been made or not.' : 'Nothing changed.';
+  const state =
+    mayBeApplied && info.writes ? 'The change may or may not have been applied.' : 'Nothing changed.';
   return new ChatelaineError({
     code,
     doing: info.doing,
@@ -72,19 +73,19 @@ export function responseError(info: RequestInfo, response: HttpResponse): Chatel
   return vaultError(info, errorTextFor(info, response), response.status);
 }
 
-const unsealHint = say`See which replicas are sealed, and what unseals them, with ${suggest('/vault status')}.`;
+const unsealHint = say`Run ${suggest('/vault status')} to see which nodes are sealed and how to unseal them.`;
 
 /** The error text for transient failures, by HTTP status. */
 const transientErrors: Readonly<Record<number, ErrorText>> = {
   412: {
     code: 'vault-unreachable',
-    wrong: 'the replica that answered hasn’t caught up yet (HTTP 412)',
+    wrong: 'the Vault node that responded hasn’t caught up with the active node yet (HTTP 412)',
     next: statusHint,
   },
   429: {
     code: 'vault-unreachable',
     wrong: 'Vault is rate limiting the bot (HTTP 429)',
-    next: 'Ask again in a minute.',
+    next: 'Try again in a minute.',
   },
 };
 
@@ -97,7 +98,7 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
       // A standby forwards requests, and also responds this way if the active node applied the write and then
       // crashed.
       code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
-      wrong: 'no replica of Vault is active: only a standby answered',
+      wrong: 'no Vault node is active, and only a standby responded',
       next: statusHint,
       mayBeApplied: true,
     };
@@ -107,14 +108,14 @@ function errorTextFor(info: RequestInfo, response: HttpResponse): ErrorText {
   if (status < 500) {
     return {
       code: 'vault-unexpected',
-      wrong: `Vault refused it (HTTP ${status}) without a reason that the bot knows`,
-      next: "Vault's log has the reason.",
+      wrong: `Vault rejected the request for an unknown reason (HTTP ${status})`,
+      next: 'Check the Vault log for the reason.',
     };
   }
   // Vault may have failed partway through a write, or a proxy may have timed out while Vault completed it.
   return {
     code: info.writes ? 'vault-no-answer' : 'vault-unreachable',
-    wrong: `Vault or something in front of it failed (HTTP ${status})`,
+    wrong: `Vault or its proxy returned a server error (HTTP ${status})`,
     next: statusHint,
     mayBeApplied: true,
   };
@@ -149,8 +150,8 @@ export function unexpectedResponseError(
 ): ChatelaineError {
   const text: ErrorText = {
     code: info.writes ? 'vault-no-answer' : 'vault-unexpected',
-    wrong: `the answer (HTTP ${status}) didn’t come from Vault`,
-    next: 'Check whether a proxy stands between the bot and Vault.',
+    wrong: `the response (HTTP ${status}) didn’t come from Vault`,
+    next: 'Check for a proxy between the bot and Vault.',
     mayBeApplied: true,
   };
   return vaultError(info, text, status);
@@ -163,7 +164,7 @@ export function missingError({ doing }: RequestInfo, where: string): ChatelaineE
     doing,
     wrong: `there is nothing at ${where}`,
     state: 'Nothing changed.',
-    next: 'Check which path the ExternalSecret names, and whether it was ever written.',
+    next: 'Check the path in the ExternalSecret, and that a value has been written to it.',
     status: 404,
   });
 }
@@ -177,11 +178,11 @@ export function deletedError(
   return new ChatelaineError({
     code: 'vault-deleted',
     doing,
-    wrong: `v${version}, the newest at ${where}, was ${destroyed ? 'destroyed' : 'deleted'}`,
+    wrong: `the latest version (v${version}) of ${where} was ${destroyed ? 'destroyed' : 'deleted'}`,
     state: 'Nothing changed.',
     next: destroyed
-      ? 'It can’t be restored: somebody with the right to write there has to write a new version.'
-      : `Somebody with the right to restores it (\`${undeleteCommand(where, version)}\`) or writes a new version.`,
+      ? 'It can’t be restored. Someone with write access to the path must write a new version.'
+      : `Ask someone with access to restore it (\`${undeleteCommand(where, version)}\`) or to write a new version.`,
     status: 404,
   });
 }

@@ -36,7 +36,7 @@ const State = z.object({
  */
 export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftView> {
   const info: RequestInfo = {
-    doing: 'reading the state of Raft',
+    doing: 'reading the Raft state',
     path: raftPath,
     capability: 'read',
     writes: false,
@@ -48,7 +48,7 @@ export async function readRaft(kv: Pick<Kv, 'send'>, call: Call): Promise<RaftVi
     if (response.status === 404 || response.status === 204) return unavailable('Raft autopilot is disabled');
     if (response.status !== 200) return unavailable(responseError(info, response).wrong);
     const state = State.safeParse(response.body);
-    if (!state.success) return unavailable('Vault’s answer is not known here');
+    if (!state.success) return unavailable('Vault returned an unrecognised response');
     return toRaftView(state.data.data);
   } catch (error) {
     if (!isRecoverable(error, call)) throw error;

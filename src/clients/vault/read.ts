@@ -105,7 +105,7 @@ function versionLimit(
 /** Throws vault-missing, vault-deleted. Safe to repeat. */
 export async function getProperties(kv: Kv, path: VaultPath, call: Call): Promise<readonly PropertyName[]> {
   const info = describeRequest(kv, 'subkeys', path, {
-    doing: `reading the property names of ${kv.mount}/${path}`,
+    doing: `listing the keys in ${kv.mount}/${path}`,
   });
   // List only the top level. A nested object counts as one key, and the names inside it may themselves be sensitive.
   const url = `${apiPath(kv.mount, 'subkeys', path)}?depth=1`;

@@ -55,7 +55,7 @@ async function fetchReplica(
   const [sealResponse, leaderResponse] = await Promise.all([get('sys/seal-status'), get('sys/leader')]);
   const seal = SealStatus.safeParse(sealResponse.body).data;
   if (sealResponse.status !== 200 || seal === undefined) {
-    throw new NoResponse(true, `gave an answer that is not Vault's (HTTP ${sealResponse.status})`);
+    throw new NoResponse(true, `returned a response that isn’t from Vault (HTTP ${sealResponse.status})`);
   }
   const { version, cluster_name: clusterName } = seal;
   return {
@@ -77,7 +77,7 @@ function replicaState(
   if (seal.sealed) return { state: 'sealed', unseal: { given: seal.progress, needed: seal.t, of: seal.n } };
   const leader = Leader.safeParse(leaderResponse.body).data;
   if (leaderResponse.status !== 200 || leader === undefined) {
-    return { state: 'unreachable', why: 'is unsealed, but does not say whether it is active' };
+    return { state: 'unreachable', why: 'is unsealed, but didn’t report whether it is active' };
   }
   return { state: leader.is_self || !leader.ha_enabled ? 'active' : 'standby' };
 }
@@ -101,5 +101,5 @@ function unsealKeyOf({ type, recovery_seal: isAuto }: z.infer<typeof SealStatus>
 }
 
 function failureReason(error: unknown): string {
-  return error instanceof NoResponse ? error.why : 'could not be asked';
+  return error instanceof NoResponse ? error.why : 'couldn’t be queried';
 }

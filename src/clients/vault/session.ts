@@ -149,7 +149,7 @@ export class Session {
 
   #recordFailure(error: unknown, message: string): void {
     if (this.#closing.signal.aborted) return;
-    const why = isKnownError(error) ? error.wrong : 'a fault of the bot itself';
+    const why = isKnownError(error) ? error.wrong : 'internal error';
     this.#failure = { error, why, at: this.#connection.clock.monotonic() };
     this.#log.warn({ code: describeUnknown(error), reason: why }, message);
   }
@@ -229,9 +229,9 @@ interface ActiveToken extends IssuedToken {
 function stopping(): ChatelaineError {
   return new ChatelaineError({
     code: 'stopping',
-    doing: 'asking Vault',
-    wrong: 'this replica is shutting down',
+    doing: 'sending a request to Vault',
+    wrong: 'this bot pod is shutting down',
     state: 'Nothing changed.',
-    next: 'Ask again in a moment.',
+    next: 'Try again in a moment.',
   });
 }

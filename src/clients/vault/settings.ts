@@ -82,9 +82,9 @@ function userDeniedError({ doing, capability, path }: RequestInfo): ChatelaineEr
   return new ChatelaineError({
     code: 'vault-denied',
     doing,
-    wrong: `your token may not ${capability} ${path}, or has ended`,
+    wrong: `your token doesn’t have permission to ${capability} ${path}, or has expired`,
     state: 'Nothing changed.',
-    next: 'Log in to Vault as somebody who may, and run it again: what is there already is left as it is.',
+    next: 'Log in to Vault as an admin and run the command again. Existing settings are kept.',
   });
 }
 
@@ -92,8 +92,8 @@ function notMountedError({ doing, path }: RequestInfo): ChatelaineError {
   return new ChatelaineError({
     code: 'vault-missing',
     doing,
-    wrong: 'nothing is mounted there',
+    wrong: 'nothing is mounted at that path',
     state: 'Nothing changed.',
-    next: `Enable it first: manifests/vault/setup.sh does, for a Vault that has no login for ${path.split('/')[1]} yet.`,
+    next: `Enable ${path.split('/')[1]} first, as shown in manifests/vault/setup.sh.`,
   });
 }

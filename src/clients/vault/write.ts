@@ -65,14 +65,13 @@ async function throwIfChanged(
   const newest = now?.versions.at(-1);
   const which =
     newest === undefined ? 'another version' : `v${newest.version} at ${newest.createdTime.slice(0, 19)}Z`;
-  const who =
-    newest?.createdBy === undefined ? 'somebody else' : `the Vault user ${quoted(newest.createdBy)}`;
+  const who = newest?.createdBy === undefined ? 'someone else' : `the Vault user ${quoted(newest.createdBy)}`;
   throw new ChatelaineError({
     code: 'vault-conflict',
     doing: info.doing,
-    wrong: `${who} wrote ${which}${cas === 0 ? '' : `, after this request was read at v${cas}`}`,
+    wrong: `${who} wrote ${which}${cas === 0 ? '' : `, but this request was based on v${cas}`}`,
     state: 'Nothing changed.',
-    next: 'Check who wrote it, then ask again if it is still needed.',
+    next: 'Check who wrote it, then try again if the change is still needed.',
     status,
   });
 }
@@ -116,7 +115,7 @@ export async function annotate(
   call: Call,
 ): Promise<void> {
   const info = describeRequest(kv, 'metadata', path, {
-    doing: `noting facts about ${kv.mount}/${path}`,
+    doing: `updating the metadata of ${kv.mount}/${path}`,
     capability: 'patch',
     writes: true,
     isRepeatable: true,
@@ -185,7 +184,7 @@ export async function deleteVersions(
 ): Promise<void> {
   const names = versions.map((version) => `v${version}`).join(', ');
   const info = describeRequest(kv, 'delete', path, {
-    doing: `deleting ${names} of ${kv.mount}/${path}, so that it can be brought back`,
+    doing: `soft-deleting ${names} of ${kv.mount}/${path}`,
     capability: 'update',
     writes: true,
     isRepeatable: true,
@@ -202,7 +201,7 @@ export async function deleteVersions(
 export async function rotateStaticRole(send: RequestAsBot, role: StaticRole, call: Call): Promise<void> {
   const path = `${role.mount}/rotate-role/${role.name}`;
   const info: RequestInfo = {
-    doing: `having Vault set a new password for its role ${role.name}`,
+    doing: `rotating the static role ${role.name}`,
     path,
     capability: 'update',
     writes: true,

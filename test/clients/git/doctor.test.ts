@@ -58,10 +58,10 @@ describe('the Git host’s inspector', () => {
   test('finds nothing wrong with a good setup, and changes nothing', async () => {
     const before = await gitHost.tree('main');
     expect(await inspect({}, true)).toEqual([
-      'ok: the repository is there',
-      'ok: the base branch is there',
-      'ok: the token may propose',
-      'ok: the bot does not administer the repository',
+      'ok: the repository is accessible',
+      'ok: the base branch exists',
+      'ok: the token can open pull requests',
+      'ok: the bot is not a repository admin',
     ]);
     expect((await gitHost.tree('main')).revision).toBe(before.revision);
     expect(gitHost.pulls()).toEqual([]);
@@ -95,7 +95,7 @@ describe('the Git host’s inspector', () => {
         return {};
       },
       [
-        'warning: proposals get no label: the repository has no “chatelaine”, and the token may not create it',
+        'warning: pull requests won’t be labelled: the repository has no “chatelaine” label, and the token can’t create it',
       ],
     ],
     [
@@ -113,7 +113,7 @@ describe('the Git host’s inspector', () => {
         gitHost.faults.ownedByPerson = true;
         return tokenOf();
       },
-      ['error: a fine-grained token doesn’t reach a repository that belongs to another person'],
+      ['error: a fine-grained token can’t access a repository owned by another user'],
     ],
     [
       'nothing of a classic token of a collaborator',
@@ -126,7 +126,7 @@ describe('the Git host’s inspector', () => {
     [
       'a classic token without its scope',
       () => tokenOf(['read:user']),
-      ['error: the bot’s classic token lacks the scope repo'],
+      ['error: the bot’s classic token is missing the repo scope'],
     ],
     [
       'a required check that a ruleset names after a hundred others',
@@ -136,7 +136,7 @@ describe('the Git host’s inspector', () => {
         return {};
       },
       [
-        'warning: chatelaine/second-person is a required check of main: it blocks every pull request but the bot’s',
+        'warning: chatelaine/second-person is a required check on main, which blocks all pull requests except the bot’s',
       ],
     ],
     [
@@ -150,12 +150,12 @@ describe('the Git host’s inspector', () => {
     [
       'an unknown token',
       () => ({ auth: { kind: 'token', read: () => 'unknown' } }),
-      ['error: the Git host rejects the bot’s token, or it has expired'],
+      ['error: the bot’s Git token is invalid or has expired'],
     ],
     [
       'another repository',
       () => ({ repository: RepositoryName.parse('homelab/other') }),
-      ['error: the Git host has no such thing, or the bot’s token can’t see it'],
+      ['error: it doesn’t exist on the Git host, or the bot’s token can’t access it'],
     ],
     [
       'an archived repository',
@@ -163,12 +163,12 @@ describe('the Git host’s inspector', () => {
         gitHost.faults.archived = true;
         return {};
       },
-      ['error: the repository is archived: nothing can be proposed'],
+      ['error: the repository is archived, so the bot can’t open pull requests'],
     ],
     [
       'no base branch',
       () => ({ base: BranchName.parse('master') }),
-      ['error: the base branch master is not there'],
+      ['error: the base branch master doesn’t exist'],
     ],
     [
       'rights too few',
@@ -176,14 +176,14 @@ describe('the Git host’s inspector', () => {
         gitHost.faults.lacks.add('contents').add('statuses');
         return {};
       },
-      ['error: the token lacks rights that a proposal needs'],
+      ['error: the token is missing permissions required to open pull requests'],
     ],
     [
       'the token of a person who administers',
       admin,
       [
-        'warning: the bot’s account administers the repository, which is more than it needs',
-        'error: the bot uses the account of a person: ada',
+        'warning: the bot’s account has admin access to the repository, which it doesn’t need',
+        'error: the bot uses a personal account: ada',
       ],
     ],
     [
@@ -193,7 +193,7 @@ describe('the Git host’s inspector', () => {
         return {};
       },
       [
-        'warning: chatelaine/second-person is a required check of main: it blocks every pull request but the bot’s',
+        'warning: chatelaine/second-person is a required check on main, which blocks all pull requests except the bot’s',
       ],
     ],
     [
@@ -212,7 +212,9 @@ describe('the Git host’s inspector', () => {
     [
       'an account of two people',
       () => ({ people: new Map([...people, ['U3', ['ADA']]]) }),
-      ['warning: accounts belong to several people: neither can approve what the other asked for'],
+      [
+        'warning: some Git accounts are shared, so the people who share them can’t approve each other’s requests',
+      ],
     ],
   ])('reports %s', async (_what, breakIt, wanted) => {
     expect(await inspect(breakIt())).toEqual(wanted);
@@ -222,7 +224,7 @@ describe('the Git host’s inspector', () => {
     gitHost.faults.freePlan = true;
     expect(await inspect()).toEqual([]);
     expect(await inspect({}, true)).toContain(
-      'ok: main has no protection: this plan has none for a private repository',
+      'ok: main is not protected: your plan doesn’t include branch protection for private repositories',
     );
   });
 
@@ -270,10 +272,10 @@ describe('the webhook’s inspection', () => {
     return found.filter((each) => /hook/.test(each));
   }
   const well = [
-    'ok: the webhook’s secret is there',
-    'ok: the webhook’s port listens',
-    'ok: the repository has a hook for this bot',
-    'ok: the hook’s last delivery arrived',
+    'ok: the webhook secret is set',
+    'ok: the webhook port is open',
+    'ok: the repository has a webhook for this bot',
+    'ok: the last webhook delivery succeeded',
   ];
 
   test('finds nothing wrong with a good setup, and reports nothing without a webhook', async () => {
@@ -285,7 +287,7 @@ describe('the webhook’s inspection', () => {
     const found = await inspect({}, true, served);
     expect(found.filter((each) => /hook/.test(each))).toEqual([
       ...well.slice(0, 2),
-      'unknown: whether the repository has a hook for this bot, and whether its last delivery arrived',
+      'unknown: whether the repository has a webhook for this bot, and whether its last delivery succeeded',
     ]);
   });
 
@@ -297,7 +299,7 @@ describe('the webhook’s inspection', () => {
     const adapter = connectGit({ ...defaults(), ...owner() });
     const found = await adapter.inspector(served).inspect(call);
     await adapter.close();
-    expect(JSON.stringify(found)).toContain('none of 1 has an address');
+    expect(JSON.stringify(found)).toContain('no webhook URL ends with');
     expect(JSON.stringify(found)).not.toMatch(/CANARY|chat\.example/);
   });
 
@@ -306,42 +308,37 @@ describe('the webhook’s inspection', () => {
       'a short secret',
       { secret: () => 'short' },
       [hook],
-      'error: the webhook’s secret is too short: no delivery is taken',
+      'error: the webhook secret is too short, so all deliveries are rejected',
     ],
-    ['a guess', { secret: () => 'abababababababab' }, [hook], 'warning: the webhook’s secret can be guessed'],
-    ['a closed port', { listens: async () => false }, [hook], 'error: the webhook’s port does not listen'],
+    ['a guess', { secret: () => 'abababababababab' }, [hook], 'warning: the webhook secret is easy to guess'],
+    ['a closed port', { listens: async () => false }, [hook], 'error: the webhook port is closed'],
     [
       'a closed port beside a terminal',
       { listens: async () => false, isServed: false },
       [hook],
-      'unknown: whether the webhook’s port listens',
+      'unknown: whether the webhook port is open',
     ],
     [
       'the hook of something else alone',
       {},
       [{ ...hook, url: 'https://ci.example.org/hook' }],
-      'warning: no hook of the repository is for this bot: proposals are seen by polling alone',
+      'warning: the repository has no webhook for this bot, so pull request updates are only detected by polling',
     ],
-    [
-      'a hook that is off',
-      {},
-      [{ ...hook, active: false }],
-      'warning: the hook for this bot is switched off',
-    ],
+    ['a hook that is off', {}, [{ ...hook, active: false }], 'warning: the bot’s webhook is disabled'],
     [
       'a hook that sends forms',
       {},
       [{ ...hook, contentType: 'form' }],
-      'warning: the hook for this bot does not send application/json: what it sends is not understood',
+      'warning: the bot’s webhook must use the content type application/json',
     ],
     [
       'a hook for pushes alone',
       {},
       [{ ...hook, events: ['push'] }],
-      'warning: the hook for this bot does not tell of pull requests',
+      'warning: the bot’s webhook is not subscribed to pull request events',
     ],
-    ['a delivery that failed', {}, [{ ...hook, lastCode: 401 }], 'warning: the hook’s last delivery failed'],
-    ['a hook that was never used', {}, [unused], 'unknown: whether the hook’s last delivery arrived'],
+    ['a delivery that failed', {}, [{ ...hook, lastCode: 401 }], 'warning: the last webhook delivery failed'],
+    ['a hook that was never used', {}, [unused], 'unknown: whether the last webhook delivery succeeded'],
   ])('reports %s', async (_what, webhook, hooks, wanted) => {
     const found = await see(webhook, hooks);
     expect(found.filter((each) => !each.startsWith('ok:'))).toEqual([wanted]);

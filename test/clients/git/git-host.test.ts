@@ -80,7 +80,7 @@ describe('a commit that another replica has already requested', () => {
     };
     await expect(ours.commit(change('ours: 1\n'), call)).rejects.toMatchObject({
       code: 'forge-conflict',
-      wrong: expect.stringContaining('already has something else on it'),
+      wrong: expect.stringContaining('already contains other commits'),
     });
   });
 });
@@ -222,7 +222,7 @@ describe('a GitHub app', () => {
   test('reports an invalid or wrong key', async () => {
     await expect(app(() => 'no key').head(base, call)).rejects.toMatchObject({
       code: 'forge-denied',
-      wrong: 'the private key that git.auth names can’t be read, or is no RSA key in PEM',
+      wrong: 'the private key configured in git.auth can’t be read, or is not a PEM-encoded RSA key',
     });
     const other = await startGitHost({ now: () => now });
     await expect(app(() => other.app.privateKey()).head(base, call)).rejects.toMatchObject({

@@ -66,7 +66,7 @@ describe('the Git host', () => {
     await server.close();
     expect(await faultOf(gitHost.head(main, call))).toMatchObject({
       code: 'forge-unreachable',
-      doing: 'looking at the branch main (owner/cluster)',
+      doing: 'reading the branch main (owner/cluster)',
       wrong: 'the Git host refused the connection',
       state: 'Nothing changed.',
     });
@@ -83,7 +83,7 @@ describe('the Git host', () => {
     expect(await gitHost.head(main, call)).toBe(commit);
     expect(await faultOf(gitHost.setStatus(commit, status, call))).toMatchObject({
       code: 'forge-unreachable',
-      state: 'The change may have been made or not. It is safe to ask again.',
+      state: 'The change may or may not have been applied. It is safe to try again.',
     });
     expect(asked.filter(({ method }) => method === 'POST')).toHaveLength(1);
   });
@@ -136,7 +136,7 @@ describe('the Git host', () => {
     [
       'a right that the token lacks',
       { status: 403, body: { message: token } },
-      { code: 'forge-denied', wrong: 'the bot’s token lacks a right: Contents: read' },
+      { code: 'forge-denied', wrong: 'the bot’s token is missing a permission: Contents: read' },
     ],
     [
       'a secondary limit',

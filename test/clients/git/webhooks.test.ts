@@ -59,7 +59,7 @@ describe.each(['github', 'gitea'] as const)('deliveries of %s', (host) => {
       expect(send({ signedWith: 'somebody else’s secret' })).toBe('refused');
     }
     expect(reported).toEqual([]);
-    expect(warned).toEqual([{ reason: 'its signature is wrong', count: 1 }]);
+    expect(warned).toEqual([{ reason: 'the signature is invalid', count: 1 }]);
     // A forged delivery doesn't use up the id.
     expect(send()).toBe('taken');
   });

@@ -107,7 +107,8 @@ describe('the cache', () => {
     const { standIn, connect } = await startCluster();
     standIn.faults.denied = true;
     const { cluster } = await connect();
-    const trouble = "externalsecrets: the bot's account may not list externalsecrets";
+    const trouble =
+      'externalsecrets: the bot’s ServiceAccount doesn’t have permission to list externalsecrets';
     await until(() => cluster.health().problems.includes(trouble), 'the right');
     expect(cluster.health().ready).toBe(false);
   });
@@ -122,8 +123,8 @@ describe('the cache', () => {
     expect(adapter.cluster.health()).toMatchObject({
       ready: true,
       problems: [
-        "cronjobs: the bot's account may not list cronjobs",
-        "serviceaccounts: the bot's account may not list serviceaccounts",
+        'cronjobs: the bot’s ServiceAccount doesn’t have permission to list cronjobs',
+        'serviceaccounts: the bot’s ServiceAccount doesn’t have permission to list serviceaccounts',
       ],
     });
     expect(

@@ -66,14 +66,18 @@ const lease = {
 
 describe('an unsuccessful response', () => {
   test.each<[number, string, string]>([
-    [401, 'kubernetes-denied', 'the API server rejects the bot’s token'],
-    [403, 'kubernetes-denied', "the bot's account may not create leases in chatelaine"],
-    [404, 'kubernetes-missing', 'the cluster does not know leases'],
-    [409, 'kubernetes-conflict', 'somebody else changed it meanwhile'],
-    [422, 'kubernetes-unexpected', 'the API server gave an unexpected answer (HTTP 422)'],
-    [429, 'kubernetes-unreachable', 'the API server is failing (HTTP 429)'],
-    [500, 'kubernetes-unreachable', 'the API server is failing (HTTP 500)'],
-    [503, 'kubernetes-unreachable', 'the API server is failing (HTTP 503)'],
+    [401, 'kubernetes-denied', 'the API server rejected the bot’s token'],
+    [
+      403,
+      'kubernetes-denied',
+      'the bot’s ServiceAccount doesn’t have permission to create leases in chatelaine',
+    ],
+    [404, 'kubernetes-missing', 'the cluster doesn’t have the resource type leases'],
+    [409, 'kubernetes-conflict', 'someone else changed it at the same time'],
+    [422, 'kubernetes-unexpected', 'the API server returned an unexpected status (HTTP 422)'],
+    [429, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 429)'],
+    [500, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 500)'],
+    [503, 'kubernetes-unreachable', 'the API server returned a server error (HTTP 503)'],
   ])(
     '%i becomes %s with an explanation, and a write is only repeated if it was not done',
     async (status, code, wrong) => {
@@ -101,7 +105,7 @@ describe('an unsuccessful response', () => {
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({
       code: 'kubernetes-refused-by-policy',
-      wrong: 'the admission policy some-policy refused it',
+      wrong: 'the admission policy some-policy denied the request',
     });
   });
 
@@ -160,7 +164,7 @@ describe('an unsuccessful response', () => {
 test('a cluster without External Secrets is distinguished from one that is down', async () => {
   const { adapter } = await startOdd(() => ({ status: 404, body: {} }));
   const trouble =
-    'externalsecrets: the cluster does not know externalsecrets: External Secrets is not installed';
+    'externalsecrets: the cluster doesn’t have the resource type externalsecrets: External Secrets is not installed';
   await until(() => adapter.cluster.health().problems.includes(trouble), 'the trouble');
   expect(adapter.cluster.health().ready).toBe(false);
   expect(await adapter.cluster.policyStatus('ExternalSecret', call())).toMatchObject({
@@ -175,7 +179,7 @@ describe('a connection', () => {
     const error: unknown = await adapter.leases.create(lease, call()).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({
       code: 'kubernetes-unreachable',
-      state: 'The change may have been made or not. It is safe to ask again.',
+      state: 'The change may or may not have been applied. It is safe to try again.',
     });
     expect(asked).toHaveLength(1);
   });
@@ -257,7 +261,7 @@ describe('the token', () => {
     const error: unknown = await adapter.leases.get('op-1', call()).catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({
       code: 'kubernetes-denied',
-      wrong: "the bot's credentials for Kubernetes can’t be read (ENOENT)",
+      wrong: 'the bot’s Kubernetes credentials can’t be read (ENOENT)',
     });
     writeFileSync(tokenFile, token);
     expect(server.url).toMatch(/^http/);

@@ -82,42 +82,42 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'a right to read',
     requiredPolicy.replace('"create", "patch"', '"create", "patch", "read"'),
-    'error: the bot may read values (kv/data/media/jellyfin: create patch read, kv/data/home/paperless: create patch read, kv/data/chatelaine-doctor/example: create patch read)',
+    'error: the bot can read secret values (kv/data/media/jellyfin: create patch read, kv/data/home/paperless: create patch read, kv/data/chatelaine-doctor/example: create patch read)',
   ],
   [
     'a right to read one',
     `${requiredPolicy} path "kv/data/home/paperless" { capabilities = ["create", "patch", "read"] }`,
-    'error: the bot may read values (kv/data/home/paperless: create patch read)',
+    'error: the bot can read secret values (kv/data/home/paperless: create patch read)',
   ],
   [
     'a right to read what is yet to come',
     `${requiredPolicy} path "kv/data/chatelaine-doctor/*" { capabilities = ["read"] }`,
-    'error: the bot may read values (kv/data/chatelaine-doctor/example: read)',
+    'error: the bot can read secret values (kv/data/chatelaine-doctor/example: read)',
   ],
   [
     'a right to replace',
     requiredPolicy.replace('"create", "patch"', '"create", "patch", "update"'),
-    'error: the bot may replace or delete whole secrets',
+    'error: the bot can replace or delete entire secrets',
   ],
   [
     'a right to delete',
     requiredPolicy.replace('"create", "patch"', '"create", "patch", "delete"'),
-    'error: the bot may replace or delete whole secrets',
+    'error: the bot can replace or delete entire secrets',
   ],
   [
     'metadata to replace',
     requiredPolicy.replace('"list", "patch"', '"list", "patch", "update"'),
-    'error: the bot may change more of a secret’s metadata',
+    'error: the bot can change metadata other than custom_metadata',
   ],
   [
     'versions to destroy',
     `${requiredPolicy} path "kv/destroy/*" { capabilities = ["update"] }`,
-    'error: the bot may bring back or destroy versions, or change the mount (kv/destroy/media/jellyfin: update',
+    'error: the bot can undelete or destroy versions, or reconfigure the mount (kv/destroy/media/jellyfin: update',
   ],
   [
     'a way to have deleted versions back',
     `${requiredPolicy} path "kv/delete/*" { capabilities = ["update", "sudo"] }`,
-    'error: the bot may do more about deleting versions than to delete them so that they can be brought back (kv/delete/media/jellyfin: ',
+    'error: the bot has more permissions on the delete endpoint than it needs for soft deletes (kv/delete/media/jellyfin: ',
   ],
   [
     'the mount to configure',
@@ -127,17 +127,17 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'Vault to change',
     `${requiredPolicy} path "sys/*" { capabilities = ["update"] }`,
-    'error: the bot may change Vault itself',
+    'error: the bot can reconfigure Vault',
   ],
   [
     'tokens to make',
     `${requiredPolicy} path "auth/token/create" { capabilities = ["update"] }`,
-    'error: the bot may change Vault itself, and so give itself any right (auth/token/create: update)',
+    'error: the bot can reconfigure Vault, which lets it grant itself any permission (auth/token/create: update)',
   ],
   [
     'more than it needs',
     `${requiredPolicy} path "cubbyhole/*" { capabilities = ["read"] }`,
-    'warning: the bot may do what it does not need (cubbyhole/chatelaine: read)',
+    'warning: the bot has permissions that it doesn’t need (cubbyhole/chatelaine: read)',
   ],
   [
     'no patch',
@@ -162,7 +162,7 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'other paths',
     requiredPolicy.replaceAll('kv/', 'secret/'),
-    'error: the policy gives nothing on any path that ExternalSecrets read (kv/data/media/jellyfin, kv/data/home/paperless)',
+    'error: the policy doesn’t cover any path that ExternalSecrets read (kv/data/media/jellyfin, kv/data/home/paperless)',
   ],
   [
     'some paths left out',
@@ -172,17 +172,17 @@ test.each<[what: string, policy: string, wanted: string]>([
   [
     'no rights on database passwords',
     requiredPolicy.replace('database/static-roles', 'other/static-roles').replace('rotate-role', 'rotate'),
-    'warning: the policy lacks rights on database passwords that Vault sets: the bot can neither rotate nor check them (read on database/static-roles/linkding, update on database/rotate-role/linkding)',
+    'warning: the policy doesn’t cover database static roles, so the bot can’t rotate or check their passwords (read on database/static-roles/linkding, update on database/rotate-role/linkding)',
   ],
   [
     'a right to read database passwords',
     `${requiredPolicy} path "database/static-creds/+" { capabilities = ["read"] }`,
-    'error: the bot may read values (database/static-creds/linkding: read)',
+    'error: the bot can read secret values (database/static-creds/linkding: read)',
   ],
   [
     'an older policy',
     requiredPolicy.replace('sys/capabilities-self', 'sys/other'),
-    'warning: the policy is not the one of this version',
+    'warning: the policy doesn’t match this version',
   ],
 ])('finds %s', async (_what, policy, wanted) => {
   await setPolicy(policy);
@@ -194,7 +194,7 @@ test('checks an example path if no paths are known', async () => {
   expect(problemsIn(await inspect([]))).toEqual([]);
   await setPolicy(requiredPolicy.replaceAll('/*', '/media/*'));
   expect(problemsIn(await inspect([]))).toEqual([
-    'warning: the policy gives nothing on new paths (kv/data/chatelaine-doctor/example)',
+    'warning: the policy doesn’t cover new paths (kv/data/chatelaine-doctor/example)',
   ]);
 });
 
@@ -206,12 +206,12 @@ describe('the login', () => {
     const found = await inspect();
     expect(problemsIn(found)).toEqual([
       expect.stringMatching(
-        /^error: the bot can't log in: .*\(the token is of system:serviceaccount:x:y, for the audience https:\/\/kubernetes\.default\.svc, and it has ended\)$/,
+        /^error: the bot can't log in: .*\(the token has the subject system:serviceaccount:x:y and the audience https:\/\/kubernetes\.default\.svc, and it has expired\)$/,
       ),
     ]);
     expect(JSON.stringify(found)).not.toContain('CANARY');
     expect(found).toContainEqual(
-      expect.objectContaining({ state: 'unknown', what: 'what the bot may do in Vault' }),
+      expect.objectContaining({ state: 'unknown', what: 'the bot’s Vault permissions' }),
     );
   });
 
@@ -240,23 +240,21 @@ describe('the login', () => {
 
   test('with a root token, and with one that never expires', async () => {
     const wrong = await withToken(['root'], 0);
-    expect(wrong).toContainEqual(expect.stringContaining("error: the bot has the root's token"));
-    expect(wrong).toContainEqual(expect.stringContaining('error: the bot may read values'));
+    expect(wrong).toContainEqual(expect.stringContaining('error: the bot uses a root token'));
+    expect(wrong).toContainEqual(expect.stringContaining('error: the bot can read secret values'));
     expect(wrong).toContainEqual(
-      expect.stringContaining(
-        'warning: the bot does not log in with a token that ends by itself (the token never ends)',
-      ),
+      expect.stringContaining('warning: the bot doesn’t use short-lived tokens (the token never expires)'),
     );
   });
 
   test('with additional policies', async () => {
     expect(await withToken(['chatelaine', 'external-secrets', 'default'], 60)).toEqual([
-      expect.stringContaining('warning: the token has the policy `default`'),
-      expect.stringContaining('warning: the token has several policies, whose rights add up'),
+      expect.stringContaining('warning: the token has the `default` policy'),
       expect.stringContaining(
-        'warning: the bot does not log in with a token that ends by itself (the token is kept in',
+        'warning: the token has several policies, so it gets the permissions of all of them',
       ),
-      expect.stringContaining('error: the bot may read values'),
+      expect.stringContaining('warning: the bot doesn’t use short-lived tokens (the token is stored in'),
+      expect.stringContaining('error: the bot can read secret values'),
     ]);
   });
 });
@@ -269,7 +267,7 @@ describe('the replicas', () => {
     for (const name of others) world.standIn.seal(name);
     const wrong = problemsIn(await inspect());
     expect(wrong[0]).toContain(
-      'error: no replica is active: no secret can be read or written (vault-0 sealed, vault-1 sealed, vault-2 sealed)',
+      'error: no Vault node is active, so secrets can’t be read or written (vault-0 sealed, vault-1 sealed, vault-2 sealed)',
     );
     expect(wrong).toContainEqual(expect.stringContaining('error: vault-2 is sealed'));
   });
@@ -277,7 +275,7 @@ describe('the replicas', () => {
   test('are reported if they are unreachable, without waiting for them', async () => {
     world.standIn.faults.down = true;
     const wrong = problemsIn(await inspect());
-    expect(wrong[0]).toContain('error: no replica is active');
+    expect(wrong[0]).toContain('error: no Vault node is active');
     expect(wrong).toContainEqual(expect.stringContaining("error: vault-1 can't be reached"));
   });
 
@@ -311,8 +309,8 @@ describe('the secrets', () => {
     expect(noted.status).toBe(204);
     const wrong = problemsIn(await inspect([...paths, 'media/never', 'media/noted'] as VaultPath[]));
     expect(wrong).toEqual([
-      'warning: ExternalSecrets read 2 paths never written to (kv/media/never, kv/media/noted)',
-      'warning: the newest version is deleted where ExternalSecrets read (kv/home/paperless)',
+      'warning: ExternalSecrets read 2 paths with no value in Vault (kv/media/never, kv/media/noted)',
+      'warning: the latest version has been deleted at paths that ExternalSecrets read (kv/home/paperless)',
     ]);
   });
 

@@ -9,7 +9,7 @@ import { eventually, faultOf, openWorld, type World } from './world.ts';
 let world: World;
 afterEach(() => world.close());
 
-const unknownOutcome = 'The change may have been made or not.';
+const unknownOutcome = 'The change may or may not have been applied.';
 const unchanged = 'Nothing changed.';
 
 const read = (): Promise<unknown> => world.adapter.vault.metadata(jellyfin, call());
@@ -38,7 +38,7 @@ describe('a Vault that is', () => {
     const faults = [await faultOf(read(), 'vault-unreachable'), await faultOf(patch(), 'vault-no-answer')];
     // The active one may have died over a write that it had carried out.
     expect(faults.map(({ state }) => state)).toEqual([unchanged, unknownOutcome]);
-    for (const { wrong } of faults) expect(wrong).toContain('no replica of Vault is active');
+    for (const { wrong } of faults) expect(wrong).toContain('no Vault node is active');
     // The redirect names the former leader, which must not receive anything.
     expect(world.received.filter(({ server }) => server !== 'vault')).toEqual([]);
   });
@@ -186,7 +186,7 @@ describe('an answer from a proxy in between', () => {
     proxy = await startHttpStandIn('proxy', () => ({ status: 500, body: { errors: [canary] } }));
     world = await openWorld({ vault: { address: proxy.url } });
     const fault = await faultOf(patch(), 'vault-unreachable');
-    expect(fault.wrong).toContain("could not check the bot's ServiceAccount");
+    expect(fault.wrong).toContain('couldn’t verify the bot’s ServiceAccount');
   });
 
   test('a redirect to another host, which gets neither token nor value', async () => {

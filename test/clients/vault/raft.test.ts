@@ -52,7 +52,7 @@ describe('the state of Raft', () => {
       { errors: ['permission denied'] },
       "the bot's policy does not allow read on sys/storage/raft/autopilot/state",
     ],
-    [200, { data: { servers: 'none' } }, 'Vault’s answer is not known here'],
+    [200, { data: { servers: 'none' } }, 'Vault returned an unrecognised response'],
     [503, { errors: ['Vault is sealed'] }, 'Vault is sealed'],
   ])('is not seen after %i, and why is said', async (status, body, why) => {
     expect(await read(status, body)).toEqual({ state: 'unknown', why });

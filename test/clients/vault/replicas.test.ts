@@ -103,7 +103,7 @@ test('replicas that hang, are unreachable or aren’t Vault don’t delay the ot
   clock.advance(2_000);
   expect(await asking).toMatchObject([
     { state: 'unreachable', why: 'didn’t respond in time' },
-    { state: 'unreachable', why: "gave an answer that is not Vault's (HTTP 200)" },
+    { state: 'unreachable', why: 'returned a response that isn’t from Vault (HTTP 200)' },
     { state: 'uninitialised' },
     { state: 'unreachable', why: 'refused the connection' },
   ]);

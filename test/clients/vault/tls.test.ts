@@ -84,6 +84,6 @@ test('says which CA file can’t be read', async () => {
   world = undefined;
   await expect(openWorld({ vault: { address, caFile: '/nowhere/ca.crt' } })).rejects.toMatchObject({
     code: 'config-invalid',
-    wrong: '/nowhere/ca.crt can not be read',
+    wrong: '/nowhere/ca.crt can’t be read',
   });
 });

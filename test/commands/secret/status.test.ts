@@ -42,7 +42,7 @@ describe('secret status', () => {
 
   test('is no success while the cluster can’t be watched', async () => {
     const house = openHouse();
-    house.cluster.problems = ['externalsecrets: the watch broke off'];
+    house.cluster.problems = ['externalsecrets: the watch was interrupted'];
     const card = await house.ask('secret status media/jellyfin');
     expect(card.state).toBe('warning');
     expect(wordsOf(card)).toContain('this is how it was last seen');

@@ -26,7 +26,7 @@ describe('a successful rotation with no verified workload', () => {
 
 test('a rotation isn’t a success while the cluster can’t be watched', async () => {
   const house = openHouse();
-  house.cluster.problems = ['deployments: the watch broke off'];
+  house.cluster.problems = ['deployments: the watch was interrupted'];
   const card = await house.ask('secret rotate media/jellyfin');
   expect(card.state).toBe('warning');
   expect(wordsOf(card)).toContain('may have missed something that uses this value');

@@ -15,10 +15,13 @@ function finding(...found: readonly Finding[]): DoctorCheck {
 
 const good = [vault.ok('the bot can log in', 'role chatelaine'), kubernetes.ok('it answers', 'v1.34.4')];
 const doubt = configuration.warning('grants[0] applies to no one', 'its groups are empty: a', 'Fill it.');
-const bad = vault.error('the bot may read values', 'kv/data/a: read', [
+const bad = vault.error('the bot can read secret values', 'kv/data/a: read', [
   { code: 'bao policy write chatelaine x.hcl' },
 ]);
-const unknown = vault.unknown('whether the audit log names who asked', 'reading it takes sudo');
+const unknown = vault.unknown(
+  'whether the audit log records the requester',
+  'reading the audit settings requires sudo',
+);
 
 describe('vault doctor', () => {
   test('lists problems first, each with its evidence and a fix', async () => {
@@ -27,12 +30,12 @@ describe('vault doctor', () => {
     expect(card.state).toBe('failure');
     expect(shownText(card)).toMatchInlineSnapshot(`
       "✗ This installation has 1 error and 1 warning
-        ✗ Vault: the bot may read values (kv/data/a: read)
+        ✗ Vault: the bot can read secret values (kv/data/a: read)
            → bao policy write chatelaine x.hcl
         ▲ Configuration: grants[0] applies to no one (its groups are empty: a)
            → Fill it.
         1 more check needs your own login to the cluster or the Git host. Run them when you have time: /vault doctor --all
-        ? Vault: not seen, whether the audit log names who asked (reading it takes sudo)
+        ? Vault: not seen, whether the audit log records the requester (reading the audit settings requires sudo)
         ✓ Well: Vault 1, Kubernetes 1. Each of them: /vault doctor --all
         Request ID
       "
@@ -66,7 +69,7 @@ describe('vault doctor', () => {
     for (const person of [mediaPerson, stranger]) {
       const card = await house.ask('vault doctor', person);
       expect(card.title).toBe('You don’t have permission to check the installation');
-      expect(JSON.stringify(card)).not.toContain('may read values');
+      expect(JSON.stringify(card)).not.toContain('can read secret values');
     }
     expect((await house.ask('vault doctor', shell)).state).toBe('failure');
   });

@@ -97,19 +97,19 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
         const found = await asked.inspector(webhook).inspect(call);
         await asked.close();
         return found
-          .filter(({ what }) => /\bhook\b/.test(what))
+          .filter(({ what }) => /has (?:a|no) webhook|last webhook delivery/.test(what))
           .map(({ state, what }) => `${state}: ${what}`);
       };
       expect(await said('owner')).toEqual([
-        'warning: no hook of the repository is for this bot: proposals are seen by polling alone',
+        'warning: the repository has no webhook for this bot, so pull request updates are only detected by polling',
       ]);
       await getForge().addHook('https://hooks.example.org/webhook');
       expect(await said('owner')).toEqual([
-        'ok: the repository has a hook for this bot',
-        'unknown: whether the hook’s last delivery arrived',
+        'ok: the repository has a webhook for this bot',
+        'unknown: whether the last webhook delivery succeeded',
       ]);
       const untold = [
-        'unknown: whether the repository has a hook for this bot, and whether its last delivery arrived',
+        'unknown: whether the repository has a webhook for this bot, and whether its last delivery succeeded',
       ];
       expect(await said('bot')).toEqual(untold);
       expect(await said('reader')).toEqual(untold);
@@ -486,7 +486,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       for (const attempt of attempts) {
         await expect(attempt()).rejects.toMatchObject({
           code: 'forge-denied',
-          wrong: expect.stringMatching(/^the bot’s token lacks a right: \S/),
+          wrong: expect.stringMatching(/^the bot’s token is missing a permission: \S/),
         });
       }
       await reader.close();
@@ -494,7 +494,7 @@ export function runForgeContract(name: string, getForge: () => ContractForge): v
       const stranger = getForge().connect('unknown');
       await expect(stranger.gitHost.info(call)).rejects.toMatchObject({
         code: 'forge-denied',
-        wrong: 'the Git host rejects the bot’s token, or it has expired',
+        wrong: 'the bot’s Git token is invalid or has expired',
       });
       await stranger.close();
     });

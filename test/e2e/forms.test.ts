@@ -148,7 +148,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   await page.setViewportSize({ width: 1280, height: 800 });
   await page.keyboard.press('Tab');
   await page.keyboard.press('Tab');
-  expect(await page.locator(':focus').textContent()).toBe('New');
+  expect(await page.locator(':focus').textContent()).toBe('Create pull request');
   await page.keyboard.press('Enter');
   await dialog.waitFor({ state: 'hidden' });
   await page

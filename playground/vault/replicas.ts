@@ -130,7 +130,7 @@ export class Replicas {
     };
   }
 
-  leader(name: string): object {
+  leader(name: string, standbyLag: number): object {
     const isSelf = this.#active === name;
     const address = this.#addressOf(this.#lastActive);
     const { product, version } = this.release;
@@ -141,8 +141,8 @@ export class Replicas {
       active_time: isSelf ? this.#activeSince.toISOString() : '0001-01-01T00:00:00Z',
       leader_address: address,
       leader_cluster_address: address.replace('http:', 'https:'),
-      raft_committed_index: 1,
-      raft_applied_index: 1,
+      raft_committed_index: 2,
+      raft_applied_index: isSelf || standbyLag === 0 ? 2 : 1,
     };
   }
 

@@ -75,7 +75,7 @@ export class VaultServer {
   handle(name: string, received: Received): Promise<Reply> | Reply {
     const request = readRequest(received, (id) => this.tokens.find(id));
     if (request === undefined) return refuse(400, 'error parsing JSON');
-    const open = handlePublicSys(this.replicas, name, request);
+    const open = handlePublicSys(this.replicas, name, request, this.faults.standbyLag);
     if (open !== undefined) return open;
     if (this.replicas.find(name).sealed) return refuse(503, 'Vault is sealed');
     // During an election, or if no leader can be elected, standbys redirect to the last leader that they knew.
@@ -234,14 +234,19 @@ function noRoute(path: string): Reply {
 /**
  * Serves the `sys` paths that need no token, most of which also work while sealed. Returns undefined for other paths.
  */
-function handlePublicSys(replicas: Replicas, name: string, request: VaultRequest): Reply | undefined {
+function handlePublicSys(
+  replicas: Replicas,
+  name: string,
+  request: VaultRequest,
+  lag: number,
+): Reply | undefined {
   const { path, operation } = request;
   if (path === 'sys/seal-status' && operation === 'read')
     return { status: 200, body: replicas.sealStatus(name) };
   if (path === 'sys/health' && operation === 'read') return replicas.health(name);
   if (path === 'sys/unseal' && operation === 'write') return unseal(replicas, name, request.body);
   if (path === 'sys/leader' && operation === 'read' && !replicas.find(name).sealed) {
-    return { status: 200, body: replicas.leader(name) };
+    return { status: 200, body: replicas.leader(name, lag) };
   }
   return undefined;
 }

@@ -2,7 +2,7 @@
 
 import type { Call } from '../../core/call.ts';
 import { waitUntil } from '../../core/poll.ts';
-import type { Replication } from '../../ports/vault.ts';
+import type { Replica, Replication } from '../../ports/vault.ts';
 import type { SyncContext } from './context.ts';
 import type { SecretSummary } from './external-secret.ts';
 import { isActiveService, standbyServesReads } from './standby-reads.ts';
@@ -45,7 +45,7 @@ async function checkStandbys(
   const replicas = await replication.replicas(call);
   // A node that the bot can't reach may still serve External Secrets. A sealed node serves nothing.
   let behind = replicas.filter(({ state }) => state === 'standby' || state === 'unreachable');
-  if (behind.length === 0 || !replicas.some((each) => standbyServesReads(each))) return 'no-standby-reads';
+  if (behind.length === 0 || !mayServeReads(replicas)) return 'no-standby-reads';
   const active = replicas.find(({ state }) => state === 'active');
   const target = active && (await replication.appliedIndex(active, call));
   if (target !== undefined) {
@@ -56,4 +56,10 @@ async function checkStandbys(
     });
   }
   return { unconfirmed: behind.map(({ name }) => name) };
+}
+
+/** If no node reports its version, the server may be a release whose standbys serve reads. */
+function mayServeReads(replicas: readonly Replica[]): boolean {
+  const known = replicas.filter(({ version, product }) => version !== undefined || product === 'hashicorp');
+  return known.length === 0 || known.some((each) => standbyServesReads(each));
 }

@@ -51,6 +51,7 @@ test.each<[string, Replication, object?]>([
 
 test.each<[string, Replication, object?]>([
   ['the standby stays behind', replication(Array.from({ length: 100 }, () => 9))],
+  ['no node reports its version', replication([], {}, { version: undefined })],
   ['a node is unreachable', replication([], { state: 'unreachable' })],
   [
     'the host name only contains the letters of “active”',

@@ -339,6 +339,19 @@ rules:
   - apiGroups: [cert-manager.io]
     resources: [certificates/status]
     verbs: [patch]
+  # Find other users of a value, so that a rotation isn't reported as verified while they may have the old one.
+  - apiGroups: ['']
+    resources: [pods]
+    verbs: [list]
+  - apiGroups: [external-secrets.io]
+    resources: [pushsecrets]
+    verbs: [list]
+  - apiGroups: [secrets-store.csi.x-k8s.io]
+    resources: [secretproviderclasses]
+    verbs: [list]
+  - apiGroups: [secrets.hashicorp.com]
+    resources: [vaultstaticsecrets, vaultdynamicsecrets]
+    verbs: [list]
 ---
 # Source: chatelaine/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -6,6 +6,7 @@ import { certManagerPermissions } from './cert-manager/permissions.ts';
 import { databasePermissions } from './databases/permissions.ts';
 import { externalSecretsPermissions } from './external-secrets/permissions.ts';
 import { fluxPermissions } from './flux/permissions.ts';
+import { otherHolderPermissions } from './other-holders/permissions.ts';
 import { snapshotPermissions } from './snapshots/permissions.ts';
 import { workloadPermissions } from './workloads/permissions.ts';
 
@@ -15,6 +16,7 @@ const declared = [
   fluxPermissions,
   certManagerPermissions,
   databasePermissions,
+  otherHolderPermissions,
   accountPermissions,
   snapshotPermissions,
 ];

@@ -5,7 +5,10 @@ import { isRecoverable } from '../core/interruption.ts';
 import { formatObjectName, VaultPath } from '../core/names.ts';
 import { retryWhileUnavailable } from '../core/retry.ts';
 import { dayMs } from '../core/time.ts';
+import { otherHolder } from '../delivery/inventory.ts';
+import { findOtherHolders } from '../delivery/other-holders.ts';
 import type { StepContext } from '../engine/operation.ts';
+import { nameHolders } from '../verdict/inventory-cards.ts';
 import type { ApplyState, StepProgress } from './proposal.ts';
 import { snapshotAt } from './repository.ts';
 import type { ProposalServices } from './services.ts';
@@ -26,7 +29,8 @@ export async function softDelete(
   const where = `${context.vault.mount}/${path}`;
   const call = context.within(deleteTimeoutMs);
   try {
-    const reason = findUseInCluster(context, path) ?? (await findUseInGit(context, gitops, path, call));
+    const reason =
+      (await findUseInCluster(context, path, call)) ?? (await findUseInGit(context, gitops, path, call));
     if (reason !== undefined) return keptProgress(where, reason);
     const { currentVersion } = await retryWhileUnavailable(context.clock, call, () =>
       context.vault.metadata(path, call),
@@ -35,7 +39,7 @@ export async function softDelete(
     const lateReason = await retryWhileUnavailable(context.clock, call, async () => {
       // Check the cluster again right before deleting. An ExternalSecret may have started to read the path while the
       // repository was searched or Vault was unavailable.
-      const inUse = findUseInCluster(context, path);
+      const inUse = await findUseInCluster(context, path, call);
       if (inUse === undefined) await context.vault.deleteVersions(path, versions, call);
       return inUse;
     });
@@ -54,13 +58,20 @@ function keptProgress(where: string, reason: string): StepProgress {
   return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
 }
 
-function findUseInCluster(
-  { cluster, secretSync }: StepContext<ApplyState>,
+async function findUseInCluster(
+  { cluster, secretSync, workloads }: StepContext<ApplyState>,
   path: VaultPath,
-): string | undefined {
+  call: Call,
+): Promise<string | undefined> {
   if (!cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
+  const others = await findOtherHolders({ cluster, workloads, call }, { secrets: [], paths: [path] });
   const readers = secretSync.possibleReadersOf(path);
-  return readers.length > 0 ? `${readers.map(formatObjectName).join(', ')} names it` : undefined;
+  if (readers.length > 0) return `${readers.map(formatObjectName).join(', ')} names it`;
+  if (others.length === 0) return undefined;
+  // An entry without a kind stands for objects that couldn't be listed, and its reason contains the fix.
+  const unlisted = others.find(({ kind }) => kind === '');
+  const reason = `${nameHolders(others.map(otherHolder))} may still read it`;
+  return unlisted === undefined ? reason : `${reason}. ${unlisted.why}`;
 }
 
 async function findUseInGit(

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import type { Manifest } from '../../playground/kubernetes/api/kube-object.ts';
 import { waitFor } from '../../playground/wait-for.ts';
 import { manifest } from '../integrations/cluster.ts';
 import { annotating, deployment, ownedBy, podUsing } from '../integrations/other-holders/objects.ts';
@@ -15,7 +16,7 @@ afterAll(() => world.close());
 /** Adds a secret that only Vault has, together with other objects, and waits until the bot knows it. */
 async function addSecret(at: string, spec: object, objects: readonly object[]): Promise<void> {
   world.vault.write(at, { 'api-key': 'first-value-0001' }, 'setup');
-  for (const object of [...objects, manifest(at, spec)]) world.kubernetes.put(object);
+  for (const object of [...objects, manifest(at, spec)]) world.kubernetes.put(object as Manifest);
   await waitFor(
     async () => (await world.say(`/secret status ${at}`)).text.includes(`${at}: Ready`),
     at,

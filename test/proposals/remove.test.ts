@@ -93,6 +93,13 @@ describe('removing a secret', () => {
       'home/elsewhere names it',
     ],
     [
+      'a workload reads it without External Secrets',
+      ({ cluster }: ProposingHouse) => {
+        cluster.unverifiable = [{ kind: 'Deployment', ...objectName('shop/web'), why: 'It has an agent.' }];
+      },
+      'Deployment shop/web may still read it',
+    ],
+    [
       'a reader appears after the repository was searched',
       ({ vault, cluster }: ProposingHouse) => {
         const metadata = vault.metadata.bind(vault);

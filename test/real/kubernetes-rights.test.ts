@@ -65,7 +65,7 @@ const withoutRight: readonly Case[] = [
   ['ask for a token of its own', 'POST', `${chatelaine}/serviceaccounts/chatelaine/token`, { spec: {} }],
   ['change an account', 'PATCH', `${chatelaine}/serviceaccounts/chatelaine`, { metadata: {} }, merge],
   ['make a pod', 'POST', `${chatelaine}/pods`, { metadata: { name: 'p' }, spec: podSpec }],
-  ['list pods', 'GET', '/api/v1/pods'],
+  ['watch pods', 'GET', '/api/v1/pods?watch=true&timeoutSeconds=1'],
   ['run a command in a pod', 'POST', '/api/v1/namespaces/media/pods/p/exec?command=env'],
   ['attach to a pod', 'POST', '/api/v1/namespaces/media/pods/p/attach'],
   [
@@ -175,6 +175,7 @@ describe("the bot's account may", () => {
     ['CronJobs', '/apis/batch/v1/cronjobs'],
     ['ServiceAccounts', '/api/v1/serviceaccounts'],
     ['Events', '/api/v1/events'],
+    ['Pods', '/api/v1/pods'],
   ])('list %s, and finds no value in them', async (_kind, path) => {
     // For a moment after its CRD was applied, a kind answers 429: its storage is being set up.
     const { status, body } = await until(

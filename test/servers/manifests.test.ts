@@ -53,6 +53,11 @@ describe("the bot's rights in the cluster", () => {
       'ClusterRole rabbitmq.com/users: get list',
       'ClusterRole generators.external-secrets.io/vaultdynamicsecrets: get list watch',
       'ClusterRole cert-manager.io/certificates/status: patch',
+      'ClusterRole /pods: list',
+      'ClusterRole external-secrets.io/pushsecrets: list',
+      'ClusterRole secrets-store.csi.x-k8s.io/secretproviderclasses: list',
+      'ClusterRole secrets.hashicorp.com/vaultstaticsecrets: list',
+      'ClusterRole secrets.hashicorp.com/vaultdynamicsecrets: list',
       'Role coordination.k8s.io/leases: get list watch create update patch delete',
       'Role batch/jobs: get list create',
     ]);
@@ -63,6 +68,9 @@ describe("the bot's rights in the cluster", () => {
       'ClusterRole external-secrets.io/externalsecrets: get list watch patch',
       'ClusterRole external-secrets.io/clusterexternalsecrets: get list watch',
       'ClusterRole generators.external-secrets.io/vaultdynamicsecrets: get list watch',
+      'ClusterRole external-secrets.io/pushsecrets: list',
+      'ClusterRole secrets.hashicorp.com/vaultstaticsecrets: list',
+      'ClusterRole secrets.hashicorp.com/vaultdynamicsecrets: list',
     ]);
   });
 

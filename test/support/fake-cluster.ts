@@ -15,6 +15,7 @@ import type {
   PasswordOutcome,
   ValueChange,
 } from '../../src/ports/databases.ts';
+import type { UnverifiableHolder } from '../../src/ports/other-holders.ts';
 import type {
   SecretEffect,
   SecretOwner,
@@ -214,8 +215,11 @@ export class FakeCluster implements Cluster, SecretSync, Workloads, Databases {
     return [...(through === undefined ? this.readersOf(path) : []), ...this.otherReaders];
   }
 
+  /** The holders that the bot can detect but not verify. */
+  unverifiable: readonly UnverifiableHolder[] = [];
+
   async otherHolders() {
-    return [];
+    return this.unverifiable;
   }
 
   workloadsUsing(namespace: Namespace, secret: ResourceName) {

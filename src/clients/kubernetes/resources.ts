@@ -30,9 +30,17 @@ export const resources = {
   ServiceAccount: { base: '/api/v1', plural: 'serviceaccounts' },
   Event: { base: '/api/v1', plural: 'events' },
   Lease: { base: '/apis/coordination.k8s.io/v1', plural: 'leases' },
-  // These two are read only with the user's own kubeconfig, before the bot is installed.
-  Namespace: { base: '/api/v1', plural: 'namespaces' },
   Pod: { base: '/api/v1', plural: 'pods' },
+  PushSecret: { base: '/apis/external-secrets.io/v1alpha1', plural: 'pushsecrets' },
+  SecretProviderClass: { base: '/apis/secrets-store.csi.x-k8s.io/v1', plural: 'secretproviderclasses' },
+  // These two belong to Vault Secrets Operator. External Secrets also has a kind named VaultDynamicSecret.
+  VaultStaticSecret: { base: '/apis/secrets.hashicorp.com/v1beta1', plural: 'vaultstaticsecrets' },
+  'HashiCorp VaultDynamicSecret': {
+    base: '/apis/secrets.hashicorp.com/v1beta1',
+    plural: 'vaultdynamicsecrets',
+  },
+  // This is read only with the user's own kubeconfig, before the bot is installed.
+  Namespace: { base: '/api/v1', plural: 'namespaces' },
   // Reviews of the caller's own account, which anybody may create and which are not stored.
   SelfSubjectReview: { base: '/apis/authentication.k8s.io/v1', plural: 'selfsubjectreviews' },
   SelfSubjectAccessReview: { base: '/apis/authorization.k8s.io/v1', plural: 'selfsubjectaccessreviews' },

@@ -87,6 +87,11 @@ export class WorkloadIndex {
     return this.#summaries.get(keyOf(workload));
   }
 
+  /** The workloads whose pods get secrets from the Vault Agent Injector. */
+  withAgent(): readonly WorkloadSummary[] {
+    return [...this.#summaries.values()].filter(({ agent }) => agent !== undefined);
+  }
+
   /** Up to `max` workloads of a kind. */
   sample(kind: WorkloadKind, max: number): readonly WorkloadName[] {
     const found: WorkloadName[] = [];

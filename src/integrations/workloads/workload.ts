@@ -14,6 +14,8 @@ import type { NamedReference } from './pod-spec.ts';
 import { PodSpec, secretReferencesOf } from './pod-spec.ts';
 import type { ReloaderSettings } from './reloader.ts';
 import { isPausedByReloader, reloaderSettings } from './reloader.ts';
+import type { AgentReads } from './vault-agent.ts';
+import { agentReadsOf } from './vault-agent.ts';
 
 /** The cached part of a workload. */
 export interface WorkloadSummary {
@@ -33,6 +35,8 @@ export interface WorkloadSummary {
   readonly setsPassword?: true;
   /** Set if a Flagger Canary owns the workload. */
   readonly isFlaggerPrimary?: true;
+  /** Present if the Vault Agent Injector reads secrets for its pods. */
+  readonly agent?: AgentReads;
   readonly images?: readonly string[];
   /** The Secret keys from which it reads its own password, if it is a database server. */
   readonly ownPasswords?: readonly OwnPassword[];
@@ -149,7 +153,7 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
     rolledOutAt: manifest.status.conditions.find(({ reason }) => reason === 'NewReplicaSetAvailable')
       ?.lastUpdateTime,
     ...creationOf(kind, manifest),
-    ...traitsOf(metadata, pod),
+    ...traitsOf(metadata, template),
     images: [...pod.containers, ...pod.initContainers].map(({ image }) => intern(image)),
     ...ownPasswordsOf(kind, pod),
     rollout,
@@ -158,12 +162,14 @@ function summarisePods(kind: WorkloadKind, object: unknown): WorkloadSummary {
 
 function traitsOf(
   { ownerReferences }: Manifest['metadata'],
-  pod: PodSpec,
-): Pick<WorkloadSummary, 'setsPassword' | 'isFlaggerPrimary'> {
+  { metadata, spec: pod }: z.infer<typeof Template>,
+): Pick<WorkloadSummary, 'setsPassword' | 'isFlaggerPrimary' | 'agent'> {
+  const agent = agentReadsOf(metadata.annotations);
   const isFlaggerPrimary = ownerReferences.some(({ apiVersion }) => apiVersion.startsWith('flagger.app/'));
   return {
     ...(pod.initContainers.some(({ image }) => postgresInit.test(image)) && { setsPassword: true }),
     ...(isFlaggerPrimary && { isFlaggerPrimary }),
+    ...(agent && { agent }),
   };
 }
 

@@ -1,0 +1,94 @@
+/**
+ * Finds the objects that read a Vault path without External Secrets: through the Agent Injector, the Secrets Store CSI
+ * driver or Vault Secrets Operator. Their Vault URL isn't compared, because it is usually set in the tool's own
+ * installation.
+ */
+
+import { posix } from 'node:path';
+import { z } from 'zod';
+import type { UnverifiableHolder, ValueLocations } from '../../ports/other-holders.ts';
+import { credentialsPath } from '../../ports/vault.ts';
+import type { AgentReads } from '../workloads/vault-agent.ts';
+import type { HoldersContext } from './context.ts';
+import type { HolderSource } from './list-holders.ts';
+
+/** Whether a request path reads one of the locations. It may start with a Vault namespace, and may omit `data/`. */
+function readsLocation(request: string, mount: string, { paths = [], roles = [] }: ValueLocations): boolean {
+  const [withoutQuery = ''] = request.trim().split('?', 1);
+  const read = posix.resolve('/', withoutQuery);
+  return (
+    paths.some((path) => read.endsWith(`/${mount}/data/${path}`) || read === `/${mount}/${path}`) ||
+    roles.some((role) => read.endsWith(`/${credentialsPath(role)}`))
+  );
+}
+
+/**
+ * Explains why a pod with an injected agent may have the value. An agent whose paths are unknown counts only in the
+ * namespaces that have the value in a Secret. Otherwise a single such pod would make every rotation unverifiable.
+ */
+export function explainAgent(
+  { mount }: HoldersContext,
+  { namespace, agent }: { readonly namespace: string; readonly agent?: AgentReads | undefined },
+  locations: ValueLocations,
+): string | undefined {
+  if (agent?.paths.some((path) => readsLocation(path, mount, locations)) === true)
+    return 'It gets this secret from the Vault Agent Injector, which Chatelaine can’t check. Restart it yourself after a change.';
+  return agent?.isIncomplete === true && locations.secrets.some((each) => each.namespace === namespace)
+    ? 'It uses the Vault Agent Injector, and its annotations don’t show every path that it reads. If it reads this secret, restart it yourself after a change.'
+    : undefined;
+}
+
+export function agentWorkloads(
+  context: HoldersContext,
+  locations: ValueLocations,
+): readonly UnverifiableHolder[] {
+  return context.workloads.withAgent().flatMap(({ workload, agent }) => {
+    const why = explainAgent(context, { namespace: workload.namespace, agent }, locations);
+    return why === undefined ? [] : { ...workload, why };
+  });
+}
+
+const ProviderClass = z.object({
+  spec: z
+    .object({
+      provider: z.string().default(''),
+      parameters: z.object({ objects: z.string().default('') }).prefault({}),
+    })
+    .prefault({}),
+});
+
+/** `parameters.objects` is a list in YAML or JSON. */
+const secretPath = /secretPath["']?\s{0,80}:[\s>|+-]{0,200}["']?([^\s"',}]+)/g;
+
+const OperatorSecret = z.object({ spec: z.object({ mount: z.string().default(''), path: z.string() }) });
+
+export function directReaderSources(
+  { mount }: HoldersContext,
+  locations: ValueLocations,
+): readonly HolderSource[] {
+  const { paths = [], roles = [] } = locations;
+  const inspectClass: HolderSource['inspect'] = (object) => {
+    const { provider, parameters } = ProviderClass.parse(object).spec;
+    if (provider !== 'vault' && provider !== 'openbao') return undefined;
+    const reads = [...parameters.objects.matchAll(secretPath)];
+    if (!reads.some(([, path = '']) => readsLocation(path, mount, locations))) return undefined;
+    return {
+      why: 'The Secrets Store CSI driver reads this secret for it, which Chatelaine can’t check. Restart the pods that mount it after a change.',
+    };
+  };
+  const inspectOperator: HolderSource['inspect'] = (object) => {
+    const { spec } = OperatorSecret.parse(object);
+    if (!readsLocation(`${spec.mount}/${spec.path}`, mount, locations)) return undefined;
+    return {
+      why: 'Vault Secrets Operator syncs this secret for it, which Chatelaine can’t check. After a change, wait for the sync and restart the workloads that use its Secret.',
+    };
+  };
+  if (paths.length + roles.length === 0) return [];
+  return [
+    { kind: 'SecretProviderClass', inspect: inspectClass },
+    ...(paths.length > 0 ? [{ kind: 'VaultStaticSecret', inspect: inspectOperator } as const] : []),
+    ...(roles.length > 0
+      ? [{ kind: 'HashiCorp VaultDynamicSecret', inspect: inspectOperator } as const]
+      : []),
+  ];
+}

@@ -1,0 +1,84 @@
+/** Lists one kind of object in search of holders, and reports it if the kind can't be read. */
+
+import { z } from 'zod';
+import type { KubernetesApi } from '../../clients/kubernetes/api.ts';
+import { undefinedIfMissing } from '../../clients/kubernetes/api.ts';
+import { listPages } from '../../clients/kubernetes/list.ts';
+import type { ResourceKind } from '../../clients/kubernetes/resources.ts';
+import { describeResource, resources } from '../../clients/kubernetes/resources.ts';
+import type { Call } from '../../core/call.ts';
+import { isRecoverable } from '../../core/interruption.ts';
+import { Namespace } from '../../core/names.ts';
+import type { UnverifiableHolder } from '../../ports/other-holders.ts';
+
+export interface HolderSource {
+  readonly kind: ResourceKind;
+  /** Default: every namespace. */
+  readonly namespace?: Namespace;
+  readonly fieldSelector?: string;
+  /**
+   * Returns how the object gets the value, or undefined if it doesn't. `kind` and `name` replace the object's own.
+   * Throws a ZodError for an object that it can't parse.
+   */
+  readonly inspect: (
+    object: unknown,
+  ) => (Pick<UnverifiableHolder, 'why'> & Partial<UnverifiableHolder>) | undefined;
+}
+
+/** Returns no holders if the kind isn't installed. Objects are dropped page by page. */
+export async function listHolders(
+  api: KubernetesApi,
+  source: HolderSource,
+  call: Call,
+): Promise<readonly UnverifiableHolder[]> {
+  const { kind, namespace, fieldSelector } = source;
+  const where = { kind, namespace };
+  const doing = `listing ${describeResource(where)}`;
+  const fetch = (query: Readonly<Record<string, string>>) =>
+    api.get(where, doing, call, { ...query, ...(fieldSelector !== undefined && { fieldSelector }) });
+  const holders: UnverifiableHolder[] = [];
+  try {
+    for await (const { items } of listPages({ verb: 'list', where, doing }, fetch))
+      holders.push(...(items ?? []).flatMap((object) => holderIn(source, object) ?? []));
+    return holders;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    const isDenied = error.code === 'kubernetes-denied';
+    if (error.code === 'kubernetes-missing' || (isDenied && (await isNotInstalled(api, kind, call))))
+      return [];
+    const fix = isDenied
+      ? `Upgrade the Helm chart, or add \`list\` on \`${resources[kind].plural}\` to the bot’s ClusterRole.`
+      : 'Check the API server, then try again.';
+    const why = `Chatelaine couldn’t list them (${error.wrong}), so one of them may use this value. ${fix}`;
+    return [...holders, { kind: '', name: `${kind} objects`, why }];
+  }
+}
+
+const Named = z.object({ metadata: z.object({ namespace: Namespace, name: z.string().max(253) }) });
+
+function holderIn({ kind, inspect }: HolderSource, object: unknown): UnverifiableHolder | undefined {
+  const name = Named.safeParse(object).data?.metadata ?? { name: 'with an invalid name' };
+  try {
+    const found = inspect(object);
+    return found && { kind, ...name, ...found };
+  } catch (error) {
+    if (!(error instanceof z.ZodError)) throw error;
+    return { kind, ...name, why: 'Chatelaine can’t parse it, so it may use this value. Check it yourself.' };
+  }
+}
+
+const ResourceList = z.object({ resources: z.array(z.object({ name: z.string() })) });
+
+/** The API server checks permissions first, so it also denies requests for a kind that doesn't exist. */
+async function isNotInstalled(api: KubernetesApi, kind: ResourceKind, call: Call): Promise<boolean> {
+  const { base, plural } = resources[kind];
+  if (!base.startsWith('/apis/')) return false;
+  try {
+    const served = await undefinedIfMissing(api.discover(base.slice('/apis/'.length), call));
+    if (served === undefined) return true;
+    return ResourceList.safeParse(served).data?.resources.every(({ name }) => name !== plural) ?? false;
+  } catch (error) {
+    if (!isRecoverable(error, call)) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,19 @@
+/** The Kubernetes permissions for finding the other holders of a value. */
+
+import type { DeclaredPermissions } from '../../ports/rbac.ts';
+
+export const otherHolderPermissions: DeclaredPermissions = {
+  needed: [
+    { group: '', resource: 'pods', verbs: ['list'] },
+    { group: 'external-secrets.io', resource: 'pushsecrets', verbs: ['list'], optional: true },
+    {
+      group: 'secrets-store.csi.x-k8s.io',
+      resource: 'secretproviderclasses',
+      verbs: ['list'],
+      optional: true,
+    },
+    { group: 'secrets.hashicorp.com', resource: 'vaultstaticsecrets', verbs: ['list'], optional: true },
+    { group: 'secrets.hashicorp.com', resource: 'vaultdynamicsecrets', verbs: ['list'], optional: true },
+  ],
+  dangerous: [],
+};

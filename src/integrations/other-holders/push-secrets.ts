@@ -1,0 +1,41 @@
+/** Finds the PushSecrets that copy a Secret to another secret store. */
+
+import { z } from 'zod';
+import { listOf } from '../../clients/kubernetes/fields.ts';
+import type { Namespace } from '../../core/names.ts';
+import type { ValueLocations } from '../../ports/other-holders.ts';
+import { readsAnyKey } from '../../ports/workloads.ts';
+import type { HolderSource } from './list-holders.ts';
+
+const PushSecret = z.object({
+  spec: z.object({
+    selector: z.object({ secret: z.object({ name: z.string().optional() }).optional() }),
+    data: listOf(z.object({ match: z.object({ secretKey: z.string().default('') }) })),
+    dataTo: z.unknown().optional(),
+    template: z.unknown().optional(),
+  }),
+});
+
+export function pushSecretSource(namespace: Namespace, { secrets }: ValueLocations): HolderSource {
+  return {
+    kind: 'PushSecret',
+    namespace,
+    inspect(object) {
+      const { selector, data, dataTo, template } = PushSecret.parse(object).spec;
+      // Without a Secret, it pushes the output of a generator.
+      if (selector.secret === undefined) return undefined;
+      const { name } = selector.secret;
+      const keys = data.map(({ match }) => match.secretKey);
+      const isWhole = (dataTo ?? template) != null || keys.length === 0 || keys.includes('');
+      const isPushed = secrets.some(
+        (secret) =>
+          secret.namespace === namespace &&
+          (!name || secret.name === name) &&
+          readsAnyKey(isWhole ? {} : { keys }, secret.keys),
+      );
+      if (!isPushed) return undefined;
+      const action = name ? 'It copies the Secret' : 'It selects Secrets by label, so it may copy this one';
+      return { why: `${action} to another secret store. Chatelaine can’t check that copy or its users.` };
+    },
+  };
+}

@@ -1,0 +1,90 @@
+/** Finds the running pods that keep a value, and that don't belong to a workload that the bot watches. */
+
+import { z } from 'zod';
+import { listOf, StringMap } from '../../clients/kubernetes/fields.ts';
+import type { Namespace } from '../../core/names.ts';
+import { ResourceName } from '../../core/names.ts';
+import { oneLine } from '../../core/sanitize.ts';
+import type { SecretLocation, ValueLocations } from '../../ports/other-holders.ts';
+import type { WorkloadKind } from '../../ports/workloads.ts';
+import { isFixedAtStart, readsAnyKey } from '../../ports/workloads.ts';
+import { PodSpec, secretReferencesOf } from '../workloads/pod-spec.ts';
+import { agentReadsOf } from '../workloads/vault-agent.ts';
+import type { HoldersContext } from './context.ts';
+import { explainAgent } from './direct-readers.ts';
+import type { HolderSource } from './list-holders.ts';
+
+const Owner = z.object({
+  apiVersion: z.string(),
+  kind: z.string(),
+  name: z.string(),
+  controller: z.boolean().default(false),
+});
+
+type Owner = z.infer<typeof Owner>;
+
+const Pod = z.object({
+  metadata: z.object({
+    creationTimestamp: z.string().nullish(),
+    deletionTimestamp: z.string().nullish(),
+    labels: StringMap,
+    annotations: StringMap,
+    ownerReferences: listOf(Owner),
+  }),
+});
+
+/** `PodSpec` leaves out the literal values of environment variables. */
+const WithSpec = z.object({ spec: PodSpec });
+
+/** A pod that only mounts the Secret as a volume doesn't count, because the kubelet updates its files. */
+export function podSource(
+  context: HoldersContext,
+  namespace: Namespace,
+  locations: ValueLocations,
+): HolderSource {
+  const secrets = locations.secrets.filter((each) => each.namespace === namespace);
+  return {
+    kind: 'Pod',
+    namespace,
+    fieldSelector: 'status.phase!=Succeeded,status.phase!=Failed',
+    inspect(object) {
+      const { creationTimestamp, deletionTimestamp, labels, annotations, ownerReferences } =
+        Pod.parse(object).metadata;
+      const owner = ownerReferences.find(({ controller }) => controller);
+      // An Argo Rollout often has the same name as the Deployment from which it takes its pod template.
+      const isRollout = labels?.['rollouts-pod-template-hash'] !== undefined;
+      if (deletionTimestamp != null || (owner && !isRollout && isWatched(context, namespace, owner)))
+        return undefined;
+      const createdAt = Date.parse(creationTimestamp ?? '');
+      const why = keepsValue(WithSpec.parse(object).spec, createdAt, secrets)
+        ? 'Its containers read the Secret only at startup, and Chatelaine can’t restart them. Restart them yourself after a change.'
+        : explainAgent(context, { namespace, agent: agentReadsOf(annotations) }, locations);
+      if (why === undefined) return undefined;
+      return { why, ...(owner && { kind: oneLine(owner.kind, 63), name: oneLine(owner.name, 253) }) };
+    },
+  };
+}
+
+function keepsValue(spec: PodSpec, createdAt: number, secrets: readonly SecretLocation[]): boolean {
+  const references = secretReferencesOf(spec).filter(isFixedAtStart);
+  return secrets.some(
+    ({ name, keys, currentSince = Number.POSITIVE_INFINITY }) =>
+      !(createdAt > currentSince) &&
+      references.some((each) => each.secret === name && readsAnyKey(each, keys)),
+  );
+}
+
+/** The watched kinds, by the kind that owns their pods. A ReplicaSet or Job is named after its owner, plus a suffix. */
+const watchedOwners = new Map<string, { readonly kind: WorkloadKind; readonly suffix?: RegExp }>([
+  ['apps/v1 ReplicaSet', { kind: 'Deployment', suffix: /-[^-]+$/ }],
+  ['apps/v1 StatefulSet', { kind: 'StatefulSet' }],
+  ['apps/v1 DaemonSet', { kind: 'DaemonSet' }],
+  ['batch/v1 Job', { kind: 'CronJob', suffix: /-\d+$/ }],
+]);
+
+function isWatched({ workloads }: HoldersContext, namespace: Namespace, owner: Owner): boolean {
+  const watched = watchedOwners.get(`${owner.apiVersion} ${owner.kind}`);
+  if (watched === undefined || watched.suffix?.test(owner.name) === false) return false;
+  const name = ResourceName.safeParse(owner.name.replace(watched.suffix ?? '', '')).data;
+  return name !== undefined && workloads.summary({ kind: watched.kind, namespace, name }) !== undefined;
+}

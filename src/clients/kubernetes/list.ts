@@ -1,5 +1,6 @@
 /** Lists objects page by page. */
 
+import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import type { Call } from '../../core/call.ts';
 import { isKnownError } from '../../core/errors.ts';
@@ -58,15 +59,21 @@ export async function* listPages(
   request: RequestSummary,
   fetch: FetchPage,
 ): AsyncGenerator<z.infer<typeof Page>> {
-  let limit = 500;
-  for (let next: string | undefined; ; ) {
-    const fetched = await fetchPage(fetch, limit, next);
-    const page = Page.safeParse(fetched.answer);
+  for (let pending = fetchPage(fetch, 500, undefined); ; ) {
+    const { answer, limit } = await pending;
+    const page = Page.safeParse(answer);
     if (!page.success) throw unexpectedResponse(request);
+    const next = page.data.metadata.continue;
+    if (next) {
+      // The API server prepares the next page while the caller processes this one.
+      pending = fetchPage(fetch, limit, next);
+      // An error is thrown where `pending` is awaited. If the caller stops first, nobody needs it.
+      pending.catch(() => undefined);
+      // The caller's work blocks the event loop, so let the request go out first.
+      await setImmediate();
+    }
     yield page.data;
-    if (!page.data.metadata.continue) return;
-    ({ limit } = fetched);
-    next = page.data.metadata.continue;
+    if (!next) return;
   }
 }
 

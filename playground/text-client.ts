@@ -291,7 +291,9 @@ function outdatedMessageMatcher(
 ): IsOutdated | undefined {
   if (act !== 'merge' && act !== 'close' && !(act === 'approve' && counts)) return undefined;
   const before =
-    act === 'approve' ? /: waits for approval/ : /: waits for approval|can be merged|can’t be merged/;
+    act === 'approve'
+      ? /: waiting for approval/
+      : /: waiting for approval|ready to merge|blocked by a merge conflict/;
   // Match the main message, because only that one gets updated. A reply in its thread has the same button, but no
   // request ID.
   return (entry) =>

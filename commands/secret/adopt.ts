@@ -12,7 +12,7 @@ import { startProposal } from '../../src/proposals/propose.ts';
 
 export const adopt = defineCommand({
   name: 'secret adopt',
-  notDone: (target) => `The password of ${target} was not adopted`,
+  notDone: (target) => `Couldn’t adopt the password in ${target}`,
   summary: 'Make a database read its password from a secret',
   details: `For CloudNativePG, which updates a user’s password whenever its Secret changes. The Secret needs a label, a username and a password. This command adds what is missing in one pull request, and leaves the password unchanged. After the merge, ${commandExample('/secret rotate')} changes it in both places. Use --overlap for a password that the Vault database engine sets.`,
   examples: [

@@ -23,8 +23,8 @@ export function choosePathCard(
   const words = [target, ...properties, ...flagWords];
   return {
     state: 'info',
-    title: `Which path of ${target} should have ${properties.join(', ')}?`,
-    lines: [`${wrong}.`, 'Nothing changed yet.'],
+    title: `Which Vault path of ${target} should store ${properties.join(', ')}?`,
+    lines: [`${wrong}.`, 'Nothing has changed yet.'],
     actions: candidates.slice(0, 5).map((path) => ({
       label: path,
       command: ['secret new', ...words, `--path ${path}`, ...why].join(' '),

@@ -28,27 +28,27 @@ import {
 import { choosePathCard } from './new-cards.ts';
 
 const categoryMeanings: Record<Category, string> = {
-  bootstrap: 'in Git, encrypted for the cluster: what it needs before Vault works',
-  infrastructure: 'in Vault: what the platform uses, such as databases and storage',
-  application: 'in Vault: what one app uses, such as its password or its API keys',
-  certificate: 'with cert-manager, which makes the key; nobody enters a value',
+  bootstrap: 'encrypted in Git, for secrets that the cluster needs before Vault is running',
+  infrastructure: 'in Vault, for platform services such as databases and storage',
+  application: 'in Vault, for a single app’s passwords and API keys',
+  certificate: 'issued by cert-manager, which also generates the key',
 };
 
 const kindMeanings: Record<ValueSourceKind, string> = {
-  password: 'letters and digits, and more with an alphabet',
-  hex: 'random bytes as 0 to 9 and a to f',
-  base64: 'random bytes in base64',
-  base64url: 'random bytes in base64 that fits into a URL',
+  password: 'letters and digits, or the alphabet you choose',
+  hex: 'random bytes, hex-encoded',
+  base64: 'random bytes, base64-encoded',
+  base64url: 'random bytes, in URL-safe base64',
   digits: '0 to 9',
   uuid: 'a random UUID',
   ssh: 'SSH key pair, Ed25519: NAME and NAME.pub',
   age: 'age identity and its recipient: NAME.agekey and NAME.pub',
   wireguard: 'WireGuard key pair: NAME and NAME.pub',
   'rsa-3072': 'RSA key pair in PEM: NAME.key and NAME.pub',
-  'rsa-4096': 'the same, longer and slower',
+  'rsa-4096': 'the same with a longer key, slower to generate',
   'ec-p256': 'P-256 key pair in PEM: NAME.key and NAME.pub',
-  htpasswd: 'a password, and its line for basic authentication: NAME.htpasswd',
-  typed: 'what only you have: you get a one-time page for it, never Slack',
+  htpasswd: 'a password and its basic auth entry: NAME.htpasswd',
+  typed: 'a value that you enter on a one-time page, never in Slack',
 };
 
 /** A certificate has no keys or values for the bot to generate. */
@@ -60,7 +60,7 @@ const categoriesWithValues = [
 
 export const newSecret = defineCommand({
   name: 'secret new',
-  notDone: (target) => `${target} was not proposed`,
+  notDone: (target) => `Couldn’t open a pull request for ${target}`,
   summary: 'Open a pull request that adds a secret',
   details:
     'Values are generated, or entered by you, and reach the cluster after the pull request is approved and merged. The application and infrastructure categories add an ExternalSecret, or add keys to an existing one, and write the values to Vault after the merge. The certificate category adds a cert-manager Certificate. The bootstrap category adds a SOPS-encrypted file; to change an existing file, use sops.',

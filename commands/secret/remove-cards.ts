@@ -21,13 +21,13 @@ export function previewCard({ state, workloads }: Removal, path: VaultPath | und
         value:
           progress.where === undefined
             ? 'nothing is deleted'
-            : `${progress.where}: deleted after the merge, and a person can bring it back`,
+            : `${progress.where}: deleted after the merge, and can be restored`,
       },
       {
         label: 'Used by',
         value:
           workloads.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ') ||
-          'nothing that is seen',
+          'no workloads found',
       },
     ],
     lines: progress.notes,

@@ -12,7 +12,7 @@ import { previewCard } from './remove-cards.ts';
 export const remove = defineCommand({
   name: 'secret remove',
   aliases: ['delete', 'rm'],
-  notDone: (target) => `The removal of ${target} was not proposed`,
+  notDone: (target) => `Couldn’t open a pull request to remove ${target}`,
   summary: 'Open a pull request that removes a secret or keys',
   details:
     'Shows a preview, and opens the pull request with --confirm. After the merge, Vault data that only this secret used is deleted once nothing in Git or the cluster refers to it. You can restore it in Vault.',

@@ -20,7 +20,7 @@ export function applyCard(state: ApplyState, status: OperationStatus): Card {
   if (status.phase === 'working') {
     return proposalCard(progress, {
       state: 'working',
-      title: `${describeProposed(progress)}: merged, being applied`,
+      title: `${describeProposed(progress)}: merged, now applying`,
     });
   }
   if (status.fault !== undefined) return stoppedCard(state, status.fault);
@@ -40,7 +40,7 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
     title: unfinishedTitle(progress),
     lines: [
       formatWords(
-        `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'What is in Git stays, and Flux applies it.'}`,
+        `${sentence(fault.wrong)} ${hasConflict ? fault.state : 'The change remains in Git, and Flux will apply it.'}`,
       ),
       ...(hasConflict ? [] : missingValueLines(state)),
       adviceLine(fault),
@@ -49,12 +49,12 @@ function stoppedCard(state: ApplyState, fault: NonNullable<OperationStatus['faul
   });
 }
 
-/** `media/jellyseerr is merged, but not live`, or for a removal `… is not removed yet`. */
+/** `media/jellyseerr is merged, but not in effect yet`, or for a removal `… has not been removed yet`. */
 function unfinishedTitle(progress: ProposalProgress): string {
   const subject = changedSubject(progress);
   return progress.change === 'remove'
-    ? `${subject} ${verbFor(progress, 'is', 'are')} not removed yet`
-    : `${subject} ${verbFor(progress, 'is', 'are')} merged, but not live`;
+    ? `${subject} ${verbFor(progress, 'has', 'have')} not been removed yet`
+    : `${subject} ${verbFor(progress, 'is', 'are')} merged, but not in effect yet`;
 }
 
 /** Lists the values that Vault is missing, with the command that provides them. */
@@ -65,7 +65,7 @@ function missingValueLines({ progress, sources, write, missing = [] }: ApplyStat
     ...(generated.length === 0
       ? []
       : [
-          `${progress.where} has no ${generated.join(', ')} yet, as far as is known. When that is fixed, ask ${commandExample('/secret new')} for ${generated.join(', ')} again: it is written without another pull request.`,
+          `${progress.where} may still be missing ${generated.join(', ')}. After fixing the problem, run ${commandExample('/secret new')} for ${generated.join(', ')} again. No new pull request is needed.`,
         ]),
     ...(missing.length === 0
       ? []
@@ -90,12 +90,12 @@ function actionsOf({ change, kind, target, properties, live }: ProposalProgress)
 }
 
 const outcomes: Readonly<Record<ProposalProgress['change'], string>> = {
-  new: 'live',
-  add: 'live',
-  adopt: 'ready to be rotated',
-  overlap: 'ready for its two database users',
+  new: 'applied',
+  add: 'applied',
+  adopt: 'ready to rotate',
+  overlap: 'ready to alternate between two database users',
   remove: 'removed',
-  edit: 'live',
+  edit: 'applied',
 };
 
 function liveCard(state: ApplyState): Card {
@@ -112,6 +112,7 @@ function liveCard(state: ApplyState): Card {
       ...unconfirmedWriteLines(progress),
       ...missingValueLines(state),
       ...usageLines(state),
+      ...restartLines(state),
     ],
     actions: missing.length === 0 ? actionsOf(progress) : [setValuesAction(progress, missing)],
   });
@@ -121,10 +122,19 @@ function unconfirmedWriteLines({ written, where, target }: ProposalProgress): re
   if (written?.state !== 'unsure') return [];
   return [
     [
-      `An answer of Vault was lost. If nobody else writes to ${where}, the value is ours. Otherwise rotate it: `,
+      `Vault’s response was lost, so the write to ${where} can’t be confirmed. If anything else writes to that path, rotate the secret: `,
       { command: `/secret rotate ${target}` },
     ],
   ];
+}
+
+/** Applying a proposal neither restarts nor verifies workloads, so the card must not imply that they have the value. */
+function restartLines({ progress: { change, kind }, isUnused }: ApplyState): readonly Text[] {
+  const changesValues = change === 'new' || change === 'add' || change === 'edit';
+  const isReadByApps = kind === 'ExternalSecret' || kind === 'Secret';
+  return changesValues && isReadByApps && isUnused !== true
+    ? ['Running pods need a restart to see a new or changed environment variable.']
+    : [];
 }
 
 /** With more keys than this, the card suggests `envFrom` instead of one snippet per key. */
@@ -139,7 +149,9 @@ function usageLines({ progress, isUnused }: ApplyState): readonly Text[] {
     properties.length > maxKeysShown
       ? [`envFrom: [{ secretRef: { name: ${secret} } }]`]
       : properties.map((key) => `valueFrom: { secretKeyRef: { name: ${secret}, key: ${key} } }`);
-  const first = isUnused ? 'No app uses it yet. In an app’s env: ' : 'An app uses it in its env: ';
+  const first = isUnused
+    ? 'No app uses it yet. To use it, add this to the app’s env: '
+    : 'To use it, add this to the app’s env: ';
   return snippets.map((code, index) => [index === 0 ? first : 'And: ', { code }]);
 }
 
@@ -157,7 +169,7 @@ function waitingForDeployerLines({ applied, live }: ProposalProgress): readonly 
   const cause = applied !== undefined && applied.state !== 'done' ? applied : live;
   return [
     ...(cause === undefined ? [] : [describeStep(cause)]),
-    'When the cause is fixed, Flux goes on by itself.',
+    'Flux will retry automatically once the cause is fixed.',
   ];
 }
 
@@ -167,11 +179,13 @@ function manualApplyLines({ object, progress }: ApplyState): readonly Text[] | u
   if (progress.change === 'remove' || progress.applied?.state !== 'skipped') return undefined;
   if (kind === 'File')
     return [
-      'Flux has nothing to do with this file: whoever keeps the nodes applies it.',
+      'Flux doesn’t manage this file. Apply it to the nodes yourself.',
       ['For Talos: ', { code: 'talhelper genconfig' }, ', then ', { code: 'talhelper gencommand apply' }],
     ];
   if (kind !== 'Secret') return undefined;
-  return [['Flux doesn’t apply this file. Whoever has the age key does: ', { code: applyCommand(path) }]];
+  return [
+    ['Flux doesn’t apply this file. Someone with the age key must run: ', { code: applyCommand(path) }],
+  ];
 }
 
 /** The path needs no quoting, because repository paths can't contain shell metacharacters. */

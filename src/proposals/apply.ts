@@ -102,7 +102,7 @@ export async function startApply(request: ApplyRequest, planned: ProposeState): 
   }
   const merged = {
     state: 'done' as const,
-    words: `${base.slice(0, 7)} has it already: it was merged before`,
+    words: `already merged in ${base.slice(0, 7)}`,
   };
   const state: ApplyState = {
     progress: { ...progress, merged },

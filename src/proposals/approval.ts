@@ -11,12 +11,12 @@ import type { StepProgress } from './proposal.ts';
 import type { ProposalServices } from './services.ts';
 
 /** The status text of a pull request that has no reviews yet. */
-const notReviewed = 'waits for the approval of somebody other than who asked';
+const notReviewed = 'needs approval from someone other than the requester';
 
 /** The approval step of a new pull request. It is skipped if merging counts as approval. */
 export function firstApproval({ approval }: Pick<ProposalServices, 'approval'>): StepProgress {
   return approval === 'anybody'
-    ? { state: 'skipped', words: 'the merge is the approval' }
+    ? { state: 'skipped', words: 'merging counts as approval' }
     : { state: 'working', words: notReviewed };
 }
 
@@ -165,9 +165,10 @@ interface AccountOwners {
 function ownersOfAccount(login: string, { people, requester, bot, proposal }: Approval): AccountOwners {
   const owners = [...people].filter(([, logins]) => logins.some((each) => isSameLogin(each, login)));
   const uncounted = (reason: string): AccountOwners => ({ owners: [], reason });
-  if (isSameLogin(login, bot) || isSameLogin(login, proposal.author)) return uncounted(`${login} opened it`);
-  if (owners.length === 0) return uncounted(`${login} is in nobody’s name in git.people`);
-  if (owners.some(([id]) => id === requester.id)) return uncounted(`${login} is their own account`);
+  if (isSameLogin(login, bot) || isSameLogin(login, proposal.author))
+    return uncounted(`${login} opened the pull request`);
+  if (owners.length === 0) return uncounted(`${login} is not listed in git.people`);
+  if (owners.some(([id]) => id === requester.id)) return uncounted(`${login} is the requester’s own account`);
   return { owners: owners.map(([id]) => id), reason: '' };
 }
 
@@ -193,14 +194,15 @@ function pendingReason(attributed: readonly AttributedReview[], head: CommitId):
   const outdated = accepted.find(({ review }) => review.commit !== head);
   const refused = attributed.find(({ account }) => account.owners.length === 0);
   if (accepted.some(({ review }) => review.commit === head)) {
-    return 'waits for a second of two people: it was asked for from a terminal';
+    return 'needs a second approval because it was requested from a terminal';
   }
   if (outdated !== undefined) {
     const { by, commit } = outdated.review;
     return commit === undefined
       ? `needs a new approval: the bot can’t confirm that ${by} reviewed commit ${head.slice(0, 8)}`
-      : `waits: ${by} approved an earlier commit, not ${head.slice(0, 8)}`;
+      : `needs a new approval: ${by} approved an earlier commit, not ${head.slice(0, 8)}`;
   }
-  if (refused !== undefined) return `waits for somebody other than who asked: ${refused.account.reason}`;
-  return 'waits for the approval of two people: it was asked for from a terminal';
+  if (refused !== undefined)
+    return `needs approval from someone other than the requester: ${refused.account.reason}`;
+  return 'needs two approvals because it was requested from a terminal';
 }

@@ -32,7 +32,7 @@ export async function askForValues(
     where: file,
     into: 'git',
     fields: [
-      { label: 'Makes', value: `${kind} ${target} (${category})` },
+      { label: 'Creates', value: `${kind} ${target} (${category})` },
       { label: 'In Git', value: file },
       ...(request.reason === undefined ? [] : [{ label: 'Reason', value: request.reason }]),
     ],
@@ -41,7 +41,7 @@ export async function askForValues(
   const fields = userProvidedNames(request.sources);
   const asked = { kind: 'new', subject, fields, actor, replyTo, requestId, state: request };
   const card = valueLinkCard(subject, await valueRequests.ask(asked, call));
-  const otherwise = 'If nothing comes until then, nothing is proposed, and nothing is left.';
+  const otherwise = 'If you don’t enter it in time, the request is cancelled and no pull request is opened.';
   return { card: { ...card, lines: [...(card.lines ?? []), otherwise] } };
 }
 
@@ -49,7 +49,7 @@ function pageNotConfigured(): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
     doing: 'asking for the value of a new secret',
-    wrong: 'a value for a file in Git can only be entered on a one-time page, and none is configured',
+    wrong: 'values for an encrypted file must be entered on the one-time page, which is not configured',
     state: 'Nothing changed.',
     next: 'Set `web.page` in the configuration.',
   });
@@ -86,5 +86,8 @@ export function bootstrapValueHandler(options: BootstrapValueOptions): ValueHand
 /** Nothing is written to Vault, so an open pull request counts as success. */
 function outcomeOf(card: Card | undefined, answered: AnsweredRequest): ReturnType<typeof outcomeOfCard> {
   if (card?.state !== 'waiting') return outcomeOfCard(card, answered);
-  return writtenOutcome(`${answered.subject} is proposed, encrypted for the cluster`, answered);
+  return writtenOutcome(
+    `${answered.subject} was encrypted for the cluster and added to the pull request`,
+    answered,
+  );
 }

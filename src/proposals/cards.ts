@@ -34,9 +34,9 @@ export function describeProposed(progress: ProposalProgress): string {
     case 'add':
       return `Add ${names} to ${target}`;
     case 'adopt':
-      return `Have the database take ${names} from ${target}`;
+      return `Make the database read ${names} from ${target}`;
     case 'overlap':
-      return `Have ${target} log in as one of two database users in turn`;
+      return `Switch ${target} to two alternating database users`;
     case 'remove':
       return names === '' ? `Remove ${target}` : `Remove ${names} from ${target}`;
     case 'edit':
@@ -44,11 +44,11 @@ export function describeProposed(progress: ProposalProgress): string {
   }
 }
 
-/** The subject of a sentence about the change: `media/sonarr`, `api-key of media/jellyfin`. */
+/** The subject of a sentence about the change: `media/sonarr`, `api-key in media/jellyfin`. */
 export function changedSubject({ change, target, properties }: ProposalProgress): string {
   return change === 'new' || properties.length === 0
     ? target
-    : `${nameOrCount(properties, 'value')} of ${target}`;
+    : `${nameOrCount(properties, 'value')} in ${target}`;
 }
 
 /** Picks the verb form that agrees with `changedSubject`, such as `is` or `are`. */
@@ -83,7 +83,7 @@ function proposalSteps(progress: ProposalProgress): readonly Step[] {
   const isAwaited = proposal !== undefined && closed !== true;
   const steps = [
     openStep(progress),
-    approval ?? (isAwaited ? waitingStep('approval by somebody else') : undefined),
+    approval ?? (isAwaited ? waitingStep('approval from a second person') : undefined),
     ...stepsAfterApproval(progress),
   ];
   return steps.flatMap((each) =>
@@ -113,7 +113,7 @@ function stepsAfterApproval(progress: ProposalProgress): readonly (StepProgress 
     merged ?? waitingStep('merge'),
     written,
     applied ?? waitingStep('apply with Flux'),
-    live ?? waitingStep(change === 'remove' ? 'see it gone' : `see ${target} live`),
+    live ?? waitingStep(change === 'remove' ? 'verify the removal' : `verify ${target} in the cluster`),
     deleted,
   ];
 }
@@ -129,15 +129,15 @@ export function pullRequestLinks({ proposal }: ProposalProgress): readonly Link[
  * are mentioned in an edit.
  */
 export function approverLines({ approvers, approval }: ProposalProgress): readonly Text[] {
-  if (approval?.state === 'skipped') return ['Merging it approves it.'];
+  if (approval?.state === 'skipped') return ['Merging the pull request counts as approval.'];
   if (Array.isArray(approvers) && approvers.length === 0)
-    return ['Nobody else can approve it: git.people in the configuration names no second person.'];
-  return [[...namePeople(approvers), ' has to approve the pull request; after that, anybody can merge it.']];
+    return ['No one else can approve it, because git.people in the configuration lists no second person.'];
+  return [[...namePeople(approvers), ' must approve the pull request. After that, anyone can merge it.']];
 }
 
 export function namePeople(approvers: ProposalProgress['approvers']): Exclude<Text, string> {
-  if (approvers === undefined) return ['Somebody other than who asked'];
-  if (typeof approvers === 'string') return [`Somebody else in ${approvers}`];
+  if (approvers === undefined) return ['Someone other than the requester'];
+  if (typeof approvers === 'string') return [`Another member of ${approvers}`];
   const last = approvers.length - 1;
   return approvers.flatMap((id, index) => [
     ...(index === 0 ? [] : [index === last ? ' or ' : ', ']),

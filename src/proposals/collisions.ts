@@ -51,9 +51,9 @@ export async function assertNamespaceExists(
   throw new ChatelaineError({
     code: 'manifest-refused',
     doing: 'planning a new secret',
-    wrong: `there is no namespace ${namespace}, so ${deployer.name} couldn’t apply it`,
+    wrong: `namespace ${namespace} doesn’t exist, so ${deployer.name} couldn’t apply the secret`,
     state: 'Nothing changed.',
-    next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}Add a new namespace to Git first.`,
+    next: `${similar.length === 0 ? '' : `Did you mean ${similar.join(' or ')}? `}To use a new namespace, add it to Git first.`,
   });
 }
 
@@ -63,9 +63,9 @@ function talosSecretError({ namespace, name }: ObjectName): ChatelaineError {
   return new ChatelaineError({
     code: 'manifest-refused',
     doing: 'planning a new secret',
-    wrong: 'talhelper makes the secrets of Talos, not Kubernetes',
+    wrong: 'Talos secrets are not Kubernetes Secrets, and must be generated with talhelper',
     state: 'Nothing changed.',
-    next: `Make the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. Once it is merged, ask here to change it.`,
+    next: `Create the file with \`talhelper gensecret | sops encrypt --filename-override ${file} /dev/stdin > ${file}\`. After it is merged, you can request changes to it here.`,
   });
 }
 
@@ -86,7 +86,8 @@ export async function assertNoFileDefinesSecret(
   target: ObjectName,
 ): Promise<void> {
   const found = await manifests.find(snapshot, { kind: 'Secret', target });
-  if (found !== undefined) throw alreadyExists(`${found.path} has it already`, { kind: 'Secret', target });
+  if (found !== undefined)
+    throw alreadyExists(`it is already defined in ${found.path}`, { kind: 'Secret', target });
 }
 
 /** Throws manifest-exists if the cluster already has an object with this kind and name. */
@@ -97,11 +98,12 @@ export async function assertNameIsFree(
 ): Promise<void> {
   const { kind, target } = name;
   const label = `${kind} ${formatObjectName(target)}`;
-  if (await isInCluster(context, name)) throw alreadyExists(`the cluster has the ${label} already`, name);
+  if (await isInCluster(context, name))
+    throw alreadyExists(`the ${label} already exists in the cluster`, name);
   const applied = await snapshot.appliedBy(appliedObject(name));
   if (applied !== undefined)
     throw alreadyExists(
-      `the ${applied.kind} ${formatObjectName(applied)} applies the ${label} already`,
+      `the ${applied.kind} ${formatObjectName(applied)} already applies the ${label}`,
       name,
     );
 }
@@ -142,8 +144,8 @@ export async function assertSecretIsFree(
   const owner = await ownerOfSecret(context, snapshot, { kind, namespace, secret });
   const users = owner === undefined ? await snapshot.neededBy({ namespace, name: secret }, 'working') : [];
   if (owner === undefined && users.length === 0) return;
-  const reason = owner === undefined ? `${users.join(', ')} can’t work without it` : `${owner} makes it`;
-  throw alreadyExists(`the Secret ${namespace}/${secret} is there already: ${reason}`, { kind, target });
+  const reason = owner === undefined ? `it is required by ${users.join(', ')}` : `it is created by ${owner}`;
+  throw alreadyExists(`the Secret ${namespace}/${secret} already exists: ${reason}`, { kind, target });
 }
 
 /** Kinds that create Secrets, with the suffixes that they append to their own name to name them. */
@@ -206,15 +208,15 @@ export function overwriteWarnings(
   if (users.length === 0) return [];
   const names = users.map((each) => `${each.kind} ${formatObjectName(each)}`).join(', ');
   return [
-    `${names} runs with a Secret ${secret} already. Whatever that holds is lost when this is merged: choose another name, or give this one the same values.`,
+    `${names} already uses a Secret named ${secret}. Merging will overwrite its contents. Choose another name, or give the new secret the same values.`,
   ];
 }
 
 function alreadyExists(wrong: string, { kind, target }: ManifestName): ChatelaineError {
   const look =
     kind === 'Secret'
-      ? 'See where it is made'
-      : `Look at it with ${commandExample(`/secret status ${formatObjectName(target)}`)}`;
+      ? 'Check where it is defined'
+      : `Inspect it with ${commandExample(`/secret status ${formatObjectName(target)}`)}`;
   return new ChatelaineError({
     code: 'manifest-exists',
     doing: 'planning a new secret',

@@ -24,7 +24,7 @@ export const PostgresUser = z
   .string()
   .regex(
     /^(?!postgres$|streaming_replica$|pg_|cnpg_)[a-z_][a-z0-9_-]{0,62}$/,
-    'is no name for a user of PostgreSQL',
+    'is not a valid PostgreSQL user name',
   );
 
 /** A database user, and the location of its password. */
@@ -130,11 +130,11 @@ function loginNotes(
   isInUse: boolean,
 ): readonly string[] {
   const { operator, server } = database;
-  const taken = `${operator} sets the password of ${user} in ${formatObjectName(database)} from the Secret ${secret}, now and whenever it changes.`;
+  const taken = `${operator} will set the password for ${user} in ${formatObjectName(database)} from the Secret ${secret}, and update it whenever the Secret changes.`;
   if (isDeclared) return [taken];
   const role = isInUse
-    ? `It sets all of ${user} from then on: what else this user may do (createdb, inRoles and the like) has to stand in its role as well, or is lost.`
-    : `If ${server} has a user ${user} already, whatever logs in as it today is locked out: adopt the password that it has instead.`;
+    ? `The operator will then manage all attributes of ${user}. Any other privileges (such as createdb or inRoles) must be declared in its role, or they will be removed.`
+    : `If ${server} already has a user named ${user}, its current clients will be locked out. In that case, adopt the existing password instead.`;
   return [taken, role];
 }
 
@@ -158,7 +158,7 @@ function manualEditError(
     doing,
     wrong,
     state,
-    next: `In a pull request of your own, add to spec.target of ExternalSecret ${formatObjectName(target)}: \`${template}\`${inCluster}.`,
+    next: `In your own pull request, add this to spec.target of ExternalSecret ${formatObjectName(target)}: \`${template}\`${inCluster}.`,
   });
 }
 
@@ -182,8 +182,8 @@ export async function loginForNewPassword(
   const [property, another] = properties;
   if (property === undefined || another !== undefined) {
     throw loginRefused(formatObjectName(target), {
-      wrong: `a user of a database has one password, and these are ${properties.length} values`,
-      next: 'Ask for the password alone, and for the others without `--database`.',
+      wrong: `a database user has only one password, but you requested ${properties.length} keys`,
+      next: 'Request the password on its own, then request the other keys without `--database`.',
       argument: 'properties',
     });
   }
@@ -191,8 +191,8 @@ export async function loginForNewPassword(
   const user = PostgresUser.safeParse(target.name);
   if (!user.success) {
     throw loginRefused(formatObjectName(target), {
-      wrong: `its user would be called ${target.name}, and CloudNativePG may manage none of that name`,
-      next: say`Ask for it without \`--database\`. Once it is merged, say who logs in: ${commandExample(`/secret adopt ${formatObjectName(target)} ${property} --user NAME`)}.`,
+      wrong: `the database user would be named ${target.name}, and CloudNativePG can’t manage a user with that name`,
+      next: say`Run the command without \`--database\`. After the merge, specify the database user: ${commandExample(`/secret adopt ${formatObjectName(target)} ${property} --user NAME`)}.`,
       argument: 'database',
     });
   }
@@ -220,9 +220,9 @@ export async function findCluster(
   throw loginRefused(formatObjectName(target), {
     wrong:
       names === ''
-        ? `${namespace} has no Cluster of CloudNativePG`
+        ? `namespace ${namespace} has no CloudNativePG Cluster`
         : `${named === undefined ? 'there are several databases' : `there is no database ${named}`}: ${names}`,
-    next: say`Say which one checks the password: \`--database NAMESPACE/NAME\`. If it is none of CloudNativePG’s, change it there first, then enter it with ${suggest('/secret set')}.`,
+    next: say`Specify the database with \`--database NAMESPACE/NAME\`. If CloudNativePG doesn’t manage it, change the password in the database first, then enter it with ${suggest('/secret set')}.`,
     argument: 'database',
   });
 }
@@ -233,7 +233,7 @@ export function loginRefused(
 ): ChatelaineError {
   return new ChatelaineError({
     code: 'manifest-refused',
-    doing: `planning how a password of ${target} reaches its database`,
+    doing: `planning the database password change for ${target}`,
     state: 'Nothing changed.',
     ...fault,
   });

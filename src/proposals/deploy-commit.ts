@@ -26,7 +26,7 @@ export async function deployCommit(context: StepContext<ApplyState>): Promise<vo
     if (!isRecoverableOrFrozen(error, context.call)) throw error;
     await report({
       state: 'failed',
-      words: `${context.deployer.name} could not be asked to apply ${short}: ${error.wrong}`,
+      words: `couldn’t ask ${context.deployer.name} to apply ${short}: ${error.wrong}`,
     });
   }
 }
@@ -55,7 +55,7 @@ export async function applyCommit(
   const deployments = await retryWhileUnavailable(clock, call, () => deployer.deployments(call));
   const coverage = deployments.coverageOf({ url, branch: host.base, path: object.path });
   const [unit, why] = coverage.state === 'covered' ? [coverage.unit.id] : [object.builtBy, coverage.why];
-  if (unit === undefined) return { state: 'skipped', words: `${deployer.name} was not asked: ${why}` };
+  if (unit === undefined) return { state: 'skipped', words: `didn’t trigger ${deployer.name}: ${why}` };
   const isDescendant = (other: CommitId): Promise<boolean> =>
     retryWhileUnavailable(clock, call, () => host.isDescendant({ ancestor: commit, of: other }, call));
   const outcome = await deployer.apply({ unit, commit, isDescendant }, mark, call);
@@ -67,7 +67,7 @@ function describeOutcome(outcome: ApplyOutcome, deployer: string, unit: string):
     case 'applied':
       return { state: 'done', words: `${deployer} applied ${outcome.commit.slice(0, 7)} (${unit})` };
     case 'suspended':
-      return { state: 'unsure', words: `${deployer} applies nothing now: ${outcome.what}` };
+      return { state: 'unsure', words: `${deployer} isn’t applying changes right now: ${outcome.what}` };
     case 'failed':
       return {
         state: 'failed',

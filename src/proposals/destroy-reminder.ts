@@ -85,12 +85,12 @@ function reminderCard({ target, actor, at, requestId, version }: DeletedPath, wh
   return {
     state: 'info',
     askedBy: actor,
-    title: `${where} can be destroyed now`,
+    title: `${where} can now be permanently deleted`,
     lines: [
       [
         `${target} was removed `,
         { time: at },
-        ', and nobody has restored it. This deletes it for good: ',
+        ' and has not been restored. To delete it permanently: ',
         { code: destroyCommand(where) },
       ],
       ['To restore it instead: ', { code: undeleteCommand(where, version) }],

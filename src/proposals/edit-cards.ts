@@ -25,11 +25,11 @@ export function editCard(record: EditDetails, { expires, isPushed = false, probl
     title: `${describeProposed(progress)}: ${isPushed ? 'open the pull request' : 'edit it with sops'}`,
     lines: [
       ...(problem === undefined ? [] : [problem]),
-      'Only somebody who can decrypt the file can change it:',
+      'Someone who can decrypt the file must make this change:',
       ...editCommands(record).map((code) => [{ code }]),
       [
         'Then open the pull request.',
-        ...(expires === undefined ? [] : [' This expires ', { time: expires }, '.']),
+        ...(expires === undefined ? [] : [' This request expires ', { time: expires }, '.']),
       ],
     ],
   });
@@ -58,6 +58,6 @@ export function notPushedCard(progress: ProposalProgress): Card {
   return proposalCard(progress, {
     state: progress.notes.length === 0 ? 'info' : 'warning',
     title: describeUndone(progress),
-    lines: ['Nobody opened a pull request in time. Ask again if it is still wanted.'],
+    lines: ['No pull request was opened in time. Run the command again if you still need this change.'],
   });
 }

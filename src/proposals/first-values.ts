@@ -45,10 +45,10 @@ export function createFirstValueCheck(
 function notApprovedYet({ properties, proposal, target }: ProposalProgress): ChatelaineError {
   return new ChatelaineError({
     code: 'not-permitted',
-    doing: 'looking who has approved it',
-    wrong: `the first value of ${properties.join(', ')} has to wait until somebody else approves pull request #${proposal?.number ?? 0}`,
+    doing: 'checking the approval',
+    wrong: `the first value of ${properties.join(', ')} can’t be written until someone else approves pull request #${proposal?.number ?? 0}`,
     state: 'Nothing changed.',
-    next: `Then it is written automatically: ${proposal?.url ?? target}`,
+    next: `It will be written automatically after approval: ${proposal?.url ?? target}`,
   });
 }
 

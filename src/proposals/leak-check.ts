@@ -28,10 +28,10 @@ export function assertNothingLeaks(
   if (places.length === 0) return;
   throw new ChatelaineError({
     code: 'value-leaks',
-    doing: 'looking for the value in what is about to be proposed',
-    wrong: `the value is in the ${places.join(', in the ')}`,
+    doing: 'checking the pull request for plaintext values',
+    wrong: `the value appears in the ${places.join(', in the ')}`,
     state: 'Nothing was sent to the Git host.',
-    next: 'Ask again, without the value in a reason or a name. If you didn’t put it there, that is a bug of Chatelaine: please report it.',
+    next: 'Try again without the value in the reason or in any name. If you didn’t put it there, please report this as a bug in Chatelaine.',
   });
 }
 
@@ -46,10 +46,10 @@ export function assertNotPublished(
   if (places.length === 0) return;
   throw new ChatelaineError({
     code: 'value-leaks',
-    doing: 'looking for the value in what was merged',
-    wrong: `the value is in the ${places.join(', in the ')}, where others can read it`,
+    doing: 'checking the merged change for plaintext values',
+    wrong: `the value appears in the ${places.join(', in the ')}, where others can read it`,
     state: 'Nothing was written to Vault.',
-    next: 'Treat it as leaked: get a new one, and enter that.',
+    next: 'Treat the value as leaked. Get a new one and enter that instead.',
   });
 }
 
@@ -79,7 +79,7 @@ export function findLeaks(
   const isIn = SecretValue.finder(values.values());
   const leaking = texts.filter(({ text }) => isIn(text));
   // A label includes the file's name, which may itself contain the value.
-  return [...new Set(leaking.map(({ name }) => (isIn(name) ? 'name of a file' : name)))];
+  return [...new Set(leaking.map(({ name }) => (isIn(name) ? 'file name' : name)))];
 }
 
 /** Everything in a proposal that is sent to the Git host. */
@@ -95,11 +95,11 @@ function outgoingTexts(
     ...(text === undefined
       ? []
       : [
-          { name: 'title of the pull request', text: text.title },
-          { name: 'text of the pull request', text: text.body },
-          { name: 'message of the commit', text: text.message },
+          { name: 'pull request title', text: text.title },
+          { name: 'pull request description', text: text.body },
+          { name: 'commit message', text: text.message },
         ]),
-    { name: 'name of the branch', text: branch },
-    ...labels.map((label) => ({ name: 'labels of the pull request', text: label })),
+    { name: 'branch name', text: branch },
+    ...labels.map((label) => ({ name: 'pull request labels', text: label })),
   ];
 }

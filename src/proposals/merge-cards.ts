@@ -24,7 +24,7 @@ export function unapprovedMerge({ approvers }: ProposalProgress, head: string): 
     what: 'not approved',
     next: [
       ...namePeople(approvers),
-      ' can still approve it, by a comment on the pull request: ',
+      ' can still approve it by commenting on the pull request: ',
       { code: `/approve ${head}` },
     ],
   };
@@ -35,12 +35,12 @@ export function heldMergeCard(progress: ProposalProgress, { what, next }: MergeP
   return proposalCard(progress, {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
-    lines: [next, [`${nothingInVault(progress)} until then. It expires `, { time: until }, '.']],
+    lines: [next, [`${nothingInVault(progress)} until then. This request expires `, { time: until }, '.']],
   });
 }
 
 function nothingInVault({ change }: ProposalProgress): string {
-  return change === 'remove' ? 'Nothing is deleted from Vault' : 'Nothing is written to Vault';
+  return change === 'remove' ? 'Nothing will be deleted from Vault' : 'Nothing will be written to Vault';
 }
 
 /** A separate message that asks people to fix the problem. */
@@ -48,7 +48,7 @@ export function heldMergeNotice(progress: ProposalProgress, { what, next }: Merg
   return {
     state: 'warning',
     title: `${describeProposed(progress)}: merged, but ${what}`,
-    lines: [next, 'It goes on by itself then.'],
+    lines: [next, 'Chatelaine will then continue automatically.'],
     links: pullRequestLinks(progress),
   };
 }
@@ -67,10 +67,10 @@ export function abandonedMergeCard(
 
 function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): Text {
   if (change !== 'remove')
-    return `Nothing was written to Vault.${isFinal ? '' : ' Revert the merge, and ask again if it is still wanted.'}`;
+    return `Nothing was written to Vault.${isFinal ? '' : ' Revert the merge, then run the command again if you still need this change.'}`;
   if (where === undefined) return 'Nothing was deleted from Vault.';
   return [
-    'Nothing was deleted from Vault. If nothing reads it any more, a person can remove it: ',
+    'Nothing was deleted from Vault. If nothing uses the value any more, you can delete it permanently: ',
     { code: destroyCommand(where) },
   ];
 }
@@ -79,8 +79,8 @@ function abandonedLine({ change, where }: ProposalProgress, isFinal: boolean): T
 export function awaitingDeployerCard(progress: ProposalProgress, deployer: string): Card {
   return proposalCard(progress, {
     state: 'info',
-    title: `${describeProposed(progress)}: merged, waits for ${deployer}`,
-    lines: ['As soon as the cluster has it, you are asked for the value that only you have.'],
+    title: `${describeProposed(progress)}: merged, waiting for ${deployer}`,
+    lines: ['You will be asked to enter the value once the change reaches the cluster.'],
   });
 }
 
@@ -88,8 +88,8 @@ export function awaitingDeployerCard(progress: ProposalProgress, deployer: strin
 export function awaitingVaultCard(progress: ProposalProgress, problem: string): Card {
   return proposalCard(progress, {
     state: 'warning',
-    title: `${describeProposed(progress)}: merged, waits for Vault`,
-    lines: [formatWords(`${sentence(problem)} It goes on by itself as soon as Vault answers.`)],
+    title: `${describeProposed(progress)}: merged, waiting for Vault`,
+    lines: [formatWords(`${sentence(problem)} Chatelaine will continue as soon as Vault is available.`)],
   });
 }
 
@@ -101,20 +101,20 @@ export function awaitingValuesCard(
 ): Card {
   const written = {
     state: 'working' as const,
-    words: `waits for ${missing.join(', ')}, which a person has`.slice(0, 500),
+    words: `waiting for someone to enter ${missing.join(', ')}`.slice(0, 500),
   };
   return proposalCard(
     { ...progress, written },
     {
       state: 'waiting',
-      title: `${nameOrCount(missing, 'value')} of ${progress.target} ${plural(missing.length, 'needs its value', 'need their values')}`,
+      title: `${nameOrCount(missing, 'value')} in ${progress.target} ${plural(missing.length, 'needs a value', 'need values')}`,
       lines: [
         [
           `Enter ${plural(missing.length, 'it', 'them')} with `,
           { command: setValuesCommand(progress, missing) },
           ' by ',
           { time: until },
-          '. Until then, what apps have stays as it was.',
+          '. Until then, apps keep their current values.',
         ],
       ],
       actions: [setValuesAction(progress, missing)],
@@ -139,12 +139,12 @@ export function setValuesAction({ target }: ProposalProgress, missing: readonly 
 export function valuesNeededCard(progress: ProposalProgress, missing: readonly PropertyName[]): Card {
   return {
     state: 'waiting',
-    title: `Now enter ${nameOrCount(missing, 'value')} of ${progress.target}`,
+    title: `Now enter ${nameOrCount(missing, 'value')} for ${progress.target}`,
     lines: [
       [
-        `The pull request was merged. Never type ${plural(missing.length, 'the value', 'a value')} in Slack: `,
+        `The pull request was merged. Never type ${plural(missing.length, 'the value', 'a value')} in Slack. Run `,
         { command: setValuesCommand(progress, missing) },
-        ' shows where to enter it.',
+        ' to find out where to enter it.',
       ],
     ],
     actions: [setValuesAction(progress, missing)],

@@ -89,7 +89,7 @@ export class ProposalMessages {
 
   /**
    * Whether the proposal's message may be edited now. Edits wait until the 'propose' operation has shown its final
-   * card ("waits for approval"), because that card would overwrite them.
+   * card ("waiting for approval"), because that card would overwrite them.
    */
   #canUpdate({ id, messageRef, progress }: ProposalRecord): boolean {
     const isMissing = messageRef === undefined && progress.proposal !== undefined;
@@ -131,9 +131,9 @@ function ignoreRefusal(error: unknown): void {
 function earlierCardPending(): ChatelaineError {
   return new ChatelaineError({
     code: 'slack-unreachable',
-    doing: 'showing how a proposal ended',
-    wrong: 'its earlier card isn’t shown yet',
-    state: 'The proposal is still followed.',
-    next: 'Its end is shown at the next check.',
+    doing: 'posting the outcome of a pull request',
+    wrong: 'the previous message has not been posted yet',
+    state: 'The pull request is still being tracked.',
+    next: 'The outcome will be posted at the next check.',
   });
 }

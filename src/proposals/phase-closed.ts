@@ -38,5 +38,9 @@ function closedProgress(
 ): ProposalProgress {
   if (approval === 'anybody') return { ...progress, closed: true, approval: undefined };
   if (progress.approval?.state === 'done') return { ...progress, closed: true };
-  return { ...progress, closed: true, approval: { state: 'skipped', words: 'nobody else approved it' } };
+  return {
+    ...progress,
+    closed: true,
+    approval: { state: 'skipped', words: 'not approved by a second person' },
+  };
 }

@@ -69,7 +69,7 @@ export class EditWatch {
     if (record.edit === undefined) return false;
     const problem = await this.#problemAt(record, head, call);
     if (problem === undefined) return false;
-    const description = 'the encrypted file is not as it should be';
+    const description = 'the encrypted file failed validation';
     await showApproval(gitHost, head, { context: approvalContext, state: 'pending', description }, call);
     const { approval: _outdated, ...progress } = record.progress;
     await this.#messages.show(record, waitingCard(progress, { problem }), call);
@@ -123,12 +123,13 @@ export async function findPushedFileProblem(
 ): Promise<string | undefined> {
   try {
     const text = await gitHost.readFile(RepoPath.parse(path), head, call);
-    if (text === undefined) return `The branch has no ${path}: put it back, or close what you opened.`;
+    if (text === undefined)
+      return `${path} is missing from the branch. Restore the file, or close the pull request.`;
     const problem = manifests.encryptionProblem(text, { kind, target });
     if (problem === undefined) return undefined;
-    return `${path} on the branch is not as it should be: ${problem}. If a value stood there in clear, it is exposed: give it a new one, encrypt the file with sops, and push again.`;
+    return `${path} on the branch failed validation: ${problem}. If a value was pushed in plaintext, treat it as leaked. Replace it, encrypt the file with sops, and push again.`;
   } catch (error) {
     if (!isKnownError(error, 'forge-unexpected')) throw error;
-    return `${path} on the branch can’t be looked at: ${error.wrong}.`;
+    return `Can’t read ${path} on the branch: ${error.wrong}.`;
   }
 }

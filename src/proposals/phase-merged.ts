@@ -76,7 +76,7 @@ async function readMergeApproval(
   if (path !== undefined) return { step: { state: 'working', words: description }, blocksVault: true };
   // This proposal changes nothing in Vault, so there is nothing left to block after the merge.
   return {
-    step: { state: 'unsure', words: 'merged without the approval of somebody else' },
+    step: { state: 'unsure', words: 'merged without approval from a second person' },
     blocksVault: false,
   };
 }
@@ -96,15 +96,15 @@ async function findBaseProblem(
   if (head === undefined || !(await gitHost.isDescendant({ ancestor: commit, of: head }, call))) {
     return {
       what: `not into ${base}`,
-      next: `It was merged into ${pull.base} as ${commit.slice(0, 7)}, which ${base} doesn’t have. Merge it there, too.`,
+      next: `It was merged into ${pull.base} as ${commit.slice(0, 7)}, and that commit is not in ${base}. Merge it into ${base} as well.`,
     };
   }
   if (path === undefined) return undefined;
   if (containsChange(await gitHost.readFile(RepoPath.parse(object.path), head, call), progress))
     return undefined;
   return {
-    what: `${base} doesn’t have it any more`,
-    next: 'Somebody has taken it back there. Ask again if it is still wanted.',
+    what: `the change is no longer in ${base}`,
+    next: 'Someone reverted it. Run the command again if you still need this change.',
     isFinal: true,
   };
 }

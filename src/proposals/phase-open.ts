@@ -96,7 +96,8 @@ export class OpenProposals {
     const { gitHost } = this.#options;
     const freeze = await freezeBlocking(this.#options, record);
     if (freeze !== undefined) return this.#messages.show(record, expiredCard(record.progress, freeze), call);
-    const text = 'Nobody merged this in time, so it is closed. Ask again in Slack if it is still wanted.';
+    const text =
+      'Closed because it was not merged in time. Run the command again in Slack if you still need this change.';
     await gitHost.comment(number, { mark: 'expired', text }, call);
     await gitHost.closeProposal(number, call);
   }

@@ -118,16 +118,16 @@ export function vaultPathOf(secret: SyncedSecret, configured: VaultPath, chosen?
   const [only] = paths;
   if (only === undefined) {
     throw refused({
-      wrong: `${formatObjectName(secret)} names no path in Vault`,
-      next: 'Change it in a pull request of your own.',
+      wrong: `${formatObjectName(secret)} doesn’t refer to any Vault path`,
+      next: 'Make the change in your own pull request.',
     });
   }
   const path = chosen ?? (paths.length === 1 ? only : configured);
   if (paths.includes(path)) return path;
   throw new ChatelaineError({
     code: 'path-unclear',
-    doing: `choosing a path of ${formatObjectName(secret)}`,
-    wrong: `it reads ${paths.join(', ')}, and not ${path}`,
+    doing: `choosing a Vault path for ${formatObjectName(secret)}`,
+    wrong: `the secret reads ${paths.join(', ')}, but not ${path}`,
     state: 'Nothing changed.',
     next: `Choose one: \`--path ${only}\``,
     candidates: paths,
@@ -155,9 +155,9 @@ function assertNoneExists(
   throw new ChatelaineError({
     code: 'manifest-exists',
     doing: `adding to ${target}`,
-    wrong: `${where} has ${taken.join(', ')} already`,
+    wrong: `${where} already has ${taken.join(', ')}`,
     state: 'Nothing changed.',
-    next: say`Give it a new value (${suggest(`/secret rotate ${target}`)} or ${suggest(`/secret set ${target}`)}), or choose another name.`,
+    next: say`To change the value, run ${suggest(`/secret rotate ${target}`)} or ${suggest(`/secret set ${target}`)}. Otherwise, choose another name.`,
     argument: 'properties',
   });
 }
@@ -180,8 +180,8 @@ function assertNotAwaitingValue(
 export function valueMissing(target: string, names: readonly string[]): ChatelaineError {
   return new ChatelaineError({
     code: 'bad-argument',
-    doing: `planning another property for ${target}`,
-    wrong: `${names.join(', ')} ${plural(names.length, 'was merged already, and only its value is missing', 'were merged already, and only their values are missing')}`,
+    doing: `planning a new key for ${target}`,
+    wrong: `${names.join(', ')} ${plural(names.length, 'is already merged and only needs a value', 'are already merged and only need values')}`,
     state: 'Nothing changed.',
     next: say`Enter ${plural(names.length, 'it', 'them')}: ${suggest(`/secret set ${target} ${names.join(' ')}`)}`,
   });
@@ -190,8 +190,9 @@ export function valueMissing(target: string, names: readonly string[]): Chatelai
 /** The error for a request that changes nothing in Git, which leaves nothing to approve. */
 function nothingToApprove({ notes }: Plan, command: string): ChatelaineError {
   return refused({
-    wrong: `nothing in Git would change, so nobody could approve it. ${notes.join(' ')}`.trim(),
-    next: `Somebody with the right to write there can do it with Vault's CLI: ${command}`,
+    wrong:
+      `nothing would change in Git, so there would be no pull request to approve. ${notes.join(' ')}`.trim(),
+    next: `Someone with write access to that path can add it with the Vault CLI: ${command}`,
   });
 }
 
@@ -204,7 +205,7 @@ function readsWholePath({ path, how, property }: SecretRead, vaultPath: VaultPat
 function wholePathNotes(readers: readonly ObjectName[], where: string): readonly string[] {
   if (readers.length === 0) return [];
   return [
-    `${readers.map(formatObjectName).join(', ')} takes all of ${where} (extract, find): what is added reaches it as well, once it is written after the merge.`,
+    `${readers.map(formatObjectName).join(', ')} reads every key in ${where} (extract or find), so it will also receive the new keys after the merge.`,
   ];
 }
 

@@ -43,8 +43,8 @@ export async function planAdoption(
   // Threat: a template renders a missing key as an empty string, and the database sets that as the password.
   if (!known.includes(property)) {
     throw loginRefused(secret.name, {
-      wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : `, but ${known.join(', ')}`}`,
-      next: say`Enter the one that works today: ${suggest(`/secret set ${secret.name} ${property}`)}.`,
+      wrong: `${vault.mount}/${path} has no ${property}${known.length === 0 ? '' : ` (available keys: ${known.join(', ')})`}`,
+      next: say`Enter the current password with ${suggest(`/secret set ${secret.name} ${property}`)}.`,
       argument: 'property',
     });
   }
@@ -58,8 +58,8 @@ export async function planAdoption(
   const plan = await planLogin(context, snapshot, { ...found, target, path, property, existing });
   if (plan.files.length === 0) {
     throw loginRefused(formatObjectName(target), {
-      wrong: `Git has all that ${found.database.operator} needs, and the cluster doesn’t yet`,
-      next: say`See why ${context.deployer.name} hasn’t applied it: ${suggest('/vault doctor')}.`,
+      wrong: `Git already has everything that ${found.database.operator} needs, but it has not reached the cluster`,
+      next: say`To find out why ${context.deployer.name} hasn’t applied it, run ${suggest('/vault doctor')}.`,
     });
   }
   const facts: Omit<ProposalFacts, 'requestedBy' | 'requestId' | 'operation' | 'generatedBy'> = {
@@ -95,8 +95,8 @@ async function findLogin(
   );
   if (done !== undefined) {
     throw loginRefused(secret.name, {
-      wrong: `nothing is missing: ${done.operator} sets it for ${done.server}’s user ${done.user}`,
-      next: say`Rotate it: ${suggest(`/secret rotate ${secret.name} ${property}`)}.`,
+      wrong: `the password is already adopted: ${done.operator} sets it for user ${done.user} in ${done.server}`,
+      next: say`To rotate it, run ${suggest(`/secret rotate ${secret.name} ${property}`)}.`,
     });
   }
   const declared = await findDeclared(
@@ -107,8 +107,8 @@ async function findLogin(
   const database = await findCluster(context, secret.target, request.database);
   if (user !== undefined) return { reader: secret.target, database, user, isDeclared: false };
   throw loginRefused(secret.name, {
-    wrong: `${formatObjectName(database)} declares no user that takes it, and who logs in with it can’t be seen from here`,
-    next: 'Say who the app logs in as: `--user NAME`.',
+    wrong: `${formatObjectName(database)} declares no user with this password, and Chatelaine can’t tell which user the app logs in as`,
+    next: 'Specify the app’s database user with `--user NAME`.',
     argument: 'user',
   });
 }

@@ -30,9 +30,9 @@ export async function planDualLoginAdoption(
     throw loginRefused(name, {
       wrong:
         another === undefined
-          ? 'Vault’s database engine doesn’t keep its password'
-          : 'it reads two database passwords already',
-      next: 'See what two users in turn need: docs/databases.md.',
+          ? 'its password is not managed by the Vault database engine'
+          : 'it already reads two database passwords',
+      next: 'See docs/databases.md for the prerequisites.',
     });
   }
   const target = { namespace: reader.namespace, name: reader.name };
@@ -78,7 +78,7 @@ async function findUsers(
     missing.push(marker);
   if (missing.length === 0) return users;
   throw loginRefused(target, {
-    wrong: `Vault doesn’t have ${missing.join(', ')}`,
-    next: 'A Vault administrator makes the two users, and says whose turn it is: docs/databases.md has the commands. Then ask again.',
+    wrong: `Vault is missing ${missing.join(', ')}`,
+    next: 'Ask a Vault admin to create both users and set the active one, then try again. The commands are in docs/databases.md.',
   });
 }

@@ -35,7 +35,8 @@ export async function planEdit(
   if (object === undefined) return undefined;
   await assertEncrypted(gitops, snapshot, object);
   const { sharedWith } = object;
-  const notes = sharedWith === undefined ? [] : [`${object.path}: ${sharedWith}, and each changes.`];
+  const notes =
+    sharedWith === undefined ? [] : [`${object.path}: ${sharedWith}, so this change affects all of them.`];
   const plan = { files: [{ path: object.path, text: '' }], notes, object };
   const facts = {
     change: 'edit' as const,
@@ -63,9 +64,9 @@ async function assertEncrypted(
   if (problem === undefined) return;
   throw new ChatelaineError({
     code: 'manifest-refused',
-    doing: `looking at ${object.path}`,
+    doing: `checking ${object.path}`,
     wrong: `${object.path} isn’t fully encrypted: ${problem}`,
     state: 'Nothing changed.',
-    next: 'Edit it in a pull request of your own.',
+    next: 'Edit the file in your own pull request.',
   });
 }

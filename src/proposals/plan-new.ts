@@ -143,7 +143,7 @@ export function parseTarget(text: string): ObjectName {
     doing: 'planning a new secret',
     wrong: 'a new secret needs a namespace and a name',
     state: 'Nothing changed.',
-    next: 'Name it as `media/jellyseerr`, in lower-case letters, digits and -.',
+    next: 'Use a name such as `media/jellyseerr`, with only lowercase letters, digits and hyphens.',
   });
 }
 
@@ -163,9 +163,9 @@ function pathForNewSecret(
   throw new ChatelaineError({
     code: 'bad-argument',
     doing: 'planning a new secret',
-    wrong: `${formatObjectName(target)} is new, and its values go to ${path}`,
+    wrong: `${formatObjectName(target)} is a new secret, so its values are stored at ${path}`,
     state: 'Nothing changed.',
-    next: 'Leave out `--path`: it chooses among the paths of an existing secret.',
+    next: 'Omit `--path`. It only selects one of the paths of an existing secret.',
   });
 }
 
@@ -181,11 +181,11 @@ async function assertPathIsFree(
     throw new ChatelaineError({
       code: 'manifest-exists',
       doing: 'planning a new secret',
-      wrong: `there is something at ${where}: v${currentVersion}${isLive ? '' : ', which was deleted'}`,
+      wrong: `${where} already exists in Vault: v${currentVersion}${isLive ? '' : ', which was deleted'}`,
       state: 'Nothing changed.',
       next: isLive
-        ? 'Choose another name, or change what is there.'
-        : `The bot may not overwrite it. Somebody has to restore it, or remove what is left: \`${destroyCommand(where)}\``,
+        ? 'Choose another name, or update the existing secret.'
+        : `Chatelaine can’t overwrite a deleted secret. Restore it, or delete it permanently: \`${destroyCommand(where)}\``,
     });
   } catch (error) {
     if (!isKnownError(error, 'vault-missing')) throw error;
@@ -256,7 +256,7 @@ function noSopsRules(): ChatelaineError {
     doing: 'planning an encrypted Secret',
     wrong: `the repository has no ${rulesFile} at its root`,
     state: 'Nothing changed.',
-    next: 'Add one with a creation rule for this path and the age recipient of the cluster, then ask again.',
+    next: 'Add one with a creation rule for this path and the cluster’s age recipient, then try again.',
   });
 }
 

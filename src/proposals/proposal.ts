@@ -87,7 +87,7 @@ export const ProposedObject = z.strictObject({
   kind: z.enum(['ExternalSecret', 'Certificate', 'Secret', 'File']),
   namespace: Namespace,
   name: ResourceName,
-  path: z.string().refine((text) => RepoPath.safeParse(text).success, 'is no path of a repository'),
+  path: z.string().refine((text) => RepoPath.safeParse(text).success, 'is not a valid repository path'),
   /** The deployer's unit that builds the file, if the plan found it. The file may be outside that unit's path. */
   builtBy: z.strictObject({ namespace: Namespace, name: ResourceName }).optional(),
 });
@@ -239,5 +239,5 @@ export function proposalSubject({
   properties,
   target,
 }: Pick<ProposalProgress, 'properties' | 'target'>): string {
-  return properties.length === 0 ? target : `${properties.join(', ')} of ${target}`;
+  return properties.length === 0 ? target : `${properties.join(', ')} in ${target}`;
 }

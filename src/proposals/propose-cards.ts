@@ -31,7 +31,7 @@ export function lastingCard(state: ProposeState): Card {
   return {
     state: 'info',
     title: `${describeProposed(progress)}: pull request #${number} was opened`,
-    lines: ['The pull request shows where it stands. How it ends is posted in this thread.'],
+    lines: ['Follow its progress in the pull request. The outcome will be posted in this thread.'],
     links: [{ label: `Open pull request #${number}`, url }],
   };
 }
@@ -39,7 +39,7 @@ export function lastingCard(state: ProposeState): Card {
 function stoppedCard({ progress }: ProposeState, fault: NonNullable<OperationStatus['fault']>): Card {
   return proposalCard(progress, {
     state: 'failure',
-    title: `${describeProposed(progress)}: not proposed`,
+    title: `${describeProposed(progress)}: couldn’t open a pull request`,
     lines: errorLines(fault),
   });
 }

@@ -94,10 +94,10 @@ function unlessTakenOverTooOften(
 
 const statesAfterUndo = {
   merged:
-    'It was merged meanwhile, and nothing is in Vault for it. Ask for the same again: its value is written then.',
-  undone: 'Nothing of it is in Git or in Vault.',
+    'The pull request was merged in the meantime, but nothing was written to Vault. Run the same command again to write the value.',
+  undone: 'Nothing was left in Git or Vault.',
   unsure:
-    'Nothing is in Vault. Its branch or pull request may still be on the Git host: close what is left there.',
+    'Nothing was written to Vault. If the branch or pull request still exists on the Git host, delete or close it.',
 };
 
 const undoTimeoutMs = 30_000;

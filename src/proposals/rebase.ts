@@ -234,8 +234,8 @@ async function push(
 }
 
 function describeReplaced(number: number, { approval }: Pick<ProposalServices, 'approval'>): string {
-  const words = `#${number} conflicted with the base branch, so this takes its place on the newest commit.`;
-  return approval === 'anybody' ? words : `${words} An approval of #${number} doesn’t count here.`;
+  const words = `This replaces #${number}, which conflicted with the base branch. It is based on the latest commit.`;
+  return approval === 'anybody' ? words : `${words} Approvals of #${number} don’t carry over.`;
 }
 
 /**
@@ -251,8 +251,8 @@ async function closeReplaced(
   const { proposal, approval } = record.progress;
   if (replaces === undefined || proposal === undefined) return stored;
   const { number } = replaces.proposal;
-  const needs = gitops.approval === 'anybody' ? '' : ', and needs an approval of its own';
-  const text = `This conflicts with ${gitHost.base}. #${proposal.number} takes its place${needs}.`;
+  const needs = gitops.approval === 'anybody' ? '' : ', which needs a new approval';
+  const text = `This pull request conflicts with ${gitHost.base}. It is replaced by #${proposal.number}${needs}.`;
   await gitHost.comment(number, { mark: 'replaced', text }, call);
   const { state } = await gitHost.closeProposal(number, call);
   if (state !== 'merged') {

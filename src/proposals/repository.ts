@@ -65,8 +65,8 @@ export async function assertNotProposed(
       continue;
     throw new ChatelaineError({
       code: 'manifest-exists',
-      doing: `planning a change of ${name}`,
-      wrong: `@${record.actor.name} has proposed ${name} already: pull request #${proposal.number}`,
+      doing: `planning a change to ${name}`,
+      wrong: `@${record.actor.name} has already requested a change to ${name} in pull request #${proposal.number}`,
       state: 'Nothing changed.',
       next: `See ${proposal.url}`,
     });

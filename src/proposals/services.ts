@@ -48,9 +48,9 @@ function gitNotConfigured(): ChatelaineError {
   return new ChatelaineError({
     code: 'config-invalid',
     doing: 'proposing a change in Git',
-    wrong: 'the configuration has no section git',
+    wrong: 'the configuration has no git section',
     state: 'Nothing changed.',
-    next: say`Add the repository and a token for it to the configuration, then check them with ${suggest('/vault doctor')}.`,
+    next: say`Add the repository and its token to the configuration, then check them with ${suggest('/vault doctor')}.`,
   });
 }
 

@@ -45,17 +45,18 @@ export async function softDelete(
     });
     if (lateReason !== undefined) return keptProgress(where, lateReason);
     const until = await scheduleReminder(context, gitops, { path, version: currentVersion }, call);
-    const words = `Vault deleted ${where} (v${currentVersion}); a person can restore it until ${until}`;
+    const words = `Vault deleted ${where} (v${currentVersion}); it can be restored until ${until}`;
     return { state: 'done', words };
   } catch (error) {
     if (!isRecoverable(error, context.call)) throw error;
-    if (error.code === 'vault-missing') return { state: 'done', words: `nothing is left at ${where}` };
-    return { state: 'failed', words: `Vault did not delete ${where}: ${error.wrong}`.slice(0, 500) };
+    if (error.code === 'vault-missing')
+      return { state: 'done', words: `${where} is already gone from Vault` };
+    return { state: 'failed', words: `couldn’t delete ${where} from Vault: ${error.wrong}`.slice(0, 500) };
   }
 }
 
 function keptProgress(where: string, reason: string): StepProgress {
-  return { state: 'unsure', words: `Vault keeps ${where}: ${reason}`.slice(0, 500) };
+  return { state: 'unsure', words: `kept ${where} in Vault: ${reason}`.slice(0, 500) };
 }
 
 async function findUseInCluster(
@@ -63,10 +64,10 @@ async function findUseInCluster(
   path: VaultPath,
   call: Call,
 ): Promise<string | undefined> {
-  if (!cluster.health().ready) return 'the cluster can’t be seen now, and something may read it';
+  if (!cluster.health().ready) return 'the cluster is unreachable, and something there may still use it';
   const others = await findOtherHolders({ cluster, workloads, call }, { secrets: [], paths: [path] });
   const readers = secretSync.possibleReadersOf(path);
-  if (readers.length > 0) return `${readers.map(formatObjectName).join(', ')} names it`;
+  if (readers.length > 0) return `it is still referenced by ${readers.map(formatObjectName).join(', ')}`;
   if (others.length === 0) return undefined;
   // An entry without a kind stands for objects that couldn't be listed, and its reason contains the fix.
   const unlisted = others.find(({ kind }) => kind === '');
@@ -86,9 +87,10 @@ async function findUseInGit(
     if (head === undefined) return { files: [], unreadable: [], isComplete: false };
     return manifests.references(snapshotAt(host, context.deployer, head, call).repository, path);
   });
-  if (files.length > 0) return `${files.join(', ')} of ${host.base} names it`;
-  if (unreadable.length > 0) return `${unreadable.join(', ')} of ${host.base} can’t be read, and may name it`;
-  return isComplete ? undefined : 'the repository can’t be looked through to its end, and may name it';
+  if (files.length > 0) return `it is still referenced by ${files.join(', ')} on ${host.base}`;
+  if (unreadable.length > 0)
+    return `${unreadable.join(', ')} on ${host.base} can’t be read, and may refer to it`;
+  return isComplete ? undefined : 'the repository couldn’t be searched completely, and may refer to it';
 }
 
 /** Returns when the grace period ends. */

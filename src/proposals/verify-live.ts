@@ -28,7 +28,7 @@ export async function waitForObject(context: StepContext<ApplyState>): Promise<v
     return;
   }
   const unchanged =
-    progress.change === 'remove' ? 'is in the cluster as it was' : 'has not come into the cluster';
+    progress.change === 'remove' ? 'has not been updated in the cluster' : 'has not appeared in the cluster';
   await saveLive(context, { state: 'failed', words: `${object.kind} ${name} ${unchanged}` });
 }
 
@@ -79,7 +79,7 @@ function checkObject(context: StepContext<ApplyState>, call: Call): Promise<Chec
   if (progress.change === 'remove') return checkGone(context, call);
   if (object.kind === 'ExternalSecret') return checkExternalSecret(context, call);
   if (object.kind === 'File')
-    return Promise.resolve({ state: 'unsure', words: `nothing in the cluster shows ${object.path}` });
+    return Promise.resolve({ state: 'unsure', words: `${object.path} can’t be verified from the cluster` });
   return object.kind === 'Certificate'
     ? checkCertificate(context, call)
     : checkEncryptedSecret(context, call);
@@ -95,7 +95,7 @@ async function checkGone(context: StepContext<ApplyState>, call: Call): Promise<
   if (kind === 'Secret') {
     const appliedBy = await findSecretApplier(context, call);
     return appliedBy === undefined
-      ? { state: 'done', words: `${label} is in no inventory of ${context.deployer.name} any more` }
+      ? { state: 'done', words: `${label} is no longer in any ${context.deployer.name} inventory` }
       : 'not-yet';
   }
   if (!context.cluster.health().ready) return 'not-yet';
@@ -116,14 +116,14 @@ function checkPropertiesGone(secret: SyncedSecret, { progress, object }: ApplySt
   const label = `${object.kind} ${formatObjectName(object)}`;
   const removed = progress.properties.join(', ');
   if (reads.every(({ how }) => how === 'data'))
-    return { state: 'done', words: `${label} reads ${removed} no more` };
+    return { state: 'done', words: `${label} no longer reads ${removed}` };
   if (template === undefined || unprovable.length > 0 || unsyncable !== undefined)
     return {
       state: 'unsure',
-      words: `${label} takes all of a path: what its Secret leaves out can’t be seen`,
+      words: `${label} reads a whole path, so the removal from its Secret can’t be verified`,
     };
   return template.settled && !template.takes.some(wasRemoved)
-    ? { state: 'done', words: `${label} made its Secret by a template without ${removed}` }
+    ? { state: 'done', words: `${label} rendered its Secret from a template without ${removed}` }
     : 'not-yet';
 }
 
@@ -160,7 +160,10 @@ async function checkDatabase(
   if (user === undefined) return 'not-yet';
   const outcome = await databases.awaitPassword(user, undefined, call);
   if (outcome.state === 'set')
-    return { state: 'done', words: `${user.operator} set it for ${user.server}’s user ${user.user}` };
+    return {
+      state: 'done',
+      words: `${user.operator} set the password for user ${user.user} in ${user.server}`,
+    };
   return outcome.state === 'gone' ? 'not-yet' : { state: 'failed', words: outcome.why };
 }
 
@@ -182,8 +185,11 @@ function describeReader({ object, progress, readers: [reader] }: ApplyState): St
   const reason = reader?.why === undefined ? '' : `: ${reader.why}`;
   if (reader?.state === 'live') return { state: 'done', words: `${label} Ready${version}` };
   return reader?.state === 'unprovable'
-    ? { state: 'unsure', words: `${label} Ready, but${version} can't be proven${reason}`.slice(0, 500) }
-    : { state: 'failed', words: `${label} is not live${reason}`.slice(0, 500) };
+    ? {
+        state: 'unsure',
+        words: `${label} is Ready, but the sync${version} can’t be verified${reason}`.slice(0, 500),
+      }
+    : { state: 'failed', words: `${label} has not synced${reason}`.slice(0, 500) };
 }
 
 async function checkCertificate(context: StepContext<ApplyState>, call: Call): Promise<CheckResult> {
@@ -200,14 +206,17 @@ async function checkEncryptedSecret(context: StepContext<ApplyState>, call: Call
   const appliedBy = await findSecretApplier(context, call);
   const { progress, object } = context.state;
   if (appliedBy === undefined && progress.applied?.state === 'skipped')
-    return { state: 'unsure', words: `${context.deployer.name} doesn’t apply ${object.path}: a person does` };
+    return {
+      state: 'unsure',
+      words: `${context.deployer.name} doesn’t apply ${object.path}, so it must be applied manually`,
+    };
   if (appliedBy === undefined) return 'not-yet';
   if (progress.change === 'edit' && progress.applied?.state !== 'done') {
     // The inventory listed the Secret before the edit too, so it proves nothing.
-    const words = `${context.deployer.name} was not seen to apply the change of Secret ${formatObjectName(context.state.object)}`;
+    const words = `can’t confirm that ${context.deployer.name} applied the change to Secret ${formatObjectName(context.state.object)}`;
     return { state: 'unsure', words };
   }
-  const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}; the Secret itself can't be looked at`;
+  const words = `Secret ${formatObjectName(context.state.object)} is in the inventory of ${formatObjectName(appliedBy)}; Chatelaine can’t read the Secret itself`;
   return { state: 'done', words };
 }
 

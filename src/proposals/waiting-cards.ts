@@ -24,7 +24,8 @@ export interface OpenStatus {
 /** Shown while a proposal waits on the Git host. */
 export function waitingCard(progress: ProposalProgress, status: OpenStatus): Card {
   const { expires, isExpiring = false, problem, conflicts = false } = status;
-  const expiry = expires === undefined ? [] : [' If nobody merges it, it is closed ', { time: expires }, '.'];
+  const expiry =
+    expires === undefined ? [] : [' Unless it is merged, it will be closed ', { time: expires }, '.'];
   const { step, lines } = conflicts ? conflict : nextStep(progress, status);
   const [first = '', ...rest] = lines;
   return proposalCard(progress, {
@@ -36,26 +37,34 @@ export function waitingCard(progress: ProposalProgress, status: OpenStatus): Car
 
 /** The step that a proposal is waiting for, with instructions. */
 interface NextStep {
-  /** `waits for approval` */
+  /** `waiting for approval` */
   readonly step: string;
   readonly lines: readonly Text[];
 }
 
 const conflict: NextStep = {
-  step: 'can’t be merged, it conflicts',
-  lines: ['Somebody else has changed the same lines. Resolve the conflict, or close it and ask again.'],
+  step: 'blocked by a merge conflict',
+  lines: [
+    'Someone else changed the same lines. Resolve the conflict, or close the pull request and run the command again.',
+  ],
 };
 
 function nextStep(progress: ProposalProgress, { approvalProblem }: OpenStatus): NextStep {
   const { approval, change } = progress;
   if (approval?.state === 'done') {
-    const line = change === 'remove' ? 'Merge it to remove it.' : 'Merge it, and it goes live.';
-    return { step: `${approval.words}, can be merged`, lines: [line] };
+    const line =
+      change === 'remove'
+        ? 'Merge the pull request to start the removal.'
+        : 'Merge the pull request to apply the change.';
+    return { step: `${approval.words}, ready to merge`, lines: [line] };
   }
-  const step = approval?.state === 'skipped' ? 'can be merged' : 'waits for approval';
+  const step = approval?.state === 'skipped' ? 'ready to merge' : 'waiting for approval';
   return {
     step,
-    lines: [...approverLines(progress), ...(approvalProblem === undefined ? [] : [`It ${approvalProblem}.`])],
+    lines: [
+      ...approverLines(progress),
+      ...(approvalProblem === undefined ? [] : [`The pull request ${approvalProblem}.`]),
+    ],
   };
 }
 
@@ -66,7 +75,7 @@ function nextStep(progress: ProposalProgress, { approvalProblem }: OpenStatus): 
 export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
     state: 'warning',
-    title: `${describeProposed(progress)}: ${progress.closed === true ? 'closed' : 'merged'}, waits for the thaw`,
+    title: `${describeProposed(progress)}: ${progress.closed === true ? 'closed' : 'merged'}, waiting for the freeze to be lifted`,
     lines: freezeLines(freeze),
   });
 }
@@ -75,7 +84,7 @@ export function frozenProposalCard(progress: ProposalProgress, freeze: BlockingF
 function freezeLines(freeze: BlockingFreeze): readonly Text[] {
   if ('rejected' in freeze) {
     return [
-      'The Lease that holds the freezes can’t be read, so everything counts as frozen.',
+      'The Lease that stores freezes can’t be read, so everything is treated as frozen.',
       formatWords(unreadableRemedy(freeze.rejected)),
     ];
   }
@@ -87,7 +96,7 @@ function freezeLines(freeze: BlockingFreeze): readonly Text[] {
     { person: freeze.by },
     `: ${quoted(freeze.reason)}.`,
   ];
-  return [why, ['It goes on by itself after ', { command: `/${thawCommand(scope)}` }, '.']];
+  return [why, ['Chatelaine will continue after someone runs ', { command: `/${thawCommand(scope)}` }, '.']];
 }
 
 /** The final card of a closed proposal. `expired` is the expiry time (ISO 8601), if nobody merged it in time. */
@@ -95,11 +104,11 @@ export function closedCard(progress: ProposalProgress, expired: string | undefin
   const name = `pull request #${progress.proposal?.number ?? 0}`;
   const why: Text =
     expired === undefined
-      ? `${capitalise(name)} was closed without a merge.`
+      ? `${capitalise(name)} was closed without being merged.`
       : [
           `Nobody merged ${name} by `,
           { time: expired },
-          ', so it was closed. Ask again if it is still wanted.',
+          ', so it was closed. Run the command again if you still need this change.',
         ];
   return proposalCard(progress, {
     state: 'info',
@@ -109,9 +118,9 @@ export function closedCard(progress: ProposalProgress, expired: string | undefin
 }
 
 function closedLines({ change, category }: ProposalProgress): readonly string[] {
-  if (change === 'edit') return ['Its branch is left to whoever pushed it.'];
+  if (change === 'edit') return ['The branch was not deleted.'];
   return change === 'new' && category === 'bootstrap'
-    ? ['Its encrypted text stays in what the Git host keeps of the pull request.']
+    ? ['The encrypted value remains in the pull request’s history on the Git host.']
     : [];
 }
 
@@ -119,7 +128,7 @@ function closedLines({ change, category }: ProposalProgress): readonly string[] 
 export function expiredCard(progress: ProposalProgress, freeze: BlockingFreeze): Card {
   return proposalCard(progress, {
     state: 'warning',
-    title: `${describeProposed(progress)}: expired, waits for the thaw`,
-    lines: ['Nobody merged it in time, so it will be closed.', ...freezeLines(freeze)],
+    title: `${describeProposed(progress)}: expired, waiting for the freeze to be lifted`,
+    lines: ['The pull request was not merged in time, so it will be closed.', ...freezeLines(freeze)],
   });
 }

@@ -103,7 +103,7 @@ function withMissing(
 ): StepProgress | undefined {
   if (missing === undefined || missing.length === 0) return written;
   const first = written === undefined ? '' : `${written.words}; `;
-  return { state: 'failed', words: `${first}nobody entered ${missing.join(', ')}`.slice(0, 500) };
+  return { state: 'failed', words: `${first}no value was entered for ${missing.join(', ')}`.slice(0, 500) };
 }
 
 interface GeneratedValues {
@@ -118,7 +118,7 @@ async function writeGenerated(
 ): Promise<void> {
   const { target, where = path, change } = context.state.progress;
   // Wait for any operation on another key of this path.
-  const what = `writing what was approved for ${target}`;
+  const what = `writing the approved values for ${target}`;
   await lockWithRetry(context, { key: `${context.vault.identity}/${path}`, what }, writeTimeoutMs);
   // A path that this proposal creates must end up with a single version. So if an earlier attempt may already have
   // written it, no new values are generated.
@@ -137,7 +137,10 @@ async function writeGenerated(
       const written =
         state === 'written'
           ? { state: 'done' as const, words: `Vault wrote v${version} of ${where}` }
-          : { state: 'unsure' as const, words: `${where} is v${version}: perhaps somebody else’s` };
+          : {
+              state: 'unsure' as const,
+              words: `${where} is v${version}: perhaps somebody else’s`,
+            };
       return { progress: { ...progress, version, written: withMissing(written, missing) } };
     },
   });
@@ -194,7 +197,7 @@ export async function recordApproved(context: StepContext<ApplyState>): Promise<
     moreMetadata: (custom) => valueSourcesPatch(custom, generated),
   });
   if (reason === undefined) return;
-  const note = `Who asked for this could not be recorded in Vault: ${reason}.`;
+  const note = `Couldn’t record the requester in Vault: ${reason}.`;
   const notes = [...progress.notes.filter((each) => each !== note), note].slice(-10);
   context.show({ progress: { ...progress, notes } });
 }

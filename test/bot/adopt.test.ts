@@ -49,10 +49,10 @@ test('what rotate refuses for a missing label is one button away', async () => {
   expect(refused.text).toContain('PostgreSQL would keep the old db-password');
   const proposed = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(proposed.text).toContain(
-    'Have the database take db-password from home/paperless: waits for approval',
+    'Make the database read db-password from home/paperless: waiting for approval',
   );
   await approveAndMerge(proposed.text);
-  await until('✅ db-password of home/paperless is ready to be rotated');
+  await until('✅ db-password in home/paperless is ready to rotate');
   expect(await read(file)).toBe(
     lacking.replace(
       '{{ .PAPERLESS_SECRET_KEY }}"\n',
@@ -73,15 +73,15 @@ test('a user that the database doesn’t declare yet is declared in the same pul
   const missing = await ask(world, '/secret adopt home/home-assistant recorder-key', {
     about: 'home-assistant',
   });
-  expect(missing.text).toContain('Say who the app logs in as');
+  expect(missing.text).toContain('Specify the app’s database user');
   const proposed = await ask(world, '/secret adopt home/home-assistant recorder-key --user hass', {
     about: 'home-assistant',
   });
-  expect(proposed.text).toContain('waits for approval');
+  expect(proposed.text).toContain('waiting for approval');
   const cluster = 'kubernetes/apps/home/paperless/app/cluster.yaml';
   const before = await read(cluster);
   await approveAndMerge(proposed.text);
-  await until('✅ recorder-key of home/home-assistant is ready to be rotated');
+  await until('✅ recorder-key in home/home-assistant is ready to rotate');
   expect(await read(cluster)).toBe(
     `${before}      - name: hass\n        login: true\n        passwordSecret:\n          name: home-assistant-secret\n`,
   );
@@ -96,9 +96,9 @@ test('a user that the database doesn’t declare yet is declared in the same pul
 test('a new password comes with its user in the database', async () => {
   const line = '/secret new home/miniflux db-password --database paperless-db';
   const proposed = await ask(world, line, { about: 'home/miniflux' });
-  expect(proposed.text).toContain('New secret home/miniflux: waits for approval');
+  expect(proposed.text).toContain('New secret home/miniflux: waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ home/miniflux is live');
+  await until('✅ home/miniflux is applied');
   const password = world.kubernetes.secretValue('home', 'miniflux-secret', 'db-password');
   expect(password).toBe(world.vault.read('home/miniflux')?.data['db-password']);
   expect(world.kubernetes.canLogIn('home/paperless-db', 'miniflux', password)).toBe(true);
@@ -107,9 +107,9 @@ test('a new password comes with its user in the database', async () => {
 test('an app elsewhere shares its password with a Secret beside the database', async () => {
   const line = '/secret new media/jellyseerr db-password --database home/paperless-db';
   const proposed = await ask(world, line, { about: 'media/jellyseerr' });
-  expect(proposed.text).toContain('waits for approval');
+  expect(proposed.text).toContain('waiting for approval');
   await approveAndMerge(proposed.text);
-  await until('✅ media/jellyseerr is live');
+  await until('✅ media/jellyseerr is applied');
   const password = world.kubernetes.secretValue('media', 'jellyseerr-secret', 'db-password');
   expect(world.kubernetes.canLogIn('home/paperless-db', 'jellyseerr', password)).toBe(true);
 

@@ -355,7 +355,7 @@ test('no value is anywhere but in the write to Vault', () => {
 test('what was typed into the page is nowhere but in the write to Vault, whatever came of it', () => {
   expect(typed.length).toBeGreaterThan(8);
   expect(pages.join()).toContain('was written as v');
-  expect(pages.join()).toContain('is proposed, encrypted for the cluster');
+  expect(pages.join()).toContain('was encrypted for the cluster');
   expect(pages.join()).toContain('Not written');
   expect(hunt(typed, everywhere())).toEqual([]);
 });

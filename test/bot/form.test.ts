@@ -129,7 +129,7 @@ describe('/secret new', () => {
     expect(formText(world, opened)).toContain('Category (optional): application');
     const [category] = opened.definition.blocks.filter(({ type }) => type === 'input');
     expect(JSON.stringify(category)).toContain('"type":"radio_buttons"');
-    expect(JSON.stringify(category)).toMatch(/in Git, encrypted .*in Vault: .*with cert-manager/);
+    expect(JSON.stringify(category)).toMatch(/encrypted in Git, .*in Vault, .*issued by cert-manager/);
     const typed = { 'field:target': 'media/jellyseerr', 'field:reason': 'the new app' };
     const certificate = await choose('category', 'certificate', typed);
     expect(labels(certificate)).toEqual(['Category', 'Name', 'DNS names', 'Reason']);
@@ -151,7 +151,7 @@ describe('/secret new', () => {
 
     const without = await world.slack.submit({ user: people.admin });
     expect(without.kind).toBe('incomplete');
-    const answer = nextCard(world, { about: 'waits for approval', deadlineMs: 60_000 });
+    const answer = nextCard(world, { about: 'waiting for approval', deadlineMs: 60_000 });
     await world.slack.submit({ user: people.admin, values: { 'field:properties': 'api-key' } });
     expect((await answer('the form')).text).toContain('New secret media/jellyseerr');
     expect(world.gitHost.pulls()[0]?.body).toMatch(/`api-key` \| hex, 64 characters/);

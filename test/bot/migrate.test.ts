@@ -100,7 +100,7 @@ test('a migrated addition gets its value only after someone else approves it', a
   const before = world.vault.read('prowlarr')?.data;
   const head = world.gitHost.pulls().find(({ number }) => number === 2)?.head;
   world.gitHost.as('ada').comment(2, `/approve ${head}`);
-  await untilShown(/EXTRA_KEY.* is live/);
+  await untilShown(/EXTRA_KEY.* is applied/);
   expect(world.vault.read('prowlarr')?.data).toEqual({
     ...before,
     EXTRA_KEY: expect.stringMatching(/^\w{32}$/),
@@ -110,7 +110,7 @@ test('a migrated addition gets its value only after someone else approves it', a
 test('a migrated new secret goes live with the value that the old release wrote', async () => {
   world.gitHost.as('ada').review(1, 'approve');
   await world.gitHost.as('ada').merge(1);
-  await untilShown(/media\/jellyseerr is live/);
+  await untilShown(/media\/jellyseerr is applied/);
   expect(world.vault.versions('media/jellyseerr')).toHaveLength(1);
   expect(world.vault.read('media/jellyseerr')?.data).toEqual(earlyValue);
 });

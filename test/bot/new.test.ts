@@ -45,7 +45,7 @@ async function until(what: RegExp): Promise<void> {
 async function propose(line: string): Promise<number> {
   const { text, good } = await world.say(line, people.requester);
   expect(good, text).toBe(true);
-  const number = Number(/waits for approval[^]*\[Open pull request #(\d+)\]/.exec(text)?.[1]);
+  const number = Number(/waiting for approval[^]*\[Open pull request #(\d+)\]/.exec(text)?.[1]);
   expect(world.gitHost.pulls()[0]).toMatchObject({ number, state: 'open' });
   return number;
 }
@@ -56,7 +56,7 @@ async function approveAndMerge(number: number): Promise<void> {
     world.slack.history.some(({ versions }) => {
       const { text = '', blocks = [] } = versions.at(-1) ?? {};
       const isOfProposal = JSON.stringify(blocks).includes(`"Open pull request #${number}"`);
-      return isOfProposal && text.includes(': approved by ada, can be merged');
+      return isOfProposal && text.includes(': approved by ada, ready to merge');
     });
   await world.slack.until(isApproved, 'the approval', 50_000);
   await world.gitHost.as('ada').merge(number, 'squash');
@@ -64,8 +64,8 @@ async function approveAndMerge(number: number): Promise<void> {
 
 test('the doctor takes a merged secret that waits for its value for no fault', async () => {
   await approveAndMerge(await propose('/secret new media/ombi token --kind typed --category application'));
-  await until(/Now enter token of media\/ombi/);
-  await until(/token of media\/ombi needs its value/);
+  await until(/Now enter token for media\/ombi/);
+  await until(/token in media\/ombi needs a value/);
   const { text } = await world.say('/vault doctor --all');
   expect(text.split('\n').filter((line) => line.includes('ombi'))).toEqual([
     expect.stringContaining('media/ombi is waiting for its value'),
@@ -79,7 +79,7 @@ describe('a new secret goes from the command to live', () => {
     world.gitHost.as('robin').review(number, 'approve');
     expect(world.kubernetes.object('ExternalSecret', 'media', 'jellyseerr')).toBeUndefined();
     await approveAndMerge(number);
-    await until(/^✅ media\/jellyseerr is live/);
+    await until(/^✅ media\/jellyseerr is applied/);
     const value = world.vault.read('media/jellyseerr')?.data['api-key'];
     expect(value).toMatch(/^.{20,}$/);
     expect(world.kubernetes.secretValue('media', 'jellyseerr-secret', 'api-key')).toBe(value);
@@ -95,13 +95,13 @@ describe('a new secret goes from the command to live', () => {
     await world.gitHost.as('ada').merge(number, 'squash');
     await expect.poll(() => world.vault.read('media/wizarr'), { timeout: 50_000 }).toBeDefined();
     world.slack.faults.loseAnswer = 0;
-    await until(/^✅ media\/wizarr is live/);
+    await until(/^✅ media\/wizarr is applied/);
     expect(titles().filter((title) => title.includes('media/wizarr'))).toHaveLength(1);
   });
 
   test('a property beside it, and then all of it taken out', async () => {
     await approveAndMerge(await propose('/secret new media/jellyseerr another-key --category application'));
-    await until(/^✅ another-key of media\/jellyseerr is live/);
+    await until(/^✅ another-key in media\/jellyseerr is applied/);
     expect(Object.keys(world.vault.read('media/jellyseerr')?.data ?? {}).toSorted()).toEqual([
       'another-key',
       'api-key',
@@ -116,38 +116,38 @@ describe('a new secret goes from the command to live', () => {
     expect(world.vault.read('media/jellyseerr')).toMatchObject({ deleted: true });
   });
 
-  test('a line out of the template of what takes all of a path', async () => {
+  test('a line out of the template of what reads every key in a path', async () => {
     await approveAndMerge(await propose('/secret new media/maintainerr token old --category application'));
-    await until(/^✅ media\/maintainerr is live/);
+    await until(/^✅ media\/maintainerr is applied/);
     const path = 'kubernetes/apps/media/maintainerr/app/externalsecret.yaml';
     // Flux applies it with the merge.
     await world.gitHost.as('ada').push('main', { [path]: takesAll });
     const line = '/secret remove media/maintainerr old --confirm';
     await approveAndMerge(await propose(line));
-    await until(/^✅ old of media\/maintainerr is removed/);
+    await until(/^✅ old in media\/maintainerr is removed/);
     const secret = world.kubernetes.object('Secret', 'media', 'maintainerr-secret');
     expect(Object.keys(secret?.data ?? {})).toEqual(['TOKEN']);
     const blocks = world.slack.history.flatMap(({ versions }) => versions.at(-1)?.blocks ?? []);
-    const proof = 'made its Secret by a template without old';
+    const proof = 'rendered its Secret from a template without old';
     expect(blocks.flatMap(detailsIn).join('\n')).toContain(proof);
   });
 
   test('infrastructure', async () => {
     await approveAndMerge(await propose('/secret new media/valkey password --category infrastructure'));
-    await until(/^✅ media\/valkey is live/);
+    await until(/^✅ media\/valkey is applied/);
   });
 
   test('certificate', async () => {
     const line = '/secret new media/jellyfin --category certificate --dns jellyfin.example.org';
     await approveAndMerge(await propose(line));
-    await until(/^✅ media\/jellyfin is live/);
+    await until(/^✅ media\/jellyfin is applied/);
     const { status } = world.kubernetes.object('Certificate', 'media', 'jellyfin') ?? {};
     expect(JSON.stringify(status)).toContain('Certificate is up to date');
   });
 
   test('bootstrap', async () => {
     await approveAndMerge(await propose('/secret new media/restic password --category bootstrap'));
-    await until(/^✅ media\/restic is live/);
+    await until(/^✅ media\/restic is applied/);
     const { files } = await world.gitHost.tree('main');
     const file = files.get('kubernetes/apps/media/restic/app/secret.sops.yaml') ?? '';
     expect(file).toMatch(/password: ENC\[AES256_GCM,/);

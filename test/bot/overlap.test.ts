@@ -185,17 +185,17 @@ test('an app with one user gets the second by a pull request', async () => {
   expect(refused.text).toContain('It has no second database user');
   const unready = await pressAndSee(world, refused.entry, 'Open a pull request');
   expect(unready.text).toContain(
-    'Vault doesn’t have the role mealie-a, the role mealie-b, active in the metadata of kv/home/mealie',
+    'Vault is missing the role mealie-a, the role mealie-b, active in the metadata of kv/home/mealie',
   );
   for (const each of ['a', 'b']) database.create(`mealie-${each}`, `mealie_${each}`);
   await setActiveLogin(world, 'a', 'home/mealie');
   const proposed = await ask(world, '/secret adopt home/mealie password --overlap');
-  expect(proposed.text).toContain('Have home/mealie log in as one of two database users in turn');
+  expect(proposed.text).toContain('Switch home/mealie to two alternating database users');
 
   const number = Number(/#(\d+)/.exec(proposed.text)?.[1]);
   world.gitHost.as('robin').review(number, 'approve');
   await world.gitHost.as('ada').merge(number, 'squash');
-  const title = '✅ home/mealie is ready for its two database users';
+  const title = '✅ home/mealie is ready to alternate between two database users';
   const isShown = () => world.slack.history.some(({ versions }) => versions.at(-1)?.text?.startsWith(title));
   await world.slack.until(isShown, title, 50_000);
   expect(mealie()).toBe('mealie_a');

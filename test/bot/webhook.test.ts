@@ -69,7 +69,7 @@ test('a delivery that is signed has the proposal looked at now; one that is not 
   expect(await deliver(randomUUID(), 'somebody else’s secret')).toBe(401);
   const id = randomUUID();
   expect(await deliver(id)).toBe(202);
-  await world.slack.until(() => seen(/: approved by ada, can be merged/), 'the approval', 40_000);
+  await world.slack.until(() => seen(/: approved by ada, ready to merge/), 'the approval', 40_000);
   // The approval may have been seen a moment before by the look that follows the opening.
   await waitFor(() => looks() > before, 'another look', 40_000);
   const after = looks();
@@ -78,7 +78,7 @@ test('a delivery that is signed has the proposal looked at now; one that is not 
   expect(await deliver(id)).toBe(200);
   expect(looks()).toBe(after);
   expect(await deliver(randomUUID())).toBe(202);
-  await world.slack.until(() => seen(/^✅ media\/jellyseerr is live/), 'the end', 40_000);
+  await world.slack.until(() => seen(/^✅ media\/jellyseerr is applied/), 'the end', 40_000);
   expect(world.log()).toContain('"reason":"the signature is invalid","count":1,"msg":"webhook refused"');
   expect(world.log()).not.toContain(secret);
 });

@@ -68,7 +68,7 @@ function casesOf({ calls }: Told) {
 describe('a value that was entered for a file in Git', async () => {
   const undisturbed = await play();
   const cases = casesOf(undisturbed);
-  const waits = `New secret ${path}: waits for approval`;
+  const waits = `New secret ${path}: waiting for approval`;
 
   test('is proposed where nothing happens', () => {
     expect(undisturbed.last).toBe(waits);

@@ -85,7 +85,7 @@ async function expectSame(tale: Tale, undisturbed: Told, each: Case): Promise<vo
   expect(withoutDoubt(await endOf(told, tale.path), each)).toEqual(await endOf(undisturbed, tale.path));
   const { house } = told;
   // Nobody is told that a value is missing which Vault has.
-  expect(JSON.stringify(lastCards(house))).not.toContain('as far as is known');
+  expect(JSON.stringify(lastCards(house))).not.toContain('may still be missing');
   const versionsOf = (one: Told): number => one.house.vault.secrets.get(tale.path)?.versions.length ?? 0;
   expect(versionsOf(told) - versionsOf(undisturbed)).toBeLessThanOrEqual(isWrittenAgain(each) ? 1 : 0);
   expect(house.messages.length).toBeLessThanOrEqual(leavesMessage(each) ? 2 : 1);
@@ -233,7 +233,7 @@ describe('a proposal that the Git host refuses in the end', async () => {
   const undisturbed = await play(tale);
 
   test('is closed, and its branch deleted', () => {
-    expect(undisturbed.ended[0]).toContain('New secret media/jellyseerr: not proposed');
+    expect(undisturbed.ended[0]).toContain('New secret media/jellyseerr: couldn’t open a pull request');
   });
 
   test.concurrent.each(casesOf(undisturbed))('$blow of $name: the end is the same', (each) =>

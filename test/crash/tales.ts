@@ -134,7 +134,9 @@ function hasEnded(house: ProposingHouse): boolean {
   );
   return (
     follows ||
-    lastCards(house).some(({ title }) => /was not (?:added|removed)|not proposed/.test(plainText(title)))
+    lastCards(house).some(({ title }) =>
+      /was not (?:added|removed)|couldn’t open a pull request/.test(plainText(title)),
+    )
   );
 }
 

@@ -114,7 +114,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   await dialog.waitFor();
   // Most secrets are an application's, so its fields are there at once.
   expect((await labels(page)).slice(0, 3)).toEqual(['Category (optional)', 'Name', 'Properties']);
-  await dialog.getByText('in Git, encrypted for the cluster').waitFor();
+  await dialog.getByText('encrypted in Git, for secrets').waitFor();
   await dialog.getByRole('radio', { name: /^bootstrap/ }).focus();
   await page.keyboard.press('Space');
   await dialog.getByRole('textbox', { name: 'Properties' }).waitFor();
@@ -152,7 +152,7 @@ it('asks for a new secret by category, with the keyboard alone', async (context)
   await page.keyboard.press('Enter');
   await dialog.waitFor({ state: 'hidden' });
   await page
-    .locator('article strong', { hasText: 'New secret media/jellyseerr: waits for approval' })
+    .locator('article strong', { hasText: 'New secret media/jellyseerr: waiting for approval' })
     .waitFor();
   expect(world.vault.read('media/jellyseerr')).toBeUndefined();
   expect(complaints).toEqual([]);
@@ -179,7 +179,7 @@ it('asks for its value after the merge, and takes it on the one-time page alone'
   await own.keyboard.press('Enter');
   await own.getByRole('heading', { name: 'api-key in media/jellyseerr was written as v1' }).waitFor();
   await page
-    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr is live/ })
+    .locator('article:not(.replies article) strong', { hasText: /^✅ media\/jellyseerr is applied/ })
     .waitFor();
   expect(world.vault.read('media/jellyseerr')?.data['api-key']).toBe(typed);
   expect(await page.content()).not.toContain(typed);
@@ -197,7 +197,7 @@ it('keeps what is known of a line that was typed, and shows the public key of a 
   await dialog.getByRole('button', { name: 'Create pull request' }).click();
   await dialog.waitFor({ state: 'hidden' });
   await page
-    .locator('article strong', { hasText: 'New secret media/jellyfin-vpn: waits for approval' })
+    .locator('article strong', { hasText: 'New secret media/jellyfin-vpn: waiting for approval' })
     .waitFor();
   await approveAndMerge();
   const card = page.locator('article', { hasText: 'Public key (wg.pub)' });

@@ -90,7 +90,7 @@ it('shows how it went behind the button of a card', async (context) => {
 it('brings a new secret from the command to live, by the approval of a second person', async (context) => {
   const { page, complaints } = use(context);
   await say(page, '/secret new media/jellyseerr api-key --category application --reason "requests of films"');
-  await seeCard(page, /New secret media\/jellyseerr: waits for approval/);
+  await seeCard(page, /New secret media\/jellyseerr: waiting for approval/);
   const inVault = page.getByRole('region', { name: 'Secrets in Vault' }).getByText('kv/media/jellyseerr');
   expect(await inVault.count()).toBe(0);
   await page.getByRole('region', { name: 'Pull requests' }).getByText('waiting').waitFor();
@@ -107,20 +107,20 @@ it('brings a new secret from the command to live, by the approval of a second pe
   await pull(page).getByRole('radio', { name: 'robin' }).check();
   await pressKey(page, 'Approve');
   await pull(page)
-    .getByText(/robin is their own account/)
+    .getByText(/robin is the requester’s own account/)
     .waitFor(patience);
 
   // An approval is of one commit: another commit takes it back.
   await pull(page).getByRole('radio', { name: 'ada' }).check();
   await pressKey(page, 'Approve');
-  await seeCard(page, /: approved by ada, can be merged/);
+  await seeCard(page, /: approved by ada, ready to merge/);
   await pressKey(page, 'Push another commit');
-  await seeCard(page, /waits for approval/);
+  await seeCard(page, /waiting for approval/);
   await pull(page).getByText('approved an earlier commit').first().waitFor();
   await pressKey(page, 'Approve');
-  await seeCard(page, /: approved by ada, can be merged/);
+  await seeCard(page, /: approved by ada, ready to merge/);
   await pressKey(page, 'Merge');
-  await seeCard(page, /^✅ media\/jellyseerr is live/);
+  await seeCard(page, /^✅ media\/jellyseerr is applied/);
   await takePicture(page, 'new-secret');
 
   await page.keyboard.press('Escape');
@@ -132,12 +132,12 @@ it('brings a new secret from the command to live, by the approval of a second pe
 it('leaves nothing where a pull request is closed', async (context) => {
   const { page } = use(context);
   await say(page, '/secret new media/jellyfin-vue token --category application --reason "a first try"');
-  await seeCard(page, /New secret media\/jellyfin-vue: waits for approval/);
+  await seeCard(page, /New secret media\/jellyfin-vue: waiting for approval/);
   await page.getByRole('button', { name: 'Open pull request #2' }).click();
   await pull(page).getByRole('radio', { name: 'sam' }).check();
   await pressKey(page, 'Close');
   await seeCard(page, /media\/jellyfin-vue was not added/);
-  expect(await page.locator(cards).last().textContent()).toContain('was closed without a merge');
+  expect(await page.locator(cards).last().textContent()).toContain('was closed without being merged');
   await page.keyboard.press('Escape');
   const secrets = page.getByRole('region', { name: 'Secrets in Vault' });
   await secrets.getByText('kv/media/jellyseerr').waitFor();

@@ -68,7 +68,7 @@ it('waits for the very card that will change, and takes no alert that comes mean
     const { ts } = (await app.client.apiCall('chat.postMessage', message as never)) as { ts?: string };
     return ts ?? '';
   };
-  const ts = await post(card('⏳ New secret media/jellyseerr: approved by ada, can be merged'));
+  const ts = await post(card('⏳ New secret media/jellyseerr: approved by ada, ready to merge'));
   const lines: string[] = [];
   const conversation = {
     slack,
@@ -80,7 +80,7 @@ it('waits for the very card that will change, and takes no alert that comes mean
     await post({ channel, text: '▲ home/mealie fails' });
     // Later than whatever is quiet by then.
     setTimeout(() => void app.client.apiCall('chat.update', { ...card('✅ api-key is live'), ts }), 1_500);
-    return ({ text }) => text.endsWith('can be merged');
+    return ({ text }) => text.endsWith('ready to merge');
   });
   expect(good).toBe(true);
   expect(lines.map((each) => each.split('\n')[0])).toEqual([

@@ -37,54 +37,54 @@ const terminal = { requester: { id: 'terminal', surface: 'terminal' } } as const
 
 describe('the second person', () => {
   test.each<readonly [string, readonly Review[], Partial<Approval>, string]>([
-    ['nobody has looked', [], {}, 'waits for the approval of somebody other than who asked'],
+    ['nobody has looked', [], {}, 'needs approval from someone other than the requester'],
     [
       'the requester approved by another account',
       [approved('Ann-Work')],
       {},
-      'waits for somebody other than who asked: Ann-Work is their own account',
+      'needs approval from someone other than the requester: Ann-Work is the requester’s own account',
     ],
     [
       'an account is nobody’s',
       [approved('zoe')],
       {},
-      'waits for somebody other than who asked: zoe is in nobody’s name in git.people',
+      'needs approval from someone other than the requester: zoe is not listed in git.people',
     ],
     [
       'the bot approved its own',
       [approved('Chatelaine[bot]')],
       { people: new Map([['U9', ['chatelaine[bot]']]]) },
-      'waits for somebody other than who asked: Chatelaine[bot] opened it',
+      'needs approval from someone other than the requester: Chatelaine[bot] opened the pull request',
     ],
     [
       'another commit was approved',
       [approved('ben', earlier)],
       {},
-      'waits: ben approved an earlier commit, not aaaaaaaa',
+      'needs a new approval: ben approved an earlier commit, not aaaaaaaa',
     ],
     [
       'the requester shares the account',
       [approved('shared')],
       { requester: { id: 'U3', surface: 'slack' } },
-      'waits for somebody other than who asked: shared is their own account',
+      'needs approval from someone other than the requester: shared is the requester’s own account',
     ],
     [
       'a terminal asked and nobody has looked',
       [],
       terminal,
-      'waits for the approval of two people: it was asked for from a terminal',
+      'needs two approvals because it was requested from a terminal',
     ],
     [
       'a terminal asked and one person approved',
       [approved('ann'), approved('ann-work')],
       terminal,
-      'waits for a second of two people: it was asked for from a terminal',
+      'needs a second approval because it was requested from a terminal',
     ],
     [
       'a terminal asked and two accounts may be one person’s',
       [approved('shared'), approved('cy')],
       terminal,
-      'waits for a second of two people: it was asked for from a terminal',
+      'needs a second approval because it was requested from a terminal',
     ],
   ])('is missing if %s', (_what, reviews, more, description) => {
     expect(judge(reviews, more)).toEqual({
@@ -244,7 +244,7 @@ describe('who is asked to approve', () => {
       },
       [],
     ],
-    ['nobody where the merge is the approval', { people, approval: 'anybody' as const }, undefined],
+    ['nobody where merging counts as approval', { people, approval: 'anybody' as const }, undefined],
     ['no list of more than three people', { people: several }, undefined],
     [
       'the largest group that has only people who can',

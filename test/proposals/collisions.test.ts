@@ -38,8 +38,8 @@ describe('a new secret in a namespace that doesn’t exist', () => {
     const house = openProposingHouse();
     house.cluster.existing = ['media', 'games', 'home'];
     const answer = await refusal(house, ask);
-    expect(answer).toContain('here is no namespace gaming, so Flux couldn’t apply it');
-    expect(answer).toContain('Add a new namespace to Git first.');
+    expect(answer).toContain('amespace gaming doesn’t exist, so Flux couldn’t apply the secret');
+    expect(answer).toContain('To use a new namespace, add it to Git first.');
     expect(await refusal(house, ask.replace('gaming', 'game'))).toContain('Did you mean games?');
   });
 
@@ -65,15 +65,15 @@ describe('a new secret in a namespace that doesn’t exist', () => {
       );
     }
     apply(house, 'kubernetes/apps');
-    expect(plainText((await house.ask(ask)).title)).toContain('waits for approval');
+    expect(plainText((await house.ask(ask)).title)).toContain('waiting for approval');
   });
 
   test('is refused as well if nobody may list namespaces and Flux has applied none of the name', async () => {
     const house = openProposingHouse();
     house.cluster.existing = undefined;
-    expect(await refusal(house, ask)).toContain('There is no namespace gaming');
+    expect(await refusal(house, ask)).toContain('Namespace gaming doesn’t exist');
     apply(house, 'kubernetes/apps', { kind: 'Namespace', group: '', namespace: '', name: 'gaming' });
-    expect(plainText((await house.ask(ask)).title)).toContain('waits for approval');
+    expect(plainText((await house.ask(ask)).title)).toContain('waiting for approval');
   });
 });
 
@@ -86,7 +86,7 @@ describe('a new secret that something else makes already', () => {
       'an encrypted Secret that Flux applies from elsewhere',
       encrypted,
       (house: ProposingHouse) => apply(house, 'kubernetes/flux', applied('Secret', 'media/deploy-key')),
-      'The Kustomization flux-system/others applies the Secret media/deploy-key already',
+      'The Kustomization flux-system/others already applies the Secret media/deploy-key',
     ],
     [
       'an encrypted Secret that an ExternalSecret makes',
@@ -96,7 +96,7 @@ describe('a new secret that something else makes already', () => {
           ...objectName('media/git'),
           secret: objectName('media/deploy-key').name,
         }),
-      'The Secret media/deploy-key is there already: ExternalSecret media/git makes it',
+      'The Secret media/deploy-key already exists: it is created by ExternalSecret media/git',
     ],
     [
       'an encrypted Secret that Flux itself works with, though somebody made it by hand',
@@ -107,13 +107,13 @@ describe('a new secret that something else makes already', () => {
           [gitSource('flux-system/home-ops')],
         );
       },
-      'The Secret media/deploy-key is there already: Kustomization media/apps can’t work without it',
+      'The Secret media/deploy-key already exists: it is required by Kustomization media/apps',
     ],
     [
       'an ExternalSecret that reads another store',
       application,
       (house: ProposingHouse) => house.cluster.otherOwners.push(objectName('media/jellyseerr')),
-      'The cluster has the ExternalSecret media/jellyseerr already',
+      'The ExternalSecret media/jellyseerr already exists in the cluster',
     ],
     [
       'an ExternalSecret whose Secret another one makes',
@@ -124,21 +124,21 @@ describe('a new secret that something else makes already', () => {
             targetSecret: objectName('media/jellyseerr').name,
           }),
         ),
-      'The Secret media/jellyseerr is there already: ExternalSecret media/seerr makes it',
+      'The Secret media/jellyseerr already exists: it is created by ExternalSecret media/seerr',
     ],
     [
       'an ExternalSecret whose Secret a database makes',
       'secret new media/pg-app token --category application',
       (house: ProposingHouse) =>
         apply(house, 'kubernetes/db', applied('Cluster', 'media/pg', 'postgresql.cnpg.io')),
-      'The Secret media/pg-app is there already: the Cluster pg of Kustomization flux-system/others makes it',
+      'The Secret media/pg-app already exists: it is created by the Cluster pg of Kustomization flux-system/others',
     ],
     [
       'a certificate whose Secret another one makes',
       'secret new media/jellyseerr --category certificate --dns a.example.org',
       (house: ProposingHouse) =>
         house.certificates.add(certificate('media/old', { secret: objectName('media/jellyseerr-tls').name })),
-      'The Secret media/jellyseerr-tls is there already: Certificate media/old makes it',
+      'The Secret media/jellyseerr-tls already exists: it is created by Certificate media/old',
     ],
   ])('refuses %s', async (_, line, exists, wrong) => {
     const house = openProposingHouse();
@@ -168,7 +168,7 @@ test('a Secret that pods run with already, whoever made it, is noted: it would b
   };
   expect(await noted(0)).not.toContain('already');
   expect(await noted(1)).toContain(
-    'Deployment media/jellyseerr runs with a Secret jellyseerr already. Whatever that holds is lost when this is merged',
+    'Deployment media/jellyseerr already uses a Secret named jellyseerr. Merging will overwrite its contents',
   );
 });
 
@@ -203,8 +203,10 @@ test('what two people ask for at once is proposed once', async () => {
   await Promise.race(asked);
   first.resolve();
   expect((await Promise.all(asked)).map(wordsOf).toSorted()).toEqual([
-    expect.stringContaining('not proposed\n@robin has proposed media/newcomer already: pull request #1.'),
-    expect.stringContaining('waits for approval'),
+    expect.stringContaining(
+      'couldn’t open a pull request\n@robin has already requested a change to media/newcomer in pull request #1.',
+    ),
+    expect.stringContaining('waiting for approval'),
   ]);
   expect(house.gitHost.proposals()).toHaveLength(1);
 });

@@ -50,7 +50,7 @@ async function proposed(house: ProposingHouse, by = 'robin'): Promise<BranchName
   const branch = push(house, await encrypted(house, ['token', 'smtp']));
   await house.follow(() => titleOf(house).endsWith('open the pull request'));
   house.gitHost.openBy(by, branch, 'Change it');
-  await house.follow(() => titleOf(house).includes('waits for approval'));
+  await house.follow(() => titleOf(house).includes('waiting for approval'));
   return branch;
 }
 
@@ -85,13 +85,13 @@ describe('a change of an existing encrypted file', () => {
     const house = await withFile();
     const card = await house.ask(`${ask} --reason mail`);
     const text = shownText(card);
-    expect(plainText(card.title)).toBe('Change smtp of media/jellyseerr: edit it with sops');
+    expect(plainText(card.title)).toBe('Change smtp in media/jellyseerr: edit it with sops');
     expect(text).toMatch(
       /git fetch origin && git switch -c (chatelaine\/edit-media-jellyseerr-\w+) origin\/main/,
     );
     expect(text).toContain(`sops edit ${file}`);
     expect(text).toMatch(
-      /git commit -m 'Change smtp of media\/jellyseerr' \S+ && git push -u origin chatelaine\/edit-/,
+      /git commit -m 'Change smtp in media\/jellyseerr' \S+ && git push -u origin chatelaine\/edit-/,
     );
     expect(card.links).toEqual([
       {
@@ -109,7 +109,7 @@ describe('a change of an existing encrypted file', () => {
     await house.follow(() => titleOf(house).includes('approved by kim'));
     house.gitHost.merge(1);
     applied(house);
-    await house.follow(() => titleOf(house).startsWith('smtp of media/jellyseerr is live'));
+    await house.follow(() => titleOf(house).startsWith('smtp in media/jellyseerr is applied'));
     expect(house.gitHost.did.filter((did) => did.startsWith('open'))).toEqual([]);
     expect(house.vault.writes).toEqual([]);
   });
@@ -126,15 +126,15 @@ describe('a change of an existing encrypted file', () => {
     applied(house);
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(titleOf(house)).toBe('smtp of media/jellyseerr is merged, but not live');
-    expect(shownText(lastOf(house))).toContain('Flux was not seen to apply the change');
+    expect(titleOf(house)).toBe('smtp in media/jellyseerr is merged, but not in effect yet');
+    expect(shownText(lastOf(house))).toContain('confirm that Flux applied the change');
   });
 
   test('can’t be approved by the requester or by who opened the pull request', async () => {
     const house = await withFile();
     const branch = await proposed(house, 'kim');
     await approve(house, 'kim', branch);
-    await house.follow(() => shownText(lastOf(house)).includes('kim opened it'));
+    await house.follow(() => shownText(lastOf(house)).includes('kim opened the pull request'));
     expect(await statusOf(house, branch)).toBe('pending');
   });
 
@@ -144,11 +144,11 @@ describe('a change of an existing encrypted file', () => {
     push(house, await inClear(house));
     await house.follow(() => lastOf(house).state === 'warning');
     expect(shownText(lastOf(house))).toContain('a value in the file is not encrypted');
-    expect(shownText(lastOf(house))).toContain('it is exposed');
+    expect(shownText(lastOf(house))).toContain('treat it as leaked');
     const branch = push(house, await encrypted(house, ['token', 'smtp']));
     house.gitHost.openBy('robin', branch, 'Change it');
-    await house.follow(() => titleOf(house).includes('waits for approval'));
-    expect(shownText(lastOf(house))).toContain('it is exposed');
+    await house.follow(() => titleOf(house).includes('waiting for approval'));
+    expect(shownText(lastOf(house))).toContain('treat it as leaked');
     expect(JSON.stringify([house.messages, house.log, [...house.leases.stored.values()]])).not.toContain(
       'in-clear-7f12',
     );
@@ -162,11 +162,11 @@ describe('a change of an existing encrypted file', () => {
     push(house, await inClear(house));
     await approve(house, 'kim', branch);
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(titleOf(house)).toContain('waits for approval');
+    expect(titleOf(house)).toContain('waiting for approval');
     expect(await statusOf(house, branch)).toBe('pending');
     await house.gitHost.closeProposal(1);
     await house.follow(() => titleOf(house).includes('was not changed'));
-    expect(shownText(lastOf(house))).toContain('it is exposed');
+    expect(shownText(lastOf(house))).toContain('treat it as leaked');
   });
 
   test('keeps its branch after a close, because a person pushed it', async () => {
@@ -175,14 +175,14 @@ describe('a change of an existing encrypted file', () => {
     await house.gitHost.closeProposal(1);
     await house.follow(() => titleOf(house).includes('was not changed'));
     expect(house.gitHost.branches()).toContain(branch);
-    expect(shownText(lastOf(house))).toContain('left to whoever pushed it');
+    expect(shownText(lastOf(house))).toContain('The branch was not deleted');
   });
 
   test('is dropped if nobody opens a pull request in time', async () => {
     const house = await withFile({ expiryDays: 0 });
     await house.ask(ask);
     await house.follow(async () => (await house.proposals.list(call)).length === 0);
-    expect(titleOf(house)).toBe('smtp of media/jellyseerr was not changed');
+    expect(titleOf(house)).toBe('smtp in media/jellyseerr was not changed');
   });
 
   test('is refused if the file was never encrypted', async () => {
@@ -208,7 +208,7 @@ describe('a Secret that Flux needs before it can apply anything', () => {
     await house.ask('secret new flux-system/github-deploy-key token --category bootstrap');
     expect(house.gitHost.did[0]).toBe(`commit ${path}`);
     house.gitHost.merge(1);
-    await house.follow(() => titleOf(house).includes('merged, but not live'));
+    await house.follow(() => titleOf(house).includes('merged, but not in effect yet'));
     expect(shownText(lastOf(house))).toContain(`sops decrypt ${path} | kubectl apply --server-side -f -`);
   });
 });

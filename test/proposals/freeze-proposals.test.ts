@@ -15,7 +15,8 @@ const kept = (house: ProposingHouse) =>
 /** Operations that follow a merge or a close. */
 const following = (house: ProposingHouse): readonly string[] =>
   [...house.leases.stored.keys()].filter((name) => /^op-[0-9a-f]+[ab]$/.test(name));
-const isHeld = (house: ProposingHouse) => (): boolean => titleOf(house).endsWith('for the thaw');
+const isHeld = (house: ProposingHouse) => (): boolean =>
+  titleOf(house).endsWith('for the freeze to be lifted');
 
 async function proposed(scope: string, expiryDays = 14): Promise<ProposingHouse> {
   const house = openProposingHouse({ expiryDays });
@@ -34,15 +35,15 @@ describe('while writes are frozen', () => {
       house.gitHost.merge(1);
       house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
       await house.follow(isHeld(house));
-      expect(titleOf(house)).toBe('New secret media/jellyseerr: merged, waits for the thaw');
+      expect(titleOf(house)).toBe('New secret media/jellyseerr: merged, waiting for the freeze to be lifted');
       expect(wordsOf(lastOf(house))).toMatch(
-        /^.* have been frozen since .* by .*: “look-first”\.\nIt goes on by itself after \/secret thaw( media\S*)?\.$/ms,
+        /^.* have been frozen since .* by .*: “look-first”\.\nChatelaine will continue after someone runs \/secret thaw( media\S*)?\.$/ms,
       );
       expect(following(house)).toEqual([]);
       expect((await kept(house)).length).toBe(1);
       await house.ask(`secret thaw ${scope}`);
       await house.follow(() => lastOf(house).state === 'success');
-      expect(titleOf(house)).toBe('media/jellyseerr is live');
+      expect(titleOf(house)).toBe('media/jellyseerr is applied');
       await expect.poll(() => kept(house)).toEqual([]);
       expect(house.messages.length).toBe(1);
     },
@@ -52,7 +53,7 @@ describe('while writes are frozen', () => {
     const house = await proposed('everything');
     await house.gitHost.closeProposal(1);
     await house.follow(isHeld(house));
-    expect(titleOf(house)).toBe('New secret media/jellyseerr: closed, waits for the thaw');
+    expect(titleOf(house)).toBe('New secret media/jellyseerr: closed, waiting for the freeze to be lifted');
     expect(house.gitHost.branches().length).toBe(2);
     await house.ask('secret thaw');
     await house.follow(() => titleOf(house).endsWith('was not added'));
@@ -62,7 +63,7 @@ describe('while writes are frozen', () => {
   test('an expired proposal is not closed before the thaw', async () => {
     const house = await proposed('everything', 0);
     await house.follow(isHeld(house));
-    expect(titleOf(house)).toBe('New secret media/jellyseerr: expired, waits for the thaw');
+    expect(titleOf(house)).toBe('New secret media/jellyseerr: expired, waiting for the freeze to be lifted');
     expect(house.gitHost.did.filter((each) => /comment|close/.test(each))).toEqual([]);
     await house.ask('secret thaw');
     await house.follow(() => titleOf(house).includes('was not added'));
@@ -83,7 +84,7 @@ describe('while writes are frozen', () => {
     const house = await proposed('home/**');
     house.gitHost.merge(1);
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
-    await house.follow(() => lastOf(house).state !== 'working' && titleOf(house).includes('is live'));
+    await house.follow(() => lastOf(house).state !== 'working' && titleOf(house).includes('is applied'));
   });
 });
 

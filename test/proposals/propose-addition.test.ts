@@ -31,14 +31,14 @@ describe('a new property for an existing secret', () => {
   test('is proposed by an edit that keeps every other byte, and is not written before the merge', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask);
-    expect(plainText(card.title)).toBe('Add another-key to media/jellyfin: waits for approval');
+    expect(plainText(card.title)).toBe('Add another-key to media/jellyfin: waiting for approval');
     expect(stepsOf(card)).toEqual([
       'done pull request #1 opened',
-      'working waits for the approval of somebody other than who asked',
+      'working needs approval from someone other than the requester',
       'waiting merge',
       'waiting write another-key to kv/media/jellyfin',
       'waiting apply with Flux',
-      'waiting see media/jellyfin live',
+      'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);
     expect(house.gitHost.fileAt(branchOf(house), fileOf('jellyfin'))).toBe(
@@ -126,7 +126,7 @@ describe('a new property for an existing secret', () => {
     expect(house.gitHost.branches()).toEqual(['main']);
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
-      'skipped nobody else approved it',
+      'skipped not approved by a second person',
     ]);
   });
 
@@ -141,8 +141,8 @@ describe('a new property for an existing secret', () => {
     expect(house.gitHost.fileAt(branchOf(house), fileOf('plex'))).toBe(
       readWhole.replace('"{{ .claim }}"\n', '"{{ .claim }}"\n        token: "{{ .token }}"\n'),
     );
-    expect(JSON.stringify(card.lines)).toContain('home/board, media/plex takes all of kv/media/plex');
-    expect(house.gitHost.texts.join('\n')).toContain('home/board, media/plex takes all of');
+    expect(JSON.stringify(card.lines)).toContain('home/board, media/plex reads every key in kv/media/plex');
+    expect(house.gitHost.texts.join('\n')).toContain('home/board, media/plex reads every key in');
     expect(house.vault.writes).toEqual([]);
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'success');
@@ -162,7 +162,7 @@ test('where an ExternalSecret reads several paths, who asks chooses one', async 
       .concat('    - secretKey: y\n      remoteRef:\n        key: kv/data/shared/b\n        property: y\n'),
   );
   const card = await house.ask('secret new media/two token --category application --reason mail for the app');
-  expect(plainText(card.title)).toBe('Which path of media/two should have token?');
+  expect(plainText(card.title)).toBe('Which Vault path of media/two should store token?');
   expect(card.actions?.map(({ label }) => label)).toEqual(['shared/a', 'shared/b']);
   expect(house.gitHost.did).toEqual([]);
   await house.ask(card.actions?.[1]?.command ?? '');
@@ -177,7 +177,7 @@ describe('a property that can’t be added is refused before anything is propose
     [
       'it exists already',
       'secret new media/jellyfin api-key --category application',
-      'kv/media/jellyfin has api-key already',
+      'kv/media/jellyfin already has api-key',
     ],
     [
       'nothing in Git would change',
@@ -213,7 +213,7 @@ describe('a property that can’t be added is refused before anything is propose
     house.cluster.add(externalSecret('media/plex', ['media/plex']));
     house.gitHost.put(fileOf('plex'), readWhole.replace(/ {4}template:\n.*\n.*\n/, ''));
     const text = shownText(await house.ask('secret new media/plex token --category application'));
-    expect(text).toContain('Nothing in Git would change, so nobody could approve it');
+    expect(text).toContain('Nothing would change in Git, so there would be no pull request to approve');
     // A mount with cas_required refuses commands without -cas.
     expect(text).toContain('bao kv patch -cas=7 -mount=kv media/plex token=-');
     expect(house.gitHost.did).toEqual([]);
@@ -222,7 +222,9 @@ describe('a property that can’t be added is refused before anything is propose
   test('there is an open proposal, or the requester lacks the permission', async () => {
     const house = openProposingHouse();
     await house.ask(ask);
-    expect(JSON.stringify(await house.ask(ask, admin))).toContain('has proposed media/jellyfin already');
+    expect(JSON.stringify(await house.ask(ask, admin))).toContain(
+      'has already requested a change to media/jellyfin',
+    );
     expect(JSON.stringify(await house.ask(ask, mediaPerson))).toContain(
       'ou don’t have permission to open pull requests',
     );
@@ -242,7 +244,7 @@ describe('a value that was approved but can’t be written', () => {
       (house: ProposingHouse) =>
         house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it')),
       'the policy does not allow it',
-      'has no another-key yet',
+      'may still be missing another-key',
     ],
   ])('is reported if %s', async (_what, change, why, now) => {
     const house = openProposingHouse();
@@ -250,7 +252,9 @@ describe('a value that was approved but can’t be written', () => {
     change(house);
     house.gitHost.merge(1);
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(plainText(lastOf(house).title)).toBe('another-key of media/jellyfin is merged, but not live');
+    expect(plainText(lastOf(house).title)).toBe(
+      'another-key in media/jellyfin is merged, but not in effect yet',
+    );
     expect(wordsOf(lastOf(house)).toLowerCase()).toContain(why);
     expect(wordsOf(lastOf(house))).toContain(now);
     expect(house.vault.writes).toEqual([]);

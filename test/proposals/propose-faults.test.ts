@@ -69,7 +69,7 @@ test('a rate limit in the middle of a proposal is waited out', async () => {
   const house = openProposingHouse();
   house.gitHost.fails.set('commit', [gitHostFault('forge-rate-limited')]);
   house.gitHost.fails.set('setStatus', [gitHostFault('forge-rate-limited')]);
-  expect(plainText((await house.ask(ask)).title)).toContain('waits for approval');
+  expect(plainText((await house.ask(ask)).title)).toContain('waiting for approval');
   expect(house.gitHost.did.filter((each) => each.startsWith('open'))).toEqual(['open #1']);
 });
 

@@ -61,15 +61,15 @@ const around = (form: string): string => `before ${form} after`;
 const places: Readonly<
   Record<string, { readonly plant: (form: string) => Planted; readonly called: string }>
 > = {
-  'the name of the branch': {
+  'the branch name': {
     plant: (form) => ({ state: { branch: `chatelaine/${form}` } }),
-    called: 'name of the branch',
+    called: 'branch name',
   },
-  'the title': { plant: (form) => ({ state: { title: around(form) } }), called: 'title of the pull request' },
-  'the text': { plant: (form) => ({ state: { body: around(form) } }), called: 'text of the pull request' },
+  'the title': { plant: (form) => ({ state: { title: around(form) } }), called: 'pull request title' },
+  'the text': { plant: (form) => ({ state: { body: around(form) } }), called: 'pull request description' },
   'the commit’s message': {
     plant: (form) => ({ state: { message: around(form) } }),
-    called: 'message of the commit',
+    called: 'commit message',
   },
   'the manifest': { plant: (form) => ({ state: { file: around(form) } }), called: `file ${file}` },
   'another file': {
@@ -78,11 +78,11 @@ const places: Readonly<
   },
   'the path of a file': {
     plant: (form) => ({ state: { path: `kubernetes/${form}.yaml` } }),
-    called: 'name of a file',
+    called: 'file name',
   },
   'a label': {
     plant: (form) => ({ state: {}, labels: ['secret', around(form)] }),
-    called: 'labels of the pull request',
+    called: 'pull request labels',
   },
 };
 
@@ -99,7 +99,7 @@ describe('a value that is encrypted in the pull request', () => {
   test.each(cases)('of $of in $where is found in every encoding', ({ recipe, plant, called, where }) => {
     const value = generate(recipe, seededRandom('planted'));
     const forms = [...new Set(encodingsOf(value.open()))].filter(
-      (form) => where !== 'the name of the branch' || BranchName.safeParse(`chatelaine/${form}`).success,
+      (form) => where !== 'the branch name' || BranchName.safeParse(`chatelaine/${form}`).success,
     );
     expect(forms.length).toBeGreaterThan(4);
     const secretParts = new Map([[PropertyName.parse('api-key'), value]]);

@@ -48,7 +48,7 @@ describe('a value that a person enters for a file in Git', () => {
     const house = openProposingHouse({ page: true });
     const text = shownText(await house.ask(`${ask} --reason vendor`));
     expect(text).toContain('Enter api-key in media/jellyseerr');
-    expect(text).toContain('nothing is proposed, and nothing is left');
+    expect(text).toContain('the request is cancelled and no pull request is opened');
     expect(house.messages).toEqual([]);
     expectNothing(house);
   });
@@ -63,7 +63,7 @@ describe('a value that a person enters for a file in Git', () => {
     expectNothing(house);
     expect(await bring(house, token)).toMatchObject({
       state: 'written',
-      title: 'api-key of media/jellyseerr is proposed, encrypted for the cluster',
+      title: 'api-key in media/jellyseerr was encrypted for the cluster and added to the pull request',
     });
     expect(house.gitHost.fileAt(branchOf(house), encrypted)).toMatch(/^ +api-key: ENC\[AES256_GCM,/m);
     expect(house.vault.writes).toEqual([]);
@@ -84,7 +84,7 @@ describe('a value that a person enters for a file in Git', () => {
   test.each(['jellyseerr', '5055'])('may be short, or part of the names: %s', async (value) => {
     const house = openProposingHouse({ page: true });
     expect((await bring(house, await linkFor(house, ask), value)).state).toBe('written');
-    await expect.poll(() => plainText(lastOf(house).title)).toContain('waits for approval');
+    await expect.poll(() => plainText(lastOf(house).title)).toContain('waiting for approval');
   });
 
   test('is refused if somebody took the name meanwhile', async () => {
@@ -107,6 +107,6 @@ test('without a page a value for a file in Git can’t be entered', async () => 
   const house = openProposingHouse();
   const card = await house.ask(ask);
   expect(card.state).toBe('failure');
-  expect(JSON.stringify(card)).toContain('can only be entered on a one-time page');
+  expect(JSON.stringify(card)).toContain('must be entered on the one-time page');
   expectNothing(house);
 });

@@ -29,14 +29,14 @@ describe('a new secret', () => {
   test('is proposed in Git, and nothing is in Vault before it was approved and merged', async () => {
     const house = openProposingHouse();
     const card = await house.ask(ask);
-    expect(plainText(card.title)).toBe('New secret media/jellyseerr: waits for approval');
+    expect(plainText(card.title)).toBe('New secret media/jellyseerr: waiting for approval');
     expect(stepsOf(card)).toEqual([
       'done pull request #1 opened',
-      'working waits for the approval of somebody other than who asked',
+      'working needs approval from someone other than the requester',
       'waiting merge',
       'waiting write api-key to kv/media/jellyseerr',
       'waiting apply with Flux',
-      'waiting see media/jellyseerr live',
+      'waiting verify media/jellyseerr in the cluster',
     ]);
     expect(house.gitHost.fileAt(branchOf(house), file)).toContain('key: kv/data/media/jellyseerr');
     expect(house.gitHost.fileAt(branchOf(house), file)).not.toContain('namespace:');
@@ -54,10 +54,10 @@ describe('a new secret', () => {
     const card = await house.ask(ask);
     // Slack notifies people whom a message mentions when it is posted, and of no edit.
     expect(wordsOf(house.messages[0]?.[0] as Card)).toContain(
-      '@U0MEDIA has to approve the pull request; after that, anybody can merge it.',
+      '@U0MEDIA must approve the pull request. After that, anyone can merge it.',
     );
     expect(house.gitHost.reviewersOf(1)).toEqual(['kim']);
-    expect(wordsOf(card)).toMatch(/it is closed \d{4}-\d\d-\d\dT\S+Z\./);
+    expect(wordsOf(card)).toMatch(/it will be closed \d{4}-\d\d-\d\dT\S+Z\./);
   });
 
   test('leaves its value only in Vault', async () => {
@@ -83,18 +83,18 @@ describe('a new secret', () => {
     house.gitHost.approve('ada');
     await house.follow(() =>
       stepsOf(lastOf(house)).includes(
-        'working waits for somebody other than who asked: ada is their own account',
+        'working needs approval from someone other than the requester: ada is the requester’s own account',
       ),
     );
     house.gitHost.approve('kim');
     await house.follow(
-      () => plainText(lastOf(house).title) === 'New secret media/jellyseerr: approved by kim, can be merged',
+      () => plainText(lastOf(house).title) === 'New secret media/jellyseerr: approved by kim, ready to merge',
     );
     const commit = house.gitHost.merge(1);
     house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
     expect(wordsOf(lastOf(house))).toBe(
-      'media/jellyseerr is live\nNo app uses it yet. In an app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
+      'media/jellyseerr is applied\nNo app uses it yet. To use it, add this to the app’s env: valueFrom: { secretKeyRef: { name: jellyseerr, key: api-key } }',
     );
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
@@ -112,9 +112,9 @@ describe('a new secret', () => {
     expect(house.messages.length).toBe(1);
     expect([...house.replies.values()].map(wordsOf)).toEqual([
       expect.stringMatching(
-        /^New secret .* approved by kim, can be merged\n@robin Merge it, and it goes live\./,
+        /^New secret .* approved by kim, ready to merge\n@robin Merge the pull request to apply the change\./,
       ),
-      expect.stringMatching(/^media\/jellyseerr is live\n@robin No app uses it yet/),
+      expect.stringMatching(/^media\/jellyseerr is applied\n@robin No app uses it yet/),
     ]);
     const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
     await expect.poll(() => house.proposals.list(call)).toEqual([]);
@@ -126,20 +126,20 @@ describe('a new secret', () => {
     await house.gitHost.closeProposal(1);
     await house.follow(() => plainText(lastOf(house).title).includes('was not added'));
     expect(wordsOf(lastOf(house))).toBe(
-      'media/jellyseerr was not added\nPull request #1 was closed without a merge.',
+      'media/jellyseerr was not added\nPull request #1 was closed without being merged.',
     );
     await expect
       .poll(() => [...house.replies.values()].map(wordsOf))
-      .toEqual(['media/jellyseerr was not added\n@robin Pull request #1 was closed without a merge.']);
+      .toEqual(['media/jellyseerr was not added\n@robin Pull request #1 was closed without being merged.']);
     expect(stepsOf(lastOf(house))).toEqual([
       'done pull request #1 opened',
-      'skipped nobody else approved it',
+      'skipped not approved by a second person',
     ]);
     expect(house.vault.writes).toEqual([]);
     expect(house.gitHost.branches()).toEqual(['main']);
     const call = { signal: AbortSignal.timeout(1_000), requestId: 'x' };
     await expect.poll(() => house.proposals.list(call)).toEqual([]);
-    expect(plainText((await house.ask(ask)).title)).toContain('waits for approval');
+    expect(plainText((await house.ask(ask)).title)).toContain('waiting for approval');
     expect(lastOf(house).links?.[0]?.label).toBe('Open pull request #2');
   });
 
@@ -173,7 +173,7 @@ describe('a new secret', () => {
     house.vault.fails.set('properties', fault('vault-sealed'));
     merge(house);
     await house.follow(() => lastOf(house).state === 'warning');
-    expect(plainText(lastOf(house).title)).toBe('New secret media/jellyseerr: merged, waits for Vault');
+    expect(plainText(lastOf(house).title)).toBe('New secret media/jellyseerr: merged, waiting for Vault');
     house.vault.fails.clear();
     await house.follow(() => lastOf(house).state === 'success');
   });
@@ -244,7 +244,7 @@ describe('a key pair', () => {
     'of kind %s has its properties, and shows a public key if people need it next',
     async (kind, names, shows) => {
       const house = openProposingHouse();
-      expect(plainText((await house.ask(asked(kind))).title)).toContain('waits for approval');
+      expect(plainText((await house.ask(asked(kind))).title)).toContain('waiting for approval');
       merge(house);
       await house.follow(() => lastOf(house).state === 'success');
       expect([...dataOf(house).keys()]).toEqual(names);
@@ -297,7 +297,7 @@ describe('a bootstrap secret', () => {
     expect(house.vault.writes).toEqual([]);
     await house.gitHost.closeProposal(1);
     await house.follow(() => plainText(lastOf(house).title).includes('was not added'));
-    expect(JSON.stringify(lastOf(house).lines)).toContain('Its encrypted text stays');
+    expect(JSON.stringify(lastOf(house).lines)).toContain('The encrypted value remains');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -321,7 +321,7 @@ describe('nothing is left half done if', () => {
     const card = await house.ask(ask);
     expect(card.state).toBe('failure');
     expect(wordsOf(card)).toContain(
-      `New secret media/jellyseerr: not proposed\nThe Git host said ${code}. Nothing of it is in Git or in Vault.`,
+      `New secret media/jellyseerr: couldn’t open a pull request\nThe Git host said ${code}. Nothing was left in Git or Vault.`,
     );
     expect(house.vault.writes).toEqual([]);
     expect(house.gitHost.branches()).toEqual(['main']);
@@ -357,7 +357,7 @@ describe('nothing is left half done if', () => {
     });
     const card = await house.ask(ask);
     expect(card.state).toBe('failure');
-    expect(wordsOf(card)).toContain('Ask for the same again: its value is written then.');
+    expect(wordsOf(card)).toContain('Run the same command again to write the value.');
     expect((await house.ask(ask)).state).toBe('success');
     expect(valueIn(house)).toMatch(/^[A-Za-z0-9]{32}$/);
   });
@@ -368,12 +368,12 @@ describe('refused before anything is written:', () => {
     [
       'a name that exists in the cluster',
       'secret new media/jellyfin api-key --category application',
-      'kv/media/jellyfin has api-key already',
+      'kv/media/jellyfin already has api-key',
     ],
     [
       'a path that exists in Vault',
       'secret new home/smtp password --category application',
-      'There is something at kv/home/smtp: v7',
+      'kv/home/smtp already exists in Vault: v7',
     ],
     ['no property', 'secret new media/jellyseerr --category application', 'Properties is missing'],
     [
@@ -423,7 +423,9 @@ describe('refused before anything is written:', () => {
     const house = openProposingHouse();
     await house.ask(ask);
     const card = await house.ask(ask, admin);
-    expect(JSON.stringify(card)).toContain('@robin has proposed media/jellyseerr already: pull request #1');
+    expect(JSON.stringify(card)).toContain(
+      '@robin has already requested a change to media/jellyseerr in pull request #1',
+    );
   });
 
   test('somebody without the permission', async () => {

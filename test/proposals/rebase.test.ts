@@ -33,8 +33,8 @@ test('a proposal that conflicts is made anew on the moved base, and needs anothe
     '  - ./deployment.yaml\n  - ./externalsecret.yaml\n  - ./helmrelease.yaml\n',
   );
   await house.follow(() => lastCard(house)?.links?.[0]?.label === 'Open pull request #2');
-  expect(plainText(lastCard(house)?.title ?? '')).toBe('New secret media/jellyseerr: waits for approval');
-  expect(JSON.stringify(lastCard(house)?.lines)).toContain('An approval of #1 doesn’t count here.');
+  expect(plainText(lastCard(house)?.title ?? '')).toBe('New secret media/jellyseerr: waiting for approval');
+  expect(JSON.stringify(lastCard(house)?.lines)).toContain('Approvals of #1 don’t carry over.');
   expect(house.gitHost.did).toContain('comment #1 replaced');
   house.cluster.add(externalSecret('media/jellyseerr', ['media/jellyseerr#api-key']));
   house.gitHost.merge(2);
@@ -49,9 +49,9 @@ test('a conflict is left to people if somebody has pushed to the branch, and the
   house.gitHost.approve('kim');
   await house.follow(() => lastCard(house)?.state === 'warning');
   expect(plainText(lastCard(house)?.title ?? '')).toBe(
-    'New secret media/jellyseerr: can’t be merged, it conflicts',
+    'New secret media/jellyseerr: blocked by a merge conflict',
   );
-  expect(JSON.stringify(lastCard(house)?.lines)).toContain('Resolve the conflict, or close it');
+  expect(JSON.stringify(lastCard(house)?.lines)).toContain('Resolve the conflict, or close the pull request');
   expect(house.gitHost.proposals()).toHaveLength(1);
 });
 

@@ -55,7 +55,7 @@ describe('removing a secret', () => {
   test('removes its file from Git, and after the merge its path from Vault', async () => {
     const house = open();
     const card = await house.ask(ask);
-    expect(plainText(card.title)).toBe('Remove media/plex: waits for approval');
+    expect(plainText(card.title)).toBe('Remove media/plex: waiting for approval');
     expect(house.gitHost.fileAt(branchOf(house), `${folder}/externalsecret.yaml`)).toBeUndefined();
     expect(house.gitHost.fileAt(branchOf(house), `${folder}/kustomization.yaml`)).not.toContain(
       'externalsecret',
@@ -65,7 +65,7 @@ describe('removing a secret', () => {
     await house.follow(() => lastOf(house).state === 'success');
     expect(plainText(lastOf(house).title)).toBe('media/plex is removed');
     expect(stepsOf(lastOf(house)).at(-1)).toMatch(
-      /^done Vault deleted kv\/media\/plex \(v7\); a person can restore it until \d{4}-/,
+      /^done Vault deleted kv\/media\/plex \(v7\); it can be restored until \d{4}-/,
     );
     expect(isDeleted(house)).toBe(true);
     expect(house.vault.writes).toEqual(['delete media/plex 1,2,3,4,5,6,7']);
@@ -85,12 +85,12 @@ describe('removing a secret', () => {
     [
       'another ExternalSecret reads it',
       (house: ProposingHouse) => house.cluster.add(externalSecret('home/board', ['find:media'])),
-      'home/board names it',
+      'it is still referenced by home/board',
     ],
     [
       'an ExternalSecret names it whose store has another address',
       (house: ProposingHouse) => house.cluster.otherReaders.push(objectName('home/elsewhere')),
-      'home/elsewhere names it',
+      'it is still referenced by home/elsewhere',
     ],
     [
       'a workload reads it without External Secrets',
@@ -108,19 +108,19 @@ describe('removing a secret', () => {
           return metadata(path);
         };
       },
-      'home/late names it',
+      'it is still referenced by home/late',
     ],
     [
       'a file that may refer to it can’t be read',
       (house: ProposingHouse) =>
         house.gitHost.put('kubernetes/chart.yaml', 'key: {{ .Values.folder }}/plex\n'),
-      'kubernetes/chart.yaml of main can’t be read, and may name it',
+      'kubernetes/chart.yaml on main can’t be read, and may refer to it',
     ],
     [
       'another file in Git refers to it',
       (house: ProposingHouse) =>
         house.gitHost.put('kubernetes/other.yaml', readByName.replaceAll('media/jellyfin', 'media/plex')),
-      'kubernetes/other.yaml of main names it',
+      'it is still referenced by kubernetes/other.yaml on main',
     ],
   ])('leaves its path in Vault if %s', async (_what, change, why) => {
     const house = open();
@@ -129,7 +129,7 @@ describe('removing a secret', () => {
     change(house);
     await house.follow(() => plainText(lastOf(house).title).includes('is removed'));
     expect(lastOf(house).state).toBe('warning');
-    expect(stepsOf(lastOf(house)).at(-1)).toBe(`unsure Vault keeps kv/media/plex: ${why}`);
+    expect(stepsOf(lastOf(house)).at(-1)).toBe(`unsure kept kv/media/plex in Vault: ${why}`);
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -164,7 +164,9 @@ describe('removing a secret', () => {
       await until('it is forgotten', () => !left());
       stop.abort();
       await running;
-      expect(shown.map(({ title }) => title)).toEqual(isBack ? [] : ['kv/media/plex can be destroyed now']);
+      expect(shown.map(({ title }) => title)).toEqual(
+        isBack ? [] : ['kv/media/plex can now be permanently deleted'],
+      );
       if (!isBack) expect(JSON.stringify(shown)).toContain('bao kv metadata delete -mount=kv media/plex');
     }
   });
@@ -229,14 +231,14 @@ describe('removing a property', () => {
     house.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', both);
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key', 'media/jellyfin#old']));
     const card = await house.ask('secret remove media/jellyfin old --confirm');
-    expect(plainText(card.title)).toBe('Remove old from media/jellyfin: waits for approval');
+    expect(plainText(card.title)).toBe('Remove old from media/jellyfin: waiting for approval');
     expect(
       house.gitHost.fileAt(branchOf(house), 'kubernetes/apps/media/jellyfin/app/externalsecret.yaml'),
     ).toBe(readByName);
     house.gitHost.merge(1);
     house.cluster.add(externalSecret('media/jellyfin', ['media/jellyfin#api-key']));
     await house.follow(() => lastOf(house).state === 'success');
-    expect(stepsOf(lastOf(house)).at(-1)).toBe('done ExternalSecret media/jellyfin reads old no more');
+    expect(stepsOf(lastOf(house)).at(-1)).toBe('done ExternalSecret media/jellyfin no longer reads old');
     expect(JSON.stringify(lastOf(house).lines)).toContain('The value stays in Vault');
     expect(house.vault.writes).toEqual([]);
   });
@@ -272,7 +274,7 @@ describe('removing a property', () => {
 
   test('is proven once the Secret was built by a template without it', async () => {
     expect(await mergeWhole(plex(['claim'], false), plex(['claim'], true))).toEqual([
-      'done ExternalSecret media/plex made its Secret by a template without old',
+      'done ExternalSecret media/plex rendered its Secret from a template without old',
     ]);
   });
 
@@ -282,7 +284,7 @@ describe('removing a property', () => {
     ['it is read only once', plex(['claim'], false, { unsyncable: 'its refreshPolicy is CreatedOnce' })],
   ])('can’t be proven if %s', async (_why, seen) => {
     expect(await mergeWhole(seen)).toEqual([
-      'unsure ExternalSecret media/plex takes all of a path: what its Secret leaves out can’t be seen',
+      'unsure ExternalSecret media/plex reads a whole path, so the removal from its Secret can’t be verified',
     ]);
   });
 

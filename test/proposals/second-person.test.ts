@@ -42,17 +42,22 @@ async function lookedAt(house: ProposingHouse): Promise<void> {
 }
 
 describe.each([
-  ['adds a property', add, 'Add another-key to media/jellyfin', 'Nothing is written to Vault until then.'],
-  ['removes a secret', remove, 'Remove media/plex', 'Nothing is deleted from Vault until then.'],
+  [
+    'adds a property',
+    add,
+    'Add another-key to media/jellyfin',
+    'Nothing will be written to Vault until then.',
+  ],
+  ['removes a secret', remove, 'Remove media/plex', 'Nothing will be deleted from Vault until then.'],
 ])('a merge that %s', (_what, line, subject, held) => {
-  test('by the requester alone changes nothing in Vault until somebody else approves it', async () => {
+  test('by the requester alone changes nothing in Vault until someone else approves it', async () => {
     const house = await proposed(line);
     house.gitHost.merge(1, 'ada');
     applied(house);
     await lookedAt(house);
     expect(titleOf(house)).toBe(`${subject}: merged, but not approved`);
     expect(shownText(cardOf(house))).toMatch(
-      /@U0MEDIA can still approve it, by a comment .*: \/approve [0-9a-f]{40}/,
+      /@U0MEDIA can still approve it by commenting .*: \/approve [0-9a-f]{40}/,
     );
     expect(shownText(cardOf(house))).toContain(held);
     expect(house.messages).toHaveLength(2);
@@ -116,7 +121,7 @@ test('what nobody else has approved gets its first value by no other command', a
   applied(house);
   const commands = ['secret rotate media/jellyfin another-key', 'secret set media/jellyfin another-key'];
   const answers = async () => Promise.all(commands.map(async (line) => shownText(await house.ask(line))));
-  const refusal = expect.stringContaining('until somebody else approves pull request #1');
+  const refusal = expect.stringContaining('until someone else approves pull request #1');
   expect(await answers()).toEqual([refusal, refusal]);
   await lookedAt(house);
   expect(await answers()).toEqual([refusal, refusal]);
@@ -128,9 +133,11 @@ test('what was merged and taken back gets no value', async () => {
   house.gitHost.merge(1);
   house.gitHost.put('kubernetes/apps/media/jellyfin/app/externalsecret.yaml', readByName);
   await house.follow(() => titleOf(house).includes('merged'));
-  expect(titleOf(house)).toBe('Add another-key to media/jellyfin: merged, but main doesn’t have it any more');
+  expect(titleOf(house)).toBe(
+    'Add another-key to media/jellyfin: merged, but the change is no longer in main',
+  );
   expect(house.vault.writes).toEqual([]);
-  expect(plainText((await house.ask(add)).title)).toContain('waits for approval');
+  expect(plainText((await house.ask(add)).title)).toContain('waiting for approval');
 });
 
 test('what Git has already is written only for who may write there', async () => {
@@ -194,7 +201,7 @@ describe('who is alone', () => {
 
   test('approves by merging, and no card has a warning', async () => {
     const house = await proposed(add, alone);
-    expect(titleOf(house)).toBe('Add another-key to media/jellyfin: can be merged');
+    expect(titleOf(house)).toBe('Add another-key to media/jellyfin: ready to merge');
     const head = house.gitHost.proposals()[0]?.head ?? '';
     await lookedAt(house);
     expect(house.gitHost.statusOf(head, 'chatelaine/second-person')).toBeUndefined();

@@ -59,7 +59,7 @@ describe('a value that only a person has, for an existing secret', () => {
     expect(house.messages).toHaveLength(1);
     house.cluster.changedByHand.clear();
     await house.follow(() => house.messages.length === 2);
-    expect(titles(house)[1]).toBe('Now enter smtp of media/jellyfin');
+    expect(titles(house)[1]).toBe('Now enter smtp for media/jellyfin');
   });
 
   test('is requested after the merge, and not before', async () => {
@@ -71,16 +71,16 @@ describe('a value that only a person has, for an existing secret', () => {
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(titles(house)).toEqual([
-      'smtp of media/jellyfin needs its value',
-      'Now enter smtp of media/jellyfin',
+      'smtp in media/jellyfin needs a value',
+      'Now enter smtp for media/jellyfin',
     ]);
     const command = expect.objectContaining({ command: bring });
     expect(house.messages.map((each) => each.at(-1)?.actions)).toEqual([[command], [command]]);
     expect(stepsOf(cardOf(house)).slice(2)).toEqual([
       expect.stringMatching(/^done merged by kim as [0-9a-f]{7}$/),
-      'working waits for smtp, which a person has',
+      'working waiting for someone to enter smtp',
       'waiting apply with Flux',
-      'waiting see media/jellyfin live',
+      'waiting verify media/jellyfin in the cluster',
     ]);
     expect(house.vault.writes).toEqual([]);
   });
@@ -126,7 +126,7 @@ describe('a value that only a person has, for an existing secret', () => {
     const values = new Map([[PropertyName.parse('smtp'), new SecretValue(brought)]]);
     await house.vault.patch(path, values, 7);
     await house.follow(() => cardOf(house).state === 'success');
-    expect(plainText(cardOf(house).title)).toContain('smtp of media/jellyfin is live');
+    expect(plainText(cardOf(house).title)).toContain('smtp in media/jellyfin is applied');
     expect(everywhere(house)).not.toContain(brought);
   });
 
@@ -141,7 +141,7 @@ describe('a value that only a person has, for an existing secret', () => {
     house.gitHost.merge(1);
     await house.follow(() => house.messages.length === 2);
     expect(shownText(cardOf(house))).toContain(note);
-    expect(shownText(cardOf(house))).toContain('what apps have stays as it was');
+    expect(shownText(cardOf(house))).toContain('apps keep their current values');
   });
 
   test('can be combined with generated values', async () => {
@@ -162,7 +162,7 @@ describe('a value that only a person has, for an existing secret', () => {
     const card = await house.ask(ask);
     expect(card.state).toBe('waiting');
     house.gitHost.merge(1);
-    await house.follow(() => stepsOf(cardOf(house)).includes('failed nobody entered smtp'));
+    await house.follow(() => stepsOf(cardOf(house)).includes('failed no value was entered for smtp'));
   });
 
   test('is still awaited while Vault is unavailable', async () => {
@@ -191,7 +191,7 @@ describe('a value that only a person has, for a new secret', () => {
     await house.ask(askNew);
     house.gitHost.merge(1);
     await house.follow(() => house.flux.asked.length > 0);
-    expect(titles(house)).toEqual(['New secret media/jellyseerr: merged, waits for Flux']);
+    expect(titles(house)).toEqual(['New secret media/jellyseerr: merged, waiting for Flux']);
     appliedNew(house);
     await house.follow(() => house.messages.length === 2);
     expect(house.vault.writes).toEqual([]);
@@ -253,7 +253,7 @@ describe('while a value is awaited', () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     const text = shownText(await house.ask('secret new media/jellyfin smtp --category application'));
-    expect(text).toContain('only its value is missing');
+    expect(text).toContain('only needs a value');
     expect(house.vault.writes).toEqual([]);
   });
 
@@ -284,7 +284,7 @@ describe('while a value is awaited', () => {
     const house = openProposingHouse({ page: true });
     await merged(house);
     house.vault.fails.set('properties', fault('vault-deleted'));
-    await house.follow(() => stepsOf(cardOf(house)).includes('failed nobody entered smtp'));
+    await house.follow(() => stepsOf(cardOf(house)).includes('failed no value was entered for smtp'));
   });
 
   test('writing the generated values does not hide that it is missing', async () => {
@@ -294,7 +294,7 @@ describe('while a value is awaited', () => {
     applied(house, 'token', 'smtp');
     await house.follow(() => cardOf(house).state === 'warning');
     expect(stepsOf(cardOf(house))).toContain(
-      'failed Vault wrote v8 of kv/media/jellyfin; nobody entered smtp',
+      'failed Vault wrote v8 of kv/media/jellyfin; no value was entered for smtp',
     );
     expect(JSON.stringify(cardOf(house).lines)).toContain('/secret set media/jellyfin smtp');
   });
@@ -357,13 +357,13 @@ describe('a value that was merged but could not be written', () => {
     house.vault.fails.set('patch', fault('vault-denied', 'the policy does not allow it'));
     house.gitHost.merge(1);
     await house.follow(() => cardOf(house).state === 'warning');
-    expect(JSON.stringify(cardOf(house).lines)).toContain('ask `/secret new` for another again');
+    expect(JSON.stringify(cardOf(house).lines)).toContain('run `/secret new` for another again');
     house.vault.fails.clear();
     applied(house, 'another');
     const card = await house.ask(generated);
     expect(card.state, shownText(card)).toBe('success');
     expect(stepsOf(card)).toEqual([
-      expect.stringMatching(/^done [0-9a-f]{7} has it already: it was merged before$/),
+      expect.stringMatching(/^done already merged in [0-9a-f]{7}$/),
       'done Vault wrote v8 of kv/media/jellyfin',
       expect.stringMatching(/^done Flux applied /),
       'done media/jellyfin Ready with v8',

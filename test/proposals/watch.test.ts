@@ -50,7 +50,7 @@ function openWith(
 
 test.each([
   ['closeProposal', 'was not added'],
-  ['merge', 'is live'],
+  ['merge', 'is applied'],
 ] as const)('a card that Slack is slow to take doesn’t replace the end after %s', async (end, title) => {
   const slack = Promise.withResolvers<void>();
   const seen = { isSent: false, looks: 0 };

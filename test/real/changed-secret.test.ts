@@ -173,8 +173,8 @@ describe('an encrypted file that is there', () => {
     const turns = await throughReview(homelab, card);
     expect(turns.number).toBe(number);
     expectStory(turns, {
-      change: 'Change token and webhook-token of media/unpackerr',
-      outcome: 'token and webhook-token of media/unpackerr are live',
+      change: 'Change token and webhook-token in media/unpackerr',
+      outcome: 'token and webhook-token in media/unpackerr are applied',
       seen: 'Secret media/unpackerr is in the inventory of flux-system/apps',
     });
     expect(await noted.keysOf('unpackerr')).toEqual(['kept', 'token', 'webhook-token']);
@@ -206,21 +206,21 @@ describe('an encrypted file that is there', () => {
     await person.type(`sops decrypt --in-place ${path}`);
     await person.type(pushing);
     const pushed = await card(/^🟠.*: open the pull request/);
-    expect(pushed).toContain('If a value stood there in clear, it is exposed');
+    expect(pushed).toContain('If a value was pushed in plaintext, treat it as leaked');
     const number = await homelab.owner.open(branch, 'Change one');
-    expect(await card(/^🟠.*waits for approval/)).toContain('it is exposed');
+    expect(await card(/^🟠.*waiting for approval/)).toContain('treat it as leaked');
 
     await homelab.reviewer.review(number, 'approve');
     await lookedAgain(number);
-    expect(await card(/waits for approval/)).toContain('it is exposed');
+    expect(await card(/waiting for approval/)).toContain('treat it as leaked');
 
     await person.type(`sops encrypt --in-place ${path}`);
     await person.type(editing, secretText('tautulli', { token: after }));
     await person.type(pushing);
-    await card(/^⏳.*waits for approval/);
+    await card(/^⏳.*waiting for approval/);
     const { live } = await throughReview(homelab, card);
-    expect(live).toMatch(/^✅ token of media\/tautulli is live/);
-    expect(live).toContain('it is exposed');
+    expect(live).toMatch(/^✅ token in media\/tautulli is applied/);
+    expect(live).toContain('treat it as leaked');
     expect(await noted.inSecret('tautulli', 'token')).toBe(after);
   });
 });
@@ -233,14 +233,14 @@ describe('a property whose value only a person has', () => {
   ): Promise<{ readonly card: Follow; readonly commit: string }> {
     const [words, names] = [properties.join(' '), properties.join(', ')];
     const card = await asker.ask(`/secret new media/${name} ${words} --category application --kind typed`);
-    expect(await card(/waits for approval/)).toContain(
+    expect(await card(/waiting for approval/)).toContain(
       `ask for ${names}, then write ${names} to kv/media/${name}`,
     );
     const question = asker.followNext();
     const { commit } = await approveAndMerge(homelab, card);
     expect(await question(/^⏳ Now enter/)).toContain(`/secret set media/${name} ${words}`);
-    expect(await card(/merged, waits for Flux|needs? (?:its|their) values?/)).toContain(
-      `… waits for ${names}, which a person has`,
+    expect(await card(/merged, waiting for Flux|needs a value|need values/)).toContain(
+      `… waiting for someone to enter ${names}`,
     );
     await homelab.applied.reconcile();
     return { card, commit };
@@ -264,11 +264,11 @@ describe('a property whose value only a person has', () => {
       '✅ Set smtp-password in media/maintainerr\n  Synced v2 to media/board and media/maintainerr.',
     );
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-password of media\/maintainerr is live/);
+    expect(live).toMatch(/^✅ smtp-password in media\/maintainerr is applied/);
     expect(live).toContain(`as ${commit}`);
     expect(live).toContain('✓ smtp-password was entered: kv/media/maintainerr is v2');
     expect(live).toContain('✓ media/maintainerr Ready with v2');
-    expect(live).toContain('media/board takes all of kv/media/maintainerr');
+    expect(live).toContain('media/board reads every key in kv/media/maintainerr');
     expect(await noted.inVault('maintainerr', 'smtp-password', 2)).toBe(typed);
     const apiKey = await noted.inVault('maintainerr', 'api-key', 2);
     for (const secret of ['maintainerr-secret', 'board-secret']) {
@@ -285,7 +285,7 @@ describe('a property whose value only a person has', () => {
       (await noted.keysOf('kavita-secret')).includes('smtp-password');
     await until(isEmpty, { what: 'the template to be filled in without the property' });
     expect(await noted.inSecret('kavita-secret', 'smtp-password')).toBe('');
-    expect(await card(/need their values/)).toContain(
+    expect(await card(/need values/)).toContain(
       'smtp-password will be empty in the Secret until someone enters its value',
     );
 
@@ -298,7 +298,7 @@ describe('a property whose value only a person has', () => {
     );
     expect(ended).toContain('✓ somebody wrote v2 while this waited, was v1');
     const live = await card(/^(?:✅|🟠|🔴)/u);
-    expect(live).toMatch(/^✅ smtp-user and smtp-password of media\/kavita are live/);
+    expect(live).toMatch(/^✅ smtp-user and smtp-password in media\/kavita are applied/);
     expect(live).toContain(`as ${commit}`);
     expect(live).toContain('✓ smtp-user, smtp-password were entered: kv/media/kavita is v2');
     for (const [property, value] of Object.entries(typed)) {
@@ -311,15 +311,15 @@ describe('a property whose value only a person has', () => {
   });
 });
 
-test('a property goes from the template of one that takes all of a path', async () => {
+test('a property goes from the template of one that reads every key in a path', async () => {
   const [claim, old] = [await noted.inVault('plex', 'claim'), await noted.inVault('plex', 'old-token')];
   expect(await noted.inSecret('plex-secret', 'PLEX_OLD')).toBe(old);
   const card = await asker.ask('/secret remove media/plex old-token --confirm');
   const turns = await throughReview(homelab, card);
   expectStory(turns, {
     change: 'Remove old-token from media/plex',
-    outcome: 'old-token of media/plex is removed',
-    seen: 'ExternalSecret media/plex made its Secret by a template without old-token',
+    outcome: 'old-token in media/plex is removed',
+    seen: 'ExternalSecret media/plex rendered its Secret from a template without old-token',
   });
   expect(await noted.keysOf('plex-secret')).toEqual(['PLEX_CLAIM']);
   expect(await noted.inSecret('plex-secret', 'PLEX_CLAIM')).toBe(claim);

@@ -301,7 +301,7 @@ function withoutDoubt(end: object): object {
       .replaceAll('▲', '✓')
       .replaceAll('🟠', '✅')
       .replace(/✓ (\S+) is the newest: perhaps somebody else’s/, '✓ Vault wrote the newest of $1')
-      .replace(/\\n *An answer of Vault was lost.*?(?=\\n)/, ''),
+      .replace(/\\n *Vault’s response was lost.*?(?=\\n)/, ''),
   ) as object;
 }
 
@@ -367,7 +367,7 @@ async function tell(lane: Lane, each: Case): Promise<Played> {
   lane.passed = [];
   arm('until it waits');
   await slack.say({ user: people.requester, channel: channels.platform, text: line(app) });
-  const number = numberIn(await card(/waits for approval/));
+  const number = numberIn(await card(/waiting for approval/));
   await sprung();
   arm('while it is reviewed');
   if (end === 'merge') {

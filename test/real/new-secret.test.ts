@@ -34,7 +34,7 @@ import { policyInForce, vaultCall, writeBotFiles } from './support.ts';
 import { approveAndMerge, expectStory, throughReview } from './through-review.ts';
 
 /*
- * `/secret new` from the form in Slack until the secret is live: the bot as people run it, under its own rights, and every
+ * `/secret new` from the form in Slack until the secret is applied: the bot as people run it, under its own rights, and every
  * server but Slack a real one. A second person approves and merges on Gitea, and Flux applies what is merged.
  */
 
@@ -131,7 +131,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/jellyseerr',
-      outcome: 'media/jellyseerr is live',
+      outcome: 'media/jellyseerr is applied',
       written: ['Reason: “the new app”', '✓ Vault wrote v1 of kv/media/jellyseerr'],
       seen: 'media/jellyseerr Ready with v1',
     });
@@ -150,7 +150,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/postgres',
-      outcome: 'media/postgres is live',
+      outcome: 'media/postgres is applied',
       written: ['✓ Vault wrote v1 of kv/media/postgres'],
       seen: 'media/postgres Ready with v1',
     });
@@ -169,7 +169,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/recyclarr',
-      outcome: 'media/recyclarr is live',
+      outcome: 'media/recyclarr is applied',
       seen: 'Secret media/recyclarr is in the inventory of flux-system/apps',
     });
     noted.note('media/recyclarr', await noted.inSecret('recyclarr', 'webhook-token'));
@@ -184,7 +184,7 @@ describe('from the form to live', () => {
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New certificate media/overseerr',
-      outcome: 'media/overseerr is live',
+      outcome: 'media/overseerr is applied',
       seen: 'media/overseerr was issued, valid until 20',
     });
     const path = '/apis/cert-manager.io/v1/namespaces/media/certificates/overseerr';
@@ -195,10 +195,10 @@ describe('from the form to live', () => {
 
 test('one that is closed instead leaves nothing', async () => {
   const card = await asker.askByForm('application', { target: 'media/prowlarr', properties: 'api-key' });
-  const number = numberIn(await card(/waits for approval/));
+  const number = numberIn(await card(/waiting for approval/));
   await homelab.closePull(number);
   expect(await card(/was not added/)).toContain(
-    `media/prowlarr was not added\n  Pull request #${number} was closed without a merge.`,
+    `media/prowlarr was not added\n  Pull request #${number} was closed without being merged.`,
   );
   expect((await asRoot('GET', 'kv/metadata/media/prowlarr')).status).toBe(404);
   expect((await cluster.adminApi.call('GET', `${objects}/prowlarr`)).status).toBe(404);
@@ -221,15 +221,15 @@ async function mergeByPerson(
 
 test('one that conflicts with what was merged meanwhile is proposed again by another pull request', async () => {
   const card = await asker.ask('/secret new media/tautulli api-key --category application');
-  const before = numberIn(await card(/waits for approval/));
+  const before = numberIn(await card(/waiting for approval/));
   await homelab.reviewer.review(before, 'approve');
   const neighbour = { 'deployment.yaml': 'apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: neighbour\n' };
   await mergeByPerson('neighbour', appFiles('tautulli', neighbour));
-  await card(/takes its place on the newest commit/);
+  await card(/which conflicted with the base branch/);
   const { number, waits, live } = await throughReview(homelab, card);
   expect(number).not.toBe(before);
-  expect(waits).toContain(`An approval of #${before} doesn’t count here.`);
-  expect(live).toMatch(/^✅ media\/tautulli is live/);
+  expect(waits).toContain(`Approvals of #${before} don’t carry over.`);
+  expect(live).toMatch(/^✅ media\/tautulli is applied/);
   await noted.inVault('tautulli', 'api-key');
   expect(await homelab.bare.read('main', `${appsFolder}/tautulli/app/kustomization.yaml`)).toContain(
     '  - ./configmap.yaml\n  - ./deployment.yaml\n  - ./externalsecret.yaml\n',
@@ -238,11 +238,11 @@ test('one that conflicts with what was merged meanwhile is proposed again by ano
 
 test('a property is added to one that is there, and written after the merge', async () => {
   const card = await asker.ask('/secret new media/jellyseerr webhook-token --category application');
-  expect(await card(/waits for approval/)).toContain('write webhook-token to kv/media/jellyseerr');
+  expect(await card(/waiting for approval/)).toContain('write webhook-token to kv/media/jellyseerr');
   const before = await noted.inSecret('jellyseerr-secret', 'api-key');
   expect((await asRoot('GET', 'kv/data/media/jellyseerr')).body.data.metadata.version).toBe(1);
   const { live } = await throughReview(homelab, card);
-  expect(live).toMatch(/^✅ webhook-token of media\/jellyseerr is live/);
+  expect(live).toMatch(/^✅ webhook-token in media\/jellyseerr is applied/);
   const added = await noted.inVault('jellyseerr', 'webhook-token', 2);
   expect(await noted.inSecret('jellyseerr-secret', 'webhook-token')).toBe(added);
   expect(await noted.inSecret('jellyseerr-secret', 'api-key')).toBe(before);
@@ -263,14 +263,14 @@ test('one that is removed goes from Git, from the cluster, and out of Vault', as
 test('a value that only a person has is asked for after the merge, and makes the path', async () => {
   const typed = 'CANARY-page "&<ä>-41d7f0';
   const card = await asker.ask('/secret new media/sonarr token --category application --kind typed');
-  await card(/waits for approval/);
+  await card(/waiting for approval/);
   const question = asker.followNext();
   await approveAndMerge(homelab, card);
-  expect(await question(/^⏳ Now enter token of media\/sonarr/)).toContain('/secret set media/sonarr token');
+  expect(await question(/^⏳ Now enter token for media\/sonarr/)).toContain('/secret set media/sonarr token');
   const shown = await asker.ask('/secret set media/sonarr token');
   const url = pageLinkIn(await shown(/token of media\/sonarr/));
   expect(await bring(url, typed)).toContain('token in media/sonarr was written as v1');
-  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is live/);
+  expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/sonarr is applied/);
   expect(await noted.inVault('sonarr', 'token')).toBe(typed);
   expect(await noted.inSecret('sonarr-secret', 'token')).toBe(typed);
   expect(await bring(url, 'CANARY-again')).toContain('This link has already been used');
@@ -329,7 +329,7 @@ describe('where only a webhook has the bot look', () => {
 
   test('one that is signed with another secret changes nothing, the right one brings it live', async () => {
     const card = await by.ask('/secret new media/bazarr api-key --category application');
-    const number = numberIn(await card(/waits for approval/));
+    const number = numberIn(await card(/waiting for approval/));
     await register('another-secret-altogether');
     await homelab.reviewer.review(number, 'approve');
     const refused = (): boolean => replicas.output().includes('webhook refused');
@@ -338,13 +338,13 @@ describe('where only a webhook has the bot look', () => {
     await until(async () => looks() > then + 1, { what: 'the bot to have looked twice' });
     const since = transcript.slice(asked).filter(({ server }) => server === 'gitea');
     expect(since.map(({ url }) => url)).toEqual([]);
-    await card(/waits for approval/);
+    await card(/waiting for approval/);
 
     await register(secret);
     const turns = await throughReview(homelab, card);
     expectStory(turns, {
       change: 'New secret media/bazarr',
-      outcome: 'media/bazarr is live',
+      outcome: 'media/bazarr is applied',
       written: ['✓ Vault wrote v1 of kv/media/bazarr'],
       seen: 'media/bazarr Ready with v1',
     });
@@ -354,7 +354,7 @@ describe('where only a webhook has the bot look', () => {
   test('and one that is closed leaves nothing', async () => {
     await register(secret);
     const card = await by.ask('/secret new media/lidarr api-key --category application');
-    const number = numberIn(await card(/waits for approval/));
+    const number = numberIn(await card(/waiting for approval/));
     await homelab.closePull(number);
     await card(/was not added/);
   });

@@ -66,7 +66,7 @@ describe('the playground on real servers', () => {
     expect(code, said.out + said.err).toBe(0);
     expect(said.out).toContain('Live as v8 in home/homarr and media/jellyfin. Restarted media/jellyfin.');
     expect(said.out).toContain('✓ home/homarr Ready with v8');
-    expect(said.out).toContain('✅ media/jellyseerr is live');
+    expect(said.out).toContain('✅ media/jellyseerr is applied');
     expect(said.out).toMatch(/✓ Flux applied [0-9a-f]{7} \(media\/jellyseerr\)/);
     expect(said.out).toContain('✓ media/jellyseerr Ready with v1');
     // Conversation and progress go two ways: what is said can be piped.

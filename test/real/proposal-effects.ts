@@ -120,7 +120,7 @@ export const proposing: readonly Effect[] = [
   { name: 'it waits in a Lease', is: (each) => isNewLease(each, 'proposal-') },
   ...ended('propose'),
   { name: 'the lock is released', is: (each) => isLease(each, 'DELETE') && nameOf(each).startsWith('lock-') },
-  { name: 'the card says that it waits', ...shown(/waits for approval/) },
+  { name: 'the card says that it waits', ...shown(/waiting for approval/) },
   ...closed('propose'),
 ];
 
@@ -191,7 +191,7 @@ export const landing: readonly Effect[] = [
     lossy: true,
   },
   ...ended('apply'),
-  { name: 'the last card is shown', ...shown(/ is (?:live|removed)/) },
+  { name: 'the last card is shown', ...shown(/ is (?:applied|removed)/) },
   replied,
   ...closed('apply'),
   forgotten,

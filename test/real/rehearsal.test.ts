@@ -178,7 +178,7 @@ describe.each([
     const card = await askIn(slack, bot.output).ask(
       '/secret new media/radarr api-key --category application',
     );
-    const proposed = await card(/^⏳ New secret media\/radarr: can be merged/);
+    const proposed = await card(/^⏳ New secret media\/radarr: ready to merge/);
     const { sharedBy }: ClusterRepository = clusterRepositories[kind];
     if (sharedBy === undefined) expect(proposed).not.toContain('that cluster too');
     else
@@ -187,7 +187,7 @@ describe.each([
     const owner = personOn(`repos/${homelab.repository.path}`, homelab.cluster.gitea.admin);
     const merged = (): Promise<boolean> => owner.merge(number, 'squash').then(() => true);
     await until(merged, { what: 'the pull request to be merged', deadlineMs: 60_000, pollMs: 200 });
-    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr is live/);
+    expect(await card(/^(?:✅|🟠|🔴)/u)).toMatch(/^✅ media\/radarr is applied/);
 
     const { vault: sealed } = homelab.cluster;
     await vaultCall(sealed.address, sealed.rootToken)('POST', 'sys/seal');

@@ -18,10 +18,10 @@ export interface Turns extends Reviewed {
 
 /** Waits until it is proposed; approved and merged by the second person then. */
 export async function approveAndMerge(homelab: Homelab, card: Follow): Promise<Reviewed> {
-  const waits = await card(/waits for approval/);
+  const waits = await card(/waiting for approval/);
   const number = numberIn(waits);
   await homelab.reviewer.review(number, 'approve');
-  const approved = await card(/approved by reviewer, can be merged/);
+  const approved = await card(/approved by reviewer, ready to merge/);
   const merged = (): Promise<boolean> => homelab.reviewer.merge(number, 'squash').then(() => true);
   await until(merged, {
     what: `pull request ${number} to be merged`,
@@ -41,7 +41,7 @@ export async function throughReview(homelab: Homelab, card: Follow): Promise<Tur
 export interface Expected {
   /** `Add api-key to media/jellyfin` */
   readonly change: string;
-  /** `api-key of media/jellyfin is live` */
+  /** `api-key in media/jellyfin is applied` */
   readonly outcome: string;
   /** What else the card has in the end, such as what was written. */
   readonly written?: readonly string[];
@@ -58,7 +58,7 @@ export function expectStory(
   const opened = [`✓ pull request #${number} opened`];
   expect(linesOf(waits)).toEqual(
     expect.arrayContaining([
-      `⏳ ${change}: waits for approval`,
+      `⏳ ${change}: waiting for approval`,
       'Asked by @robin',
       ...opened,
       '· merge',
@@ -67,7 +67,7 @@ export function expectStory(
   );
   expect(linesOf(approved)).toEqual(
     expect.arrayContaining([
-      `⏳ ${change}: approved by reviewer, can be merged`,
+      `⏳ ${change}: approved by reviewer, ready to merge`,
       ...opened,
       '✓ approved by reviewer',
       '· merge',
